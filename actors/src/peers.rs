@@ -1,6 +1,7 @@
 //! The router's interface to the other nodes: requests, and what the node knows about its own health.
 
 use bytes::Bytes;
+use cluster::contact::CutOff;
 use futures::future::BoxFuture;
 use std::time::Instant;
 use wire::Error;
@@ -13,8 +14,8 @@ pub trait Peers: Send + Sync + 'static {
     /// Sends `body` to the router of `to`, and returns its response.
     fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, Result<Bytes, PeerError>>;
 
-    /// Whether this node has been in contact with fewer than a quorum of the cluster for over a second (P22).
-    fn cut_off(&self) -> bool;
+    /// Why calls to the group cannot succeed through this node, once that has lasted for over a second (P22).
+    fn cut_off(&self, group: GroupId) -> Option<CutOff>;
 
     /// The error for local calls while this node's clock differs too much from the cluster's (P13).
     fn clock_off(&self) -> Option<Error> {
@@ -69,7 +70,7 @@ impl Peers for NoPeers {
         Box::pin(async move { Err(PeerError::NotSent(format!("there is no node {to}"))) })
     }
 
-    fn cut_off(&self) -> bool {
-        false
+    fn cut_off(&self, _: GroupId) -> Option<CutOff> {
+        None
     }
 }

@@ -11,11 +11,13 @@
 //! | [`group`], [`entry`] | The interface that services use to write to a group, and the format of what they write. |
 //! | [`meta`], [`topology`], [`placement`] | The cluster's metadata, and the decisions about where replicas and leaders go. |
 //! | [`eviction`] | The removal of lost nodes, and the rebuilding of groups that lost their quorum. |
+//! | [`contact`] | Which groups a node can use while it does not hear every other node. |
 //! | [`member`] | The background tasks that keep a node in line with the metadata. |
 //! | [`transport`], [`gossip`], [`trust`] | Connections between nodes, liveness hints, and the cluster secret. |
 //! | [`skew`], [`invariants`] | Checks of the clock and of a replica's own state. |
 
 pub mod consensus;
+pub mod contact;
 pub mod entry;
 pub mod eviction;
 pub mod gossip;

@@ -245,8 +245,18 @@ impl Client {
     /// Makes one attempt with the request id `id` and the time limit `left`. An error's `outcome` says whether the call
     /// ran.
     pub async fn try_once<R: Request>(&self, id: &str, left: Duration, request: R) -> Result<R::Response, Error> {
+        self.attempt(RequestId::Caller(id.into()), left, request).await
+    }
+
+    /// Like [`Client::try_once`], with any kind of request id or with none.
+    pub(crate) async fn attempt<R: Request>(
+        &self,
+        id: RequestId,
+        left: Duration,
+        request: R,
+    ) -> Result<R::Response, Error> {
         let body = wire::endpoint::encode(&request)?.into();
-        let mut answer = self.send(Endpoint::of::<R>(), RequestId::Caller(id.into()), body, left);
+        let mut answer = self.send(Endpoint::of::<R>(), id, body, left);
         match tokio::time::timeout(left + Duration::from_secs(1), answer.recv()).await {
             Ok(Some(ClientEvent::Reply(reply))) => wire::endpoint::decode(&reply?),
             _ => Err(reasons::DEADLINE.refuse("nothing was heard").with_outcome(Outcome::Unknown)),

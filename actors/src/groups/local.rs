@@ -227,7 +227,10 @@ impl LocalGroups {
             }
         }
         let (has, applied) = (|mutant| self.cluster.env.has(mutant), store.state().applied);
-        if call.stale_ok || has(Mutant::ReadAtOnce) || has(Mutant::CutOffReads) && self.cluster.peers.cut_off() {
+        if call.stale_ok
+            || has(Mutant::ReadAtOnce)
+            || has(Mutant::CutOffReads) && self.cluster.peers.cut_off(group).is_some()
+        {
             // A new replica has none of its group's rows yet. Its answer would be wrong, not merely stale.
             return if applied > Index(0) { read_rows().await.map(|found| (found, true)) } else { Err(no_leader()) };
         }

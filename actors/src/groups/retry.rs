@@ -7,6 +7,7 @@ use super::view::ClusterView;
 use crate::clock::monotonic_now;
 use crate::peers::PeerError;
 use crate::shard::Mutant;
+use cluster::contact::CutOff;
 use sdk::Error;
 use std::time::{Duration, Instant};
 use wire::Outcome;
@@ -161,13 +162,32 @@ impl<'a> Retries<'a> {
         Ok(())
     }
 
-    /// Fails at once if this node is cut off from the majority and so cannot find the leader of `group` (P22).
+    /// Fails at once if this node hears too few nodes to find a leader of `group` (P22).
     pub(crate) fn check_quorum(&self, group: GroupId) -> Result<(), Error> {
-        if self.cluster.leads(group) || !self.cluster.peers.cut_off() || self.cluster.env.has(Mutant::CutOffReads) {
-            return Ok(());
+        let error = match self.cut_off(group) {
+            None => return Ok(()),
+            // Clients leave a node that answers `no_quorum`, and this one still serves the other groups.
+            Some(CutOff::Group) => reasons::NO_LEADER.refuse(format!(
+                "this node hears from no majority of the voters of group {}; other groups keep working. Run commons doctor",
+                group.0
+            )),
+            Some(CutOff::Node) => reasons::NO_QUORUM
+                .refuse("this node hears from too few other nodes to serve: ask another node, or read with stale_ok"),
+        };
+        Err(self.final_error(error.retry_after_ms(1000)))
+    }
+
+    /// Like [`Retries::check_quorum`], for a call that needs no particular group.
+    pub(crate) fn check_isolation(&self) -> Result<(), Error> {
+        match self.cut_off(GroupId::META) {
+            Some(CutOff::Node) => self.check_quorum(GroupId::META),
+            Some(CutOff::Group) | None => Ok(()),
         }
-        let detail = "this node hears from fewer than half of its cluster: ask another node, or read with stale_ok";
-        Err(self.final_error(reasons::NO_QUORUM.refuse(detail).retry_after_ms(1000)))
+    }
+
+    fn cut_off(&self, group: GroupId) -> Option<CutOff> {
+        let is_exempt = self.cluster.leads(group) || self.cluster.env.has(Mutant::CutOffReads);
+        if is_exempt { None } else { self.cluster.peers.cut_off(group) }
     }
 
     /// The deadline of one attempt. A call that cannot be repeated gets all of its remaining time.

@@ -62,6 +62,11 @@ impl ClusterView {
         self.meta.borrow().nodes.iter().map(|row| row.node).filter(|node| *node != self.me).collect()
     }
 
+    /// Whether no other node is registered.
+    pub(crate) fn is_alone(&self) -> bool {
+        self.meta.borrow().nodes.len() == 1
+    }
+
     /// All groups, including the meta group.
     pub(crate) fn groups(&self) -> &BTreeMap<GroupId, GroupEntry> {
         &self.groups

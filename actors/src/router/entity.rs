@@ -3,6 +3,7 @@
 //! A command needs the leader of the entity's group. A query needs any replica, and prefers the local one.
 
 use super::live_query::{Follow, LiveQueries, TrustedReplicas};
+use super::session::Session;
 use super::{boxed, entity_id};
 use crate::call::{Answer, Call};
 use crate::clock::monotonic_now;
@@ -14,13 +15,14 @@ use crate::peers::PeerError;
 use crate::protocol::{self, CallHeader, CallRequest, PeerReply, PeerRequest, PeerResponse};
 use crate::registry::ServiceEntry;
 use crate::registry::codec::Codec;
-use crate::shard::RunCommand;
+use crate::shard::{RunCommand, SESSIONS_FULL};
 use crate::system::hot::HotEntities;
 use bytes::Bytes;
 use sdk::runtime::Run;
 use sdk::{Error, Key};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use wire::Outcome;
 use wire::error::reasons;
 use wire::frame::Trace;
 use wire::ids::{GroupId, NodeId};
@@ -105,11 +107,13 @@ pub(super) struct EntityRouter {
     local: Arc<LocalGroups>,
     live_queries: LiveQueries,
     hot: Arc<HotEntities>,
+    session: Session,
 }
 
 impl EntityRouter {
     pub(super) fn new(cluster: Arc<ClusterView>, local: Arc<LocalGroups>, hot: Arc<HotEntities>) -> EntityRouter {
-        EntityRouter { live_queries: LiveQueries::new(cluster.clone(), local.clone()), cluster, local, hot }
+        let live_queries = LiveQueries::new(cluster.clone(), local.clone());
+        EntityRouter { live_queries, cluster, local, hot, session: Session::default() }
     }
 
     pub(super) async fn call(
@@ -120,7 +124,25 @@ impl EntityRouter {
         run: RunEntity,
     ) -> Result<EntityReply, Error> {
         let (entity, group) = self.locate(&call, key)?;
-        self.route(EntityCall { service, call, entity, group, run }).await
+        let target = EntityCall { service, call, entity, group, run };
+        if target.call.endpoint.settles && target.safety() == Safety::AtMostOnce && !self.cluster.is_alone() {
+            return boxed(|| self.route_in_session(target)).await;
+        }
+        self.route(&target).await
+    }
+
+    /// Routes a command under an id of the router's [`Session`], so that its reply survives a change of leader.
+    async fn route_in_session(&self, mut target: EntityCall<'_>) -> Result<EntityReply, Error> {
+        let (id, _ticket) = self.session.begin(&*self.cluster.env);
+        target.call.request_id = id;
+        match self.route(&target).await {
+            // The caller asked for no session, so other clients' sessions must not keep it out.
+            Err(error) if error.outcome == Outcome::NotRun && error.detail == SESSIONS_FULL => {
+                target.call.request_id = RequestId::None;
+                self.route(&target).await
+            }
+            result => result,
+        }
     }
 
     /// Returns the query's reply as soon as it differs from `seen`, or `seen` itself after `timeout`.
@@ -150,7 +172,7 @@ impl EntityRouter {
                 false => RunEntity::Query(run.clone()),
             };
             let reply =
-                self.route(EntityCall { service, call: call.clone(), entity: entity.clone(), group, run }).await?;
+                self.route(&EntityCall { service, call: call.clone(), entity: entity.clone(), group, run }).await?;
             if reply.body != seen || monotonic_now() >= until {
                 return Ok(reply.body);
             }
@@ -167,7 +189,7 @@ impl EntityRouter {
     }
 
     /// Tries one node after another until the call is answered or cannot be repeated.
-    async fn route(&self, target: EntityCall<'_>) -> Result<EntityReply, Error> {
+    async fn route(&self, target: &EntityCall<'_>) -> Result<EntityReply, Error> {
         let (cluster, group, safety) = (&*self.cluster, target.group, target.safety());
         let mut retries = Retries::for_call(cluster, target.call.deadline, safety);
         let requirement = if safety == Safety::ReadOnly { Requirement::Replica } else { Requirement::Leader };
@@ -177,9 +199,9 @@ impl EntityRouter {
                 retries.check_quorum(group)?;
             }
             let (node, result) = match search.next(cluster) {
-                Target::Local => (cluster.me, self.run_local(&target, retries.attempt_deadline(READ_ATTEMPT)).await),
+                Target::Local => (cluster.me, self.run_local(target, retries.attempt_deadline(READ_ATTEMPT)).await),
                 Target::Remote(node) if search.is_first_at_leader(cluster, node) || retries.may_send() => {
-                    (node, boxed(|| self.run_remote(&target, node, &retries)).await)
+                    (node, boxed(|| self.run_remote(target, node, &retries)).await)
                 }
                 Target::Remote(_) | Target::Exhausted => {
                     retries.check_quorum(group)?;

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use wire::error::reasons;
-use wire::ids::{GroupId, NodeId};
+use wire::ids::NodeId;
 use wire::rpc::RequestId;
 use wire::{Kind, Outcome};
 
@@ -83,7 +83,7 @@ impl Forwarder {
             }
             let untried = nodes.into_iter().filter(|node| !tried.contains(node));
             let Some(node) = self.least_loaded(untried).filter(|_| retries.may_send()) else {
-                retries.check_quorum(GroupId::META)?;
+                retries.check_isolation()?;
                 retries.back_off(None).await?;
                 tried.clear();
                 continue;

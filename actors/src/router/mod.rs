@@ -22,6 +22,7 @@ mod live_query;
 mod pool;
 mod relay;
 mod serve;
+mod session;
 mod start;
 mod streams;
 mod sweeper;

@@ -132,7 +132,7 @@ impl Shard {
                     return Err(error.with_outcome(Outcome::Unknown));
                 }
                 SessionVerdict::Full => {
-                    return Err(reasons::OVERLOADED.refuse("too many clients").retry_after_ms(1000));
+                    return Err(reasons::OVERLOADED.refuse(super::SESSIONS_FULL).retry_after_ms(1000));
                 }
             }
         }

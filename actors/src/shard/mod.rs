@@ -39,6 +39,7 @@ use outgoing::ShardId;
 pub(crate) use parked::{ParkedFilter, ParkedId, ScanLimit, Unpark, find as find_parked, read as read_parked, unpark};
 pub use reconcile::{Channels, Reconciled};
 pub use replies::{Replies, ReplyTo};
+pub(crate) use sessions::SESSIONS_FULL;
 pub(crate) use timers::{AHEAD_NS, next as next_timer};
 
 use crate::messaging::{Ack, IncomingBatch, Launch, MessageBatch, ShardAddress};

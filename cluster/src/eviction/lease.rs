@@ -3,7 +3,7 @@
 //! Every node asks every other for the time once a second. An answer also promises that the asking node will not be
 //! evicted for [`SILENCE`]. A node that has such promises from enough others holds its lease.
 
-use super::Electorate;
+use super::Electorates;
 use crate::meta::Meta;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -50,15 +50,15 @@ impl NodeLease {
 
     /// Extends the lease as far as the answers allow, and returns its end. `None` means that no lease is needed.
     pub fn renew(&mut self, meta: &Meta, me: NodeId, now: Duration) -> Option<Duration> {
-        let electorate = Electorate::of(meta, &self.evicted);
-        if electorate.prevails(|node| node == me) {
+        let electorates = Electorates::of(meta, &self.evicted);
+        if electorates.prevails(|node| node == me) {
             self.until = None;
             return None;
         }
         let mut times: Vec<Duration> = self.received.values().copied().collect();
         times.sort_unstable();
         let enough_since = |since: &Duration| {
-            electorate.prevails(|node| node == me || self.received.get(&node).is_some_and(|sent| sent >= since))
+            electorates.prevails(|node| node == me || self.received.get(&node).is_some_and(|sent| sent >= since))
         };
         let newest = times[..times.partition_point(enough_since)].last().map(|sent| *sent + LEASE);
         // A cluster that has just grown gets one lease in which to hear from its new nodes.

@@ -11,11 +11,14 @@
 //! This module has no I/O. [`plan()`] decides what to rebuild, and [`Eviction::apply`] records that in meta.
 //! `crate::member` carries the steps out, and `crate::runtime::rebuild` copies the rows.
 
+mod electorate;
 mod lease;
 mod plan;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use electorate::Electorates;
+pub use electorate::{NextVoters, Voters, record_voters};
 pub use lease::{LEASE, NodeLease, SILENCE};
 pub use plan::{Holding, Survey, plan};
 
@@ -29,8 +32,9 @@ use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
 /// The evicted nodes may have used versions, replica ids and terms that no survivor has seen. This many are skipped.
 pub const SKIPPED: u64 = 1_000_000;
 
-/// A cluster with no more nodes than this uses no leases. Its survivors are either a quorum or a single node.
-const SMALL_CLUSTER: usize = 3;
+/// They may have given out node ids too, until their leases ended. Operators read and type those, so fewer are skipped,
+/// but more than a cluster can have nodes.
+const SKIPPED_NODES: u64 = 1_000;
 
 /// The nodes to evict and the groups to rebuild.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,6 +93,8 @@ impl Eviction {
         }
         let stays = |placed: &Placement| !self.lost.contains(&placed.node) && !self.rebuilt.contains_key(&placed.group);
         meta.topology.placed.retain(stays);
+        // The controller records the new voters as soon as they report.
+        meta.voters = None;
         self.lost.iter().for_each(|node| desired_state::unregister(meta, *node));
         for (group, source) in &self.rebuilt {
             let number = meta.rebuilds.get(group).map_or(0, |before| before.number) + 1;
@@ -104,6 +110,7 @@ impl Eviction {
         let mut next = meta.clone();
         next.topology.version += SKIPPED;
         next.topology.next_replica.0 += SKIPPED;
+        next.topology.next_node.0 += SKIPPED_NODES;
         self.apply(&mut next).map(|()| next)
     }
 }
@@ -116,9 +123,8 @@ pub fn rebuild_on(meta: &Meta, group: GroupId, node: NodeId, floor: ReplicaId) -
 
 /// Whether the placement alone suggests that the nodes in `down` can be evicted. [`plan()`] makes the decision.
 pub fn can_evict(meta: &Meta, down: &BTreeSet<NodeId>) -> bool {
-    let (electorate, is_down) = (Electorate::of(meta, &BTreeSet::new()), |node: NodeId| down.contains(&node));
-    let holds_quorum = electorate.groups.values().any(|nodes| is_majority(nodes, is_down));
-    meta.active >= Format::V4 && (!electorate.prevails(is_down) || !holds_quorum)
+    let (electorates, is_down) = (Electorates::of(meta, &BTreeSet::new()), |node: NodeId| down.contains(&node));
+    meta.active >= Format::V4 && (!electorates.may_prevail(is_down) || !electorates.holds_any(is_down))
 }
 
 /// Tells an operator how to continue without the nodes in `down`, which took the quorum of a group.
@@ -132,35 +138,6 @@ pub fn remedy(meta: &Meta, down: &BTreeSet<NodeId>) -> String {
 /// Joins the names of nodes.
 pub fn names<'a>(nodes: impl IntoIterator<Item = &'a NodeId>, separator: &str) -> String {
     nodes.into_iter().map(NodeId::to_string).collect::<Vec<_>>().join(separator)
-}
-
-/// The nodes that count towards a lease, which are those that hold replicas.
-struct Electorate {
-    nodes: Vec<NodeId>,
-    groups: BTreeMap<GroupId, Vec<NodeId>>,
-    uses_leases: bool,
-}
-
-impl Electorate {
-    fn of(meta: &Meta, evicted: &BTreeSet<NodeId>) -> Electorate {
-        let mut groups: BTreeMap<GroupId, Vec<NodeId>> = BTreeMap::new();
-        for placed in meta.topology.placed.iter().filter(|placed| !evicted.contains(&placed.node)) {
-            groups.entry(placed.group).or_default().push(placed.node);
-        }
-        let nodes: BTreeSet<NodeId> = groups.values().flatten().copied().collect();
-        let is_large = nodes.len() > SMALL_CLUSTER.max(meta.topology.replication.into());
-        Electorate { nodes: nodes.into_iter().collect(), groups, uses_leases: is_large && meta.active >= Format::V4 }
-    }
-
-    /// Whether the nodes of a set can renew each other's leases. Where leases are used, two disjoint sets never can.
-    ///
-    /// A majority of the nodes is enough, unless the others hold a majority of every group. Those others must keep
-    /// running, as when the largest of three zones fails.
-    fn prevails(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
-        let holds_all = || self.groups.values().all(|nodes| is_majority(nodes, is_in));
-        let others_hold_all = || self.groups.values().all(|nodes| is_majority(nodes, |node| !is_in(node)));
-        !self.uses_leases || holds_all() || (is_majority(&self.nodes, is_in) && !others_hold_all())
-    }
 }
 
 fn is_majority<T: Copy>(all: &[T], is_in: impl Fn(T) -> bool) -> bool {

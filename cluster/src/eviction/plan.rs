@@ -1,6 +1,6 @@
 //! Decides from the survivors' replicas which groups have lost their quorum, and which replica each continues from.
 
-use super::{Electorate, Eviction, SILENCE, Source, is_majority, names, rebuild_on, remedy};
+use super::{Electorates, Eviction, SILENCE, Source, is_majority, names, rebuild_on, remedy};
 use crate::consensus::{Conf, GroupView, Role};
 use crate::meta::request::Report;
 use crate::meta::{DesiredState, Meta};
@@ -71,11 +71,11 @@ pub fn plan(meta: &Meta, named: &BTreeSet<NodeId>, surveys: &[Survey]) -> Result
     let groups: Vec<Remains> = meta.topology.all().map(|group| Remains::of(meta, group, &survivors)).collect();
     let stuck = groups.iter().filter(|remains| !remains.can_continue());
     let rebuilt: BTreeMap<GroupId, Source> = stuck.map(|remains| (remains.group, remains.source(first))).collect();
-    let electorate = Electorate::of(meta, &BTreeSet::new());
-    if rebuilt.is_empty() && lost.is_disjoint(&evicted) && electorate.prevails(|node| !lost.contains(&node)) {
+    let electorates = Electorates::of(meta, &BTreeSet::new());
+    if rebuilt.is_empty() && lost.is_disjoint(&evicted) && electorates.prevails(|node| !lost.contains(&node)) {
         return Ok(None);
     }
-    let is_safe = !electorate.prevails(|node| lost.contains(&node))
+    let is_safe = !electorates.may_prevail(|node| lost.contains(&node))
         || !groups.iter().any(|remains| remains.may_have_quorum_on(meta, &lost));
     if !is_safe {
         return Err(format!(
@@ -158,12 +158,17 @@ impl<'a> Remains<'a> {
         }
     }
 
-    /// Whether `nodes` are a quorum of any membership that a survivor knows, or hold a replica of an unknown one.
+    /// Whether `nodes` are a quorum of any membership that a survivor knows, or may be one of a membership that no
+    /// survivor knows.
     fn may_have_quorum_on(&self, meta: &Meta, nodes: &BTreeSet<NodeId>) -> bool {
         let is_there = |replica| meta.topology.node_of(self.group, replica).is_some_and(|node| nodes.contains(&node));
+        let placed = || meta.topology.of(self.group);
+        let there = placed().filter(|placed| nodes.contains(&placed.node)).count();
+        // During a move, the survivors may have helped to commit a change without learning that it was committed.
+        let may_have = |conf: &Conf| is_quorum(conf, is_there) || (there > 1 && placed().count() > conf.voters.len());
         match self.with_rows().next() {
-            Some(_) => self.with_rows().any(|(_, held)| is_quorum(&held.conf, is_there)),
-            None => meta.topology.of(self.group).any(|placed| is_there(placed.replica)),
+            Some(_) => self.with_rows().any(|(_, held)| may_have(&held.conf)),
+            None => there > 0,
         }
     }
 }

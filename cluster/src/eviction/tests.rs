@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::consensus::Conf;
+use crate::contact::{Contact, CutOff};
 use crate::meta::request::Report;
 use crate::meta::tests::meta;
 use crate::topology::ReplicaStage;
@@ -50,13 +51,13 @@ fn surveys(meta: &Meta, of: &[u64]) -> Vec<Survey> {
 fn two_sides_of_a_partition_never_both_keep_their_leases() {
     let zones = cluster(6, &[&[1, 5, 6], &[2, 5, 6], &[3, 5, 6], &[4, 5, 6]]);
     for meta in [meta(4), five(), meta(7), zones.clone()] {
-        let electorate = Electorate::of(&meta, &BTreeSet::new());
+        let electorate = Electorates::of(&meta, &BTreeSet::new());
         for side in 0..1u64 << meta.nodes.len() {
             let is_in = |node: NodeId| side >> (node.0 - 1) & 1 == 1;
             assert!(!(electorate.prevails(is_in) && electorate.prevails(|node| !is_in(node))), "{side:b}");
         }
     }
-    assert!(Electorate::of(&zones, &BTreeSet::new()).prevails(|node| node.0 >= 5), "the largest zone may fail");
+    assert!(Electorates::of(&zones, &BTreeSet::new()).prevails(|node| node.0 >= 5), "the largest zone may fail");
 }
 
 #[test]
@@ -123,4 +124,110 @@ fn a_group_without_a_survivor_is_named_as_emptied() {
     assert_eq!(eviction.emptied().collect::<Vec<_>>(), [GroupId(1)]);
     let next = eviction.next_meta(&meta).unwrap();
     assert!(next.version() >= meta.version() + SKIPPED && next.rebuilds[&GroupId::META].into.0 > SKIPPED);
+}
+
+#[test]
+fn a_rebuilt_meta_group_skips_the_node_ids_that_the_lost_nodes_gave_out() {
+    let meta = five();
+    let unseen = controller::join(&mut meta.clone(), wire::Formats::KNOWN).unwrap();
+    let eviction = plan(&meta, &nodes(&[1, 2]), &surveys(&meta, &[3, 4, 5])).unwrap().unwrap();
+    assert!(controller::join(&mut eviction.next_meta(&meta).unwrap(), wire::Formats::KNOWN).unwrap() > unseen);
+}
+
+/// One round of the controller, in which each group votes on the listed nodes and the `running` ones have this meta.
+fn record(meta: &mut Meta, groups: &[&[u64]], running: &[u64]) {
+    let conf = |(group, on): (GroupId, &&[u64])| {
+        let voters = meta.topology.of(group).filter(|placed| on.contains(&placed.node.0));
+        (group, Conf::of_voters(voters.map(|placed| placed.replica)))
+    };
+    let confs = meta.topology.all().zip(groups).map(conf).collect();
+    let running = running.iter().map(|node| (NodeId(*node), meta.version())).collect();
+    record_voters(meta, &confs, &running);
+    meta.topology.version += 1;
+}
+
+/// Three nodes whose voters are recorded, and a fourth that has been given a replica of both groups.
+fn joined() -> Meta {
+    let mut meta = cluster(4, &[&[1, 2, 3], &[1, 2, 3]]);
+    record(&mut meta, &[], &[1, 2, 3]);
+    meta.topology.all().for_each(|group| _ = meta.topology.place(group, NodeId(4)));
+    meta
+}
+
+fn prevails(meta: &Meta, side: &[u64]) -> bool {
+    Electorates::of(meta, &BTreeSet::new()).prevails(|node| side.contains(&node.0))
+}
+
+#[test]
+fn a_replica_counts_towards_leases_only_once_it_votes() {
+    let mut meta = joined();
+    assert!(prevails(&meta, &[1, 2]));
+    for _ in 0..2 {
+        record(&mut meta, &[&[1, 2, 4], &[1, 2, 3]], &[1, 2]);
+        assert!(prevails(&meta, &[1, 2]) && !prevails(&meta, &[3, 4]) && !prevails(&meta, &[1, 3]));
+    }
+    assert_eq!(meta.voters.map(|voters| (voters.current.len(), voters.next)), Some((6, None)));
+}
+
+#[test]
+fn nodes_of_format_4_and_newer_ones_count_the_same_replicas() {
+    let mut meta = Meta { active: Format::V4, ..cluster(4, &[&[1, 2, 3, 4], &[1, 2, 3, 4]]) };
+    record(&mut meta, &[&[1, 2, 3], &[1, 2, 3]], &[1, 2, 3]);
+    assert!(meta.voters.is_none() && !prevails(&meta, &[1, 2]));
+    // A node that has not heard of format 5 yet still counts every replica.
+    meta.active = Format::V5;
+    record(&mut meta, &[&[1, 2, 3], &[1, 2, 3]], &[1, 2, 3]);
+    assert!(!prevails(&meta, &[1, 2]));
+    record(&mut meta, &[&[1, 2, 3], &[1, 2, 3]], &[1, 2, 3]);
+    assert!(prevails(&meta, &[1, 2]));
+}
+
+#[test]
+fn nodes_that_miss_a_change_of_voters_cannot_be_evicted_while_they_hold_leases() {
+    let all = [1, 2, 3, 4, 5, 6, 7];
+    let (old, new): ([&[u64]; 2], [&[u64]; 2]) = ([&[1, 2, 3], &[3, 4, 5]], [&[1, 6, 7], &[2, 4, 5]]);
+    let mut before = cluster(7, &[&[1, 2, 3, 6, 7], &[2, 3, 4, 5]]);
+    (0..2).for_each(|_| record(&mut before, &old, &all));
+    let mut finished = 0;
+    for side in 0..1u64 << all.len() {
+        let (cut_off, others): (Vec<u64>, Vec<u64>) = all.iter().partition(|node| side >> (*node - 1) & 1 == 1);
+        // The change begins just before the partition, and the other side tries to finish it.
+        let mut after = before.clone();
+        for running in [&all[..], &others, &others] {
+            record(&mut after, &new, running);
+            let may_prevail = Electorates::of(&after, &BTreeSet::new()).may_prevail(|node| cut_off.contains(&node.0));
+            assert!(!prevails(&before, &cut_off) || (may_prevail && !prevails(&after, &others)), "{cut_off:?}");
+        }
+        finished +=
+            usize::from(after.voters.as_ref().map(|it| &it.current) != before.voters.as_ref().map(|it| &it.current));
+    }
+    assert!(finished > 0);
+}
+
+#[test]
+fn nodes_without_leases_are_not_evicted_if_a_move_may_have_given_them_a_quorum() {
+    let meta = joined();
+    let mut survivors = surveys(&meta, &[1, 2]);
+    let on = |nodes: [usize; 3]| nodes.map(|at| meta.topology.of(GroupId(1)).nth(at - 1).unwrap().replica).to_vec();
+    // The joint configuration may have ended, and n3 and n4 are a quorum of the new voters.
+    for survey in &mut survivors {
+        survey.holdings[1].conf = Conf { voters: on([2, 3, 4]), voters_outgoing: on([1, 2, 3]), ..Conf::default() };
+    }
+    assert!(plan(&meta, &nodes(&[3, 4]), &survivors).unwrap_err().contains("cannot be removed safely"));
+}
+
+#[test]
+fn a_node_is_cut_off_only_from_the_groups_that_it_cannot_use() {
+    let cut_off = |meta: &Meta, heard: &[u64], has_lease: bool| -> Vec<_> {
+        let hears = |node: NodeId| heard.contains(&node.0);
+        let contact = Contact { meta, hears: &hears, leader: &|_| None, has_lease: &|| has_lease };
+        meta.topology.all().map(|group| contact.cut_off(group)).collect()
+    };
+    let (group, node) = (Some(CutOff::Group), Some(CutOff::Node));
+    assert_eq!(cut_off(&five(), &[2, 4, 5], true), [group, None, None], "only meta has lost its quorum");
+    assert_eq!(cut_off(&five(), &[2, 4, 5], false), [group, None, None], "the lease is about to come");
+    assert_eq!(cut_off(&five(), &[4, 5], true), [node, None, node]);
+    assert_eq!(cut_off(&five(), &[4, 5], false), [node; 3]);
+    assert_eq!(cut_off(&joined(), &[1, 2], true), [None; 2], "the learner does not count");
+    assert_eq!(cut_off(&joined(), &[1], true), [node; 2]);
 }

@@ -2,13 +2,11 @@
 //! left their groups.
 
 use super::{Member, MemberState};
+use crate::meta::Meta;
 use crate::meta::absence::Absence;
-use crate::meta::{Meta, absence, controller};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;
-use wire::ids::NodeId;
 
 const TICK: Duration = Duration::from_millis(500);
 
@@ -21,12 +19,9 @@ pub(super) async fn run(inner: Arc<MemberState>) {
             continue;
         }
         let meta = inner.current_meta();
-        let gone = inner.lock_controller().gone(&meta);
-        let absent = inner.absent(&meta);
-        let step = |meta: &mut Meta| {
-            absence::record(meta, &absent);
-            controller::reconcile(meta, &gone)
-        };
+        let replace_after = inner.replace_after.get().map_or(Duration::MAX, |setting| setting());
+        let observed = inner.lock_controller().observe(&meta, inner.started.elapsed(), replace_after);
+        let step = |meta: &mut Meta| observed.apply(meta);
         let mut after = (*meta).clone();
         let changed = step(&mut after);
         // The change was tried on a copy first, because there is usually nothing to write.
@@ -53,12 +48,5 @@ impl Member {
     /// then no node is replaced.
     pub fn set_replace_after(&self, setting: impl Fn() -> Duration + Send + Sync + 'static) {
         let _ = self.inner.replace_after.set(Box::new(setting));
-    }
-}
-
-impl MemberState {
-    fn absent(&self, meta: &Meta) -> BTreeMap<NodeId, Absence> {
-        let replace_after = self.replace_after.get().map_or(Duration::MAX, |setting| setting());
-        self.lock_controller().absent(meta, self.started.elapsed(), replace_after)
     }
 }

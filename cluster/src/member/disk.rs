@@ -24,6 +24,6 @@ impl MemberState {
             false => full.remove(&self.me()),
         };
         let up = |node| node == self.me() || self.network.heard(node).is_some_and(|silent| silent <= UP);
-        self.disk.learn(full, &meta.topology, up);
+        self.disk.learn(full, meta, up);
     }
 }

@@ -1,7 +1,7 @@
 //! Sends a request to the meta leader. It tries the node that is believed to lead first, which may be this one, and
 //! then the other nodes that hold a meta replica.
 
-use super::{MemberState, RegistrationBlocker, kind};
+use super::{Member, MemberState, RegistrationBlocker, kind};
 use crate::group::Group;
 use crate::meta::desired_state;
 use crate::meta::request::{MetaRequest, MetaResponse};
@@ -13,6 +13,26 @@ use wire::ids::{GroupId, NodeId};
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The most nodes that are tried for one request.
 const TRIES: usize = 5;
+/// How long an operator's request is repeated while the meta group elects a leader, and at what intervals.
+const ELECTION_WAIT: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_millis(20);
+
+impl Member {
+    /// Sends an idempotent request to the meta leader, and waits for a change of leader that is under way. An error
+    /// describes the last failure.
+    pub async fn ask_leader(&self, request: &MetaRequest) -> Result<MetaResponse, String> {
+        let give_up = Instant::now() + ELECTION_WAIT;
+        loop {
+            let answer = self.inner.ask_leader(request).await;
+            let is_final = !matches!(answer, Ok(MetaResponse::NotYet(_)) | Err(_));
+            if is_final || Instant::now() >= give_up || !self.reaches(GroupId::META, ELECTION_WAIT) {
+                return answer;
+            }
+            // tidy: sleep because there is no notification when a remote group elects a leader
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        }
+    }
+}
 
 impl MemberState {
     /// Sends a request to the meta leader. An error describes the last failure.

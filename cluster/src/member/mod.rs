@@ -6,6 +6,7 @@
 //! so nothing that a member holds in memory is needed after a restart.
 
 mod clock;
+mod contact;
 mod controller_task;
 mod disk;
 mod eviction;
@@ -165,25 +166,6 @@ impl Member {
     /// Returns this node's leadership exclusions, which the caller may set or clear.
     pub fn yields(&self) -> Exclusions {
         self.inner.exclusions.clone()
-    }
-
-    /// Sends a request to the meta leader. An error describes the last failure.
-    pub async fn ask_leader(&self, request: &MetaRequest) -> Result<MetaResponse, String> {
-        self.inner.ask_leader(request).await
-    }
-
-    /// Whether this node has had no contact with a majority of the meta replicas, counting its own, for `longer_than`.
-    pub fn cut_off(&self, longer_than: Duration) -> bool {
-        let meta = self.inner.current_meta();
-        let me = self.inner.parts.me.node;
-        let holders: Vec<NodeId> = meta.topology.of(GroupId::META).map(|placed| placed.node).collect();
-        let heard = |node: &&NodeId| {
-            // A node that has never sent anything has been silent since the start.
-            let silent = self.inner.network.heard(**node).unwrap_or_else(|| self.inner.started.elapsed());
-            **node == me || silent <= longer_than
-        };
-        // This node counts towards the majority only if it holds a meta replica.
-        holders.iter().filter(heard).count() * 2 <= holders.len()
     }
 }
 

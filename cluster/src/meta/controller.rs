@@ -4,6 +4,10 @@
 //! Changes to meta are plain functions, which the caller runs through [`super::update()`]. The nodes' reports are kept
 //! only in memory, in [`PlacementController`], because a new leader receives them all again within a second.
 
+mod observed;
+
+pub use observed::Observed;
+
 use super::absence::{self, Absence};
 use super::request::{AgedReport, Directives, GroupReport, Overview, Report};
 use super::{DesiredState, Meta, NodeRow, desired_state};
@@ -153,16 +157,18 @@ fn active_placement(meta: &Meta) -> Plan {
 
 /// The controller's periodic step. It drops the replicas in `gone`, removes decommissioned nodes that hold nothing,
 /// raises the active format, and places missing replicas.
-pub fn reconcile(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String> {
+fn reconcile(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String> {
     forget(meta, gone)?;
     desired_state::retire(meta);
     raise_active_format(meta);
     plan(meta)
 }
 
-/// Drops replicas that have left their groups: their nodes may delete them.
+/// Drops replicas that have left their groups and count towards no lease any more: their nodes may delete them.
 pub fn forget(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String> {
-    meta.topology.placed.retain(|placed| placed.stage == ReplicaStage::Active || !gone.contains(&placed.replica));
+    let is_needed =
+        |replica| !gone.contains(&replica) || meta.voters.as_ref().is_some_and(|voters| voters.contains(replica));
+    meta.topology.placed.retain(|placed| placed.stage == ReplicaStage::Active || is_needed(placed.replica));
     Ok(())
 }
 
@@ -259,7 +265,7 @@ impl PlacementController {
 
     /// Returns the leaving replicas that are safe to delete: a quorum of their group's new membership has flushed
     /// their removal (Raft §4).
-    pub fn gone(&mut self, meta: &Meta) -> BTreeSet<ReplicaId> {
+    fn gone(&mut self, meta: &Meta) -> BTreeSet<ReplicaId> {
         self.reports.retain(|node, _| meta.nodes.iter().any(|row| row.node == *node));
         let leaving = meta.topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving);
         let mut gone = BTreeSet::new();
@@ -298,7 +304,7 @@ impl PlacementController {
 
     /// Returns the nodes that have stopped reporting. A node is due to be replaced after `replace_after`, which starts
     /// again with each new meta leader.
-    pub fn absent(&mut self, meta: &Meta, now: Duration, replace_after: Duration) -> BTreeMap<NodeId, Absence> {
+    fn absent(&mut self, meta: &Meta, now: Duration, replace_after: Duration) -> BTreeMap<NodeId, Absence> {
         // Without any reports, the fault is more likely this node's.
         let Some(period) = self.reporting.filter(|period| is_fresh(period.last_at, now)) else {
             return meta.absent.clone();

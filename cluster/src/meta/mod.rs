@@ -20,7 +20,7 @@ pub use key::{DataKey, rewrap};
 pub use lease::{LEASE, lease};
 pub use update::{bootstrap, update};
 
-use crate::eviction::Rebuild;
+use crate::eviction::{Rebuild, Voters};
 use crate::group::{Group, Settled};
 use crate::topology::Topology;
 use crate::trust::rotation::Rotation;
@@ -105,12 +105,14 @@ pub struct Meta {
     pub absent: BTreeMap<NodeId, Absence>,
     /// The latest rebuild of each group that has ever lost its quorum.
     pub rebuilds: BTreeMap<GroupId, Rebuild>,
+    /// The replicas that count towards node leases, once they are recorded (P29).
+    pub voters: Option<Voters>,
 }
 
 impl std::fmt::Debug for Meta {
     /// Never shows the key.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Meta { topology, nodes, active, duties, removed, absent, rebuilds, .. } = self;
+        let Meta { topology, nodes, active, duties, removed, absent, rebuilds, voters, .. } = self;
         let mut shown = f.debug_struct("Meta");
         shown
             .field("topology", topology)
@@ -119,7 +121,8 @@ impl std::fmt::Debug for Meta {
             .field("duties", duties)
             .field("removed", removed)
             .field("absent", absent)
-            .field("rebuilds", rebuilds);
+            .field("rebuilds", rebuilds)
+            .field("voters", voters);
         shown.finish_non_exhaustive()
     }
 }
@@ -141,6 +144,7 @@ impl Meta {
             removed,
             absent,
             rebuilds,
+            voters: None,
         }
     }
 

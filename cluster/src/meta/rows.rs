@@ -25,6 +25,8 @@ const REMOVED: &str = "removed";
 /// Format 4 introduced this row and the next.
 const ABSENT: &str = "absent";
 const REBUILDS: &str = "rebuilds";
+/// Format 5 introduced this row.
+const VOTERS: &str = "voters";
 const NODE: &str = "node/";
 
 /// The layout version of all rows except a wrapped data key.
@@ -36,7 +38,8 @@ impl Meta {
     /// Encodes all of meta as rows.
     pub(super) fn rows(&self) -> Result<Rows, codec::CodecError> {
         // Destructure, so that a new field without a row does not compile.
-        let Meta { topology, nodes, data_key, backups, active, rotation, duties, removed, absent, rebuilds } = self;
+        let Meta { topology, nodes, data_key, backups, active, rotation, duties, removed, absent, rebuilds, voters } =
+            self;
         let mut rows = Rows::from([
             (TOPOLOGY.into(), row(topology)?),
             (DATA_KEY.into(), key_row(data_key)?),
@@ -60,6 +63,9 @@ impl Meta {
         if !rebuilds.is_empty() {
             rows.insert(REBUILDS.into(), row(rebuilds)?);
         }
+        if let Some(voters) = voters {
+            rows.insert(VOTERS.into(), row(voters)?);
+        }
         for node in nodes {
             rows.insert(node_key(node.node), row(node)?);
         }
@@ -70,7 +76,7 @@ impl Meta {
     pub(super) fn overwrite_ops(&self) -> Result<Vec<Op>, codec::CodecError> {
         let mut ops = vec![Op::DeleteRange { from: key(NODE.as_bytes()).into(), to: key(b"node0").into() }];
         ops.extend(
-            [BACKUPS, ROTATION, DUTIES, REMOVED, ABSENT, REBUILDS]
+            [BACKUPS, ROTATION, DUTIES, REMOVED, ABSENT, REBUILDS, VOTERS]
                 .map(|name| Op::Delete { key: key(name.as_bytes()).into() }),
         );
         ops.extend(self.rows()?.into_iter().map(|(name, row)| put(&name, row)));
@@ -94,6 +100,7 @@ impl Meta {
             removed: get(rows, REMOVED)?.unwrap_or_default(),
             absent: get(rows, ABSENT)?.unwrap_or_default(),
             rebuilds: get(rows, REBUILDS)?.unwrap_or_default(),
+            voters: get(rows, VOTERS)?,
         })
     }
 }
@@ -164,6 +171,7 @@ mod tests {
         meta.absent.insert(NodeId(3), super::super::Absence::Down);
         let rebuild = crate::eviction::Rebuild { number: 1, from: None, into: wire::ids::ReplicaId(2) };
         meta.rebuilds.insert(wire::ids::GroupId(1), rebuild);
+        meta.voters = Some(crate::eviction::Voters { current: [rebuild.into].into(), next: None });
         meta
     }
 

@@ -4,7 +4,8 @@
 //! while there is still space for deletes. A node whose disk is full also drops incoming entries, as long as its groups
 //! have a quorum without it. To Raft those are lost messages, and the node catches up when it has space again.
 
-use crate::topology::{ReplicaStage, Topology};
+use crate::meta::Meta;
+use crate::topology::{Placement, ReplicaStage};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -68,13 +69,13 @@ impl DiskPressure {
     }
 
     /// Records which nodes are full, and works out which groups have no quorum of live nodes without them.
-    pub fn learn(&self, nodes: BTreeSet<NodeId>, topology: &Topology, up: impl Fn(NodeId) -> bool) {
+    pub fn learn(&self, nodes: BTreeSet<NodeId>, meta: &Meta, up: impl Fn(NodeId) -> bool) {
         if nodes.is_empty() && !self.0.any.load(Ordering::Relaxed) {
             return;
         }
-        let on_full = topology.placed.iter().filter(|placed| nodes.contains(&placed.node));
+        let on_full = meta.topology.placed.iter().filter(|placed| nodes.contains(&placed.node));
         let replicas = on_full.map(|placed| placed.replica).collect();
-        let starved = starved(topology, &nodes, up);
+        let starved = starved(meta, &nodes, up);
         self.0.any.store(!nodes.is_empty(), Ordering::Relaxed);
         *self.others() = FullNodes { nodes, replicas, starved };
     }
@@ -111,17 +112,19 @@ impl DiskPressure {
 }
 
 /// Groups that have no quorum without the nodes in `full`.
-fn starved(topology: &Topology, full: &BTreeSet<NodeId>, up: impl Fn(NodeId) -> bool) -> BTreeSet<GroupId> {
+fn starved(meta: &Meta, full: &BTreeSet<NodeId>, up: impl Fn(NodeId) -> bool) -> BTreeSet<GroupId> {
+    let is_active = |placed: &Placement| placed.stage == ReplicaStage::Active;
+    let votes = |placed: &Placement| meta.voters.as_ref().is_none_or(|voters| voters.contains(placed.replica));
     let starves = |group: &GroupId| {
-        let holders: Vec<NodeId> = topology
-            .of(*group)
-            .filter(|placed| placed.stage == ReplicaStage::Active)
-            .map(|placed| placed.node)
-            .collect();
+        let placed = meta.topology.of(*group);
+        // A move to a node that is down does not finish, so the group goes on with the voters that it has.
+        let is_stalled = placed.clone().any(|placed| is_active(placed) && !votes(placed) && !up(placed.node));
+        let counted = placed.filter(|placed| if is_stalled { votes(placed) } else { is_active(placed) });
+        let holders: Vec<NodeId> = counted.map(|placed| placed.node).collect();
         let able = holders.iter().filter(|node| !full.contains(node) && up(**node)).count();
         holders.iter().any(|node| full.contains(node)) && able <= holders.len() / 2
     };
-    topology.all().filter(starves).collect()
+    meta.topology.all().filter(starves).collect()
 }
 
 #[cfg(test)]
@@ -140,10 +143,10 @@ mod tests {
         let (room, meta) = (DiskPressure::default(), meta(1));
         assert!(!room.refuses(GROUP) && room.accepts_entries(GROUP));
         room.found(DiskLevel::Full, 5);
-        room.learn(full(&[1]), &meta.topology, |_| true);
+        room.learn(full(&[1]), &meta, |_| true);
         assert!(room.refuses(GROUP));
         room.found(DiskLevel::Fine, 50);
-        room.learn(full(&[]), &meta.topology, |_| true);
+        room.learn(full(&[]), &meta, |_| true);
         assert!(!room.refuses(GROUP) && room.accepts_entries(GROUP) && room.full_nodes().is_empty());
     }
 
@@ -151,7 +154,7 @@ mod tests {
     fn one_full_node_of_three_takes_nothing_and_nobody_refuses_anything() {
         let (room, meta) = (DiskPressure::default(), meta(3));
         room.found(DiskLevel::Full, 5);
-        room.learn(full(&[2]), &meta.topology, |_| true);
+        room.learn(full(&[2]), &meta, |_| true);
         assert!(!room.refuses(GROUP) && !room.accepts_entries(GROUP));
         let on = |node| meta.topology.of(GROUP).find(|placed| placed.node == NodeId(node)).unwrap().replica;
         assert!(!room.may_lead(on(2)) && room.may_lead(on(1)));
@@ -162,7 +165,7 @@ mod tests {
         for (others, up) in [(vec![2, 3], vec![1, 2, 3]), (vec![2], vec![2, 3])] {
             let (room, meta) = (DiskPressure::default(), meta(3));
             room.found(DiskLevel::Full, 5);
-            room.learn(full(&others), &meta.topology, |node| up.contains(&node.0));
+            room.learn(full(&others), &meta, |node| up.contains(&node.0));
             assert!(room.refuses(GROUP) && room.accepts_entries(GROUP), "full {others:?}, up {up:?}");
             room.found(DiskLevel::Spent, 1);
             assert!(!room.accepts_entries(GROUP), "nothing is kept for anything any more");
@@ -170,9 +173,21 @@ mod tests {
     }
 
     #[test]
+    fn a_dead_learner_does_not_make_a_group_depend_on_a_full_node() {
+        let (room, mut meta) = (DiskPressure::default(), meta(3));
+        let current = meta.topology.placed.iter().map(|placed| placed.replica).collect();
+        meta.voters = Some(crate::eviction::Voters { current, next: None });
+        let moved = meta.topology.placed.iter_mut().find(|placed| placed.group == GROUP && placed.node == NodeId(3));
+        moved.unwrap().stage = ReplicaStage::Leaving;
+        meta.topology.place(GROUP, NodeId(4));
+        room.learn(full(&[1]), &meta, |node| node != NodeId(4));
+        assert!(!room.refuses(GROUP), "n2 and n3 are a quorum");
+    }
+
+    #[test]
     fn a_node_that_is_only_down_starves_nobody() {
         let (room, meta) = (DiskPressure::default(), meta(3));
-        room.learn(full(&[]), &meta.topology, |node| node == NodeId(1));
+        room.learn(full(&[]), &meta, |node| node == NodeId(1));
         assert!(!room.refuses(GROUP) && room.accepts_entries(GROUP));
     }
 }

@@ -36,6 +36,8 @@ pub trait Status: Send + Sync + 'static {
 const DEAD_AFTER: Duration = Duration::from_secs(2);
 /// Without a quorum for so long, calls are refused at once.
 const CUT_OFF: Duration = Duration::from_secs(1);
+/// A member that restarts waits this long for the meta group before it reports ready without it.
+const META_WAIT: Duration = Duration::from_secs(10);
 
 pub struct NodeStatus {
     pub cluster: ClusterId,
@@ -85,7 +87,7 @@ impl Status for NodeStatus {
             "groups": meta.topology.all().map(|group| self.group(&meta, group, &leaders)).collect::<Vec<_>>(),
             "tolerates_failures": self.tolerates(&meta, &alive),
             "advice": self.advice(&meta, &alive),
-            "cut_off": self.member.cut_off(CUT_OFF),
+            "cut_off": self.member.is_isolated(CUT_OFF),
             "clock": self.member.clock().describe(),
             "stopping": self.member.is_stopping(),
             "paused": meta.backups.paused,
@@ -118,10 +120,12 @@ impl Status for NodeStatus {
                      start this one with --join and a new address"
                 ));
             }
+            Err(RegistrationBlocker::For(_))
+                if meta.node(self.node).is_some() && !self.member.reaches(GroupId::META, META_WAIT) => {}
             Err(RegistrationBlocker::For(why)) => return Err(format!("this node is not registered yet: {why}")),
             Err(RegistrationBlocker::Refused(why)) => return Err(format!("this node was refused: {why}")),
         }
-        if self.member.cut_off(CUT_OFF) || !self.member.has_lease() {
+        if self.member.is_isolated(CUT_OFF) {
             let alive = self.alive(&meta);
             let missing = meta.nodes.iter().filter(|row| !alive.contains(&row.node));
             let missing: Vec<_> = missing.map(|row| format!("{} at {}", row.node, row.listen)).collect();
@@ -132,7 +136,13 @@ impl Status for NodeStatus {
             return Err(format!("this node is still taking over the replicas of {former}; see commons moves"));
         }
         let here = |group: &&GroupId| self.slots.get(group).is_some_and(|slot| slot.get().is_some());
-        match self.handles.keys().filter(here).find(|group| self.handles[group].leader().is_none()) {
+        // A group that has lost its quorum, or has removed this replica, must not take the node out of service.
+        let expects_leader = |group: GroupId| {
+            meta.topology.of(group).any(|placed| placed.node == self.node && placed.stage == ReplicaStage::Active)
+                && self.member.reaches(group, CUT_OFF)
+        };
+        let mut leaderless = self.handles.keys().filter(here).filter(|group| self.handles[group].leader().is_none());
+        match leaderless.find(|group| expects_leader(**group)) {
             Some(group) => Err(format!("{group} has no leader yet")),
             None if !self.member.clock().serves() => {
                 Err("this node's clock has not been compared with another's yet".into())

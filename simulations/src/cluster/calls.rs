@@ -5,10 +5,14 @@ use super::network::Arrival;
 use super::tasks::{Caller, ClientEvent, PeerResponse, TaskOutput};
 use super::world::{Event, MS, Step, World};
 use actors::peers::PeerError;
+use cluster::contact::{Contact, CutOff};
+use cluster::group::Group;
+use std::collections::BTreeMap;
+use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use wire::Error;
-use wire::ids::{Incarnation, NodeId};
+use wire::ids::{GroupId, Incarnation, NodeId};
 
 /// The longest until a broken connection is noticed.
 const NOTICED_MS: u64 = 1_500;
@@ -50,16 +54,28 @@ impl World {
     /// Updates the router's view of the cluster, as the node's membership logic would.
     pub(super) fn stand(&mut self, machine: usize) {
         let at = &self.machines[machine];
-        let (Some(life), Some(meta)) = (&at.life, &at.meta) else { return };
+        let Some(life) = &at.life else { return };
         let Some(tasks) = &life.tasks else { return };
-        let heard = |node: &NodeId| {
-            let there = self.book.get(node).and_then(|there| life.member.heard.get(there));
-            Some(*node) == at.node || there.is_some_and(|heard| self.now <= heard + CUT_OFF_MS * MS)
-        };
-        let up = meta.nodes.iter().filter(|row| heard(&row.node)).count();
-        tasks.standing.cut_off.store(up * 2 <= meta.nodes.len(), Ordering::Relaxed);
+        *tasks.standing.cut_off.lock().unwrap_or_else(PoisonError::into_inner) = self.cut_off_groups(machine);
         tasks.standing.clock_off.store(!life.compared.standing.serves(), Ordering::Relaxed);
         tasks.standing.agreed_ns.store(life.compared.agreed.map_or(0, |wall| wall.ns(self.now)), Ordering::Relaxed);
+    }
+
+    /// Returns the groups that a machine cannot use (P22).
+    pub(super) fn cut_off_groups(&self, machine: usize) -> BTreeMap<GroupId, CutOff> {
+        let at = &self.machines[machine];
+        let (Some(life), Some(meta)) = (&at.life, &at.meta) else { return BTreeMap::new() };
+        let hears = |node: NodeId| {
+            let there = self.book.get(&node).and_then(|there| life.member.heard.get(there));
+            Some(node) == at.node || there.is_some_and(|heard| self.now <= heard + CUT_OFF_MS * MS)
+        };
+        let contact = Contact {
+            meta,
+            hears: &hears,
+            leader: &|group| life.handles.get(&group)?.leader(),
+            has_lease: &|| life.lease.is_held(self.clock()),
+        };
+        meta.topology.all().filter_map(|group| Some((group, contact.cut_off(group)?))).collect()
     }
 
     /// A node that knows its cluster has a router.

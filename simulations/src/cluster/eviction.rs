@@ -22,9 +22,12 @@ impl World {
     }
 
     pub(super) fn renew_lease(&mut self, machine: usize) {
-        let Some(meta) = self.machines[machine].meta.clone() else {
+        let Some(mut meta) = self.machines[machine].meta.clone() else {
             return;
         };
+        if self.lacks(RecoveryMutant::CountLearners) {
+            Arc::make_mut(&mut meta).voters = None;
+        }
         let (me, now) = (self.row(machine).node, self.clock());
         let has_rule = !self.lacks(RecoveryMutant::NoLease);
         let life = self.living(machine);

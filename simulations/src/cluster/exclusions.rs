@@ -56,7 +56,7 @@ impl World {
             let heard = self.book.get(&node).and_then(|there| life.member.heard.get(there));
             node == me || heard.is_some_and(|heard| now <= heard + UP_MS * MS)
         };
-        room.learn(full, &meta.topology, up);
+        room.learn(full, &meta, up);
     }
 
     /// Shuts a process down gracefully, transferring its leaderships first.

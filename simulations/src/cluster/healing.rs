@@ -6,10 +6,12 @@ use super::faults::resize;
 use super::machine::Machine;
 use super::operator::DOWN_MS_MAX;
 use super::world::{MS, World};
+use cluster::eviction::Voters;
 use cluster::group::Group;
 use cluster::meta::{DesiredState, Meta, controller};
 use cluster::topology::ReplicaStage;
 use storage::state::{Order, View};
+use wire::Format;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
 /// Virtual time in which every group answers, and in which all is at rest after that.
@@ -146,6 +148,10 @@ impl World {
         let mut after = newest.clone();
         if controller::plan(&mut after).is_err() || after != *newest {
             return Some("not everything is where it should be".into());
+        }
+        let placed = newest.topology.placed.iter().map(|placed| placed.replica).collect();
+        if newest.active >= Format::V5 && newest.voters != Some(Voters { current: placed, next: None }) {
+            return Some(format!("the recorded voters are {:?} of {:?}", newest.voters, newest.topology.placed));
         }
         for (number, machine) in self.members() {
             let Some(life) = &machine.life else { return Some(format!("machine {number} is no node")) };

@@ -97,6 +97,9 @@ impl World {
             self.end(machine);
             return Ok(());
         }
+        if self.dies_while_joining(machine) {
+            return Ok(());
+        }
         self.stand(machine);
         self.begin_router(machine);
         self.weigh(machine);

@@ -8,7 +8,7 @@ use crate::invariants::who_may_lead;
 use cluster::consensus::Input;
 use cluster::group::Group;
 use cluster::meta::request::{MetaRequest, MetaResponse};
-use cluster::meta::{DataKey, Meta, MetaError, absence, accepts_reports, bootstrap, controller, desired_state, update};
+use cluster::meta::{DataKey, Meta, MetaError, accepts_reports, bootstrap, controller, desired_state, update};
 use cluster::topology::Topology;
 use std::future::Future;
 use std::pin::Pin;
@@ -176,18 +176,16 @@ impl World {
         let Some(meta) = self.machines[machine].meta.clone().filter(|_| self.leads_meta(machine)) else {
             return Ok(());
         };
-        let gone = self.living(machine).member.controller.gone(&meta);
-        let (now, replace_after, ignores) =
-            (self.clock(), self.replace_after, self.lacks(RecoveryMutant::IgnoreAbsence));
-        let mut absent = self.living(machine).member.controller.absent(&meta, now, replace_after);
-        absent.retain(|_, _| !ignores);
+        let (now, replace_after) = (self.clock(), self.replace_after);
+        let mut observed = self.living(machine).member.controller.observe(&meta, now, replace_after);
+        observed.absent.retain(|_, _| !self.lacks(RecoveryMutant::IgnoreAbsence));
+        observed.cancelled.retain(|_, _| !self.lacks(RecoveryMutant::KeepDeadMoves));
         let hasty = self.plan.has(Mutant::RetireAtOnce);
         let turn = move |meta: &mut Meta| {
             if hasty {
                 retire_at_once(meta);
             }
-            absence::record(meta, &absent);
-            controller::reconcile(meta, &gone)
+            observed.apply(meta)
         };
         let mut after = (*meta).clone();
         let changed = turn(&mut after);

@@ -13,6 +13,7 @@ mod calls;
 mod checkers;
 mod clients;
 mod clocks;
+mod deaths;
 mod disks;
 mod eviction;
 mod exclusions;

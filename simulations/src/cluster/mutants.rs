@@ -54,6 +54,10 @@ pub enum RecoveryMutant {
     ReuseMessageNumbers,
     /// Placement does not know which nodes are down (P30).
     IgnoreAbsence,
+    /// Learners count towards node leases (P29).
+    CountLearners,
+    /// A move to a node that is down and being removed is never cancelled (P30).
+    KeepDeadMoves,
 }
 
 /// Whatever is on them, nodes that are to leave are nodes no more.

@@ -13,6 +13,7 @@ use actors::peers::{PeerError, Peers};
 use actors::router::{GroupEntry, Router};
 use actors::shard::Mutants;
 use bytes::Bytes;
+use cluster::contact::CutOff;
 use cluster::meta::Meta;
 use cluster::runtime::DiskPressure;
 use futures::future::BoxFuture;
@@ -92,7 +93,7 @@ pub struct Tasks {
 /// The node's view of the cluster, as its membership logic reports it.
 #[derive(Default)]
 pub struct ClusterView {
-    pub cut_off: AtomicBool,
+    pub cut_off: Mutex<BTreeMap<GroupId, CutOff>>,
     pub clock_off: AtomicBool,
     /// 0 until its clock is agreed with.
     pub agreed_ns: AtomicI64,
@@ -298,8 +299,8 @@ impl Peers for SimulatedPeers {
         })
     }
 
-    fn cut_off(&self) -> bool {
-        self.standing.cut_off.load(Ordering::Relaxed)
+    fn cut_off(&self, group: GroupId) -> Option<CutOff> {
+        self.standing.cut_off.lock().unwrap_or_else(PoisonError::into_inner).get(&group).copied()
     }
 
     fn clock_off(&self) -> Option<Error> {

@@ -40,6 +40,8 @@ pub enum Event {
     /// Something comes back to a client of a service.
     Back(u64, ClientEvent),
     Fault(Fault),
+    /// The operator removes a node that has died.
+    RemoveDead(NodeId),
 }
 
 /// What a process does.
@@ -175,6 +177,10 @@ pub struct World {
     pub(super) recovery_mutant: Option<super::RecoveryMutant>,
     /// How long a node is down before its replicas are rebuilt on other nodes.
     pub(super) replace_after: Duration,
+    /// The chance in a thousand that a node dies for good at a beat while it waits for its first snapshots.
+    pub(super) death_pm: u64,
+    /// How many nodes have died for good.
+    pub(super) deaths: u64,
 }
 
 impl World {
@@ -206,6 +212,8 @@ impl World {
             recovery_mutant: None,
             // A third of the random runs replace nodes during their faults.
             replace_after: Duration::from_secs(if plan.faulty_ms > 0 && plan.seed % 3 == 1 { 3 } else { 600 }),
+            death_pm: if plan.seed % 4 == 2 { 200 } else { 0 },
+            deaths: 0,
             plan,
         }
     }
@@ -319,6 +327,7 @@ impl World {
             Event::Client(client) => self.client_step(client)?,
             Event::Back(visit, what) => self.back(visit, what)?,
             Event::Fault(fault) => self.strike(fault)?,
+            Event::RemoveDead(node) => self.remove_dead(node),
         }
         Ok(())
     }

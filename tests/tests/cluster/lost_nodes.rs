@@ -42,6 +42,19 @@ async fn has_every_key(http: &Http) -> Result<()> {
     Ok(())
 }
 
+/// Like [`has_every_key`], but repeats a read that gets 503. With no voter to spare, a short pause of one node causes that.
+async fn keeps_every_key(http: &Http) -> Result<()> {
+    for n in 0..KEYS {
+        let read = || async {
+            let reply = http.call("/v1/cache/Get", &json!({"key": format!("k{n}")})).await?;
+            Ok((reply.code != 503).then_some(reply))
+        };
+        let found = wait::until("a read with a quorum", SOON, read).await?.done()?;
+        ensure!(found["value"] == *n.to_string(), "k{n} is {found}");
+    }
+    Ok(())
+}
+
 /// Loses two of five nodes and follows the doctor's advice. Returns whether the meta group lost its quorum.
 async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
     let groups = cluster.status(0).await?["groups"].clone();
@@ -81,7 +94,7 @@ async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
     cluster.at_rest(SOON).await?;
     // The rebuilt groups tolerate a failure again.
     cluster.nodes[survivor].kill()?;
-    if let Err(why) = has_every_key(&cluster.https(1)[0]).await {
+    if let Err(why) = keeps_every_key(&cluster.https(1)[0]).await {
         let kept = cluster.keep("lost-pair").await?;
         return Err(why.context(format!("after a third node was killed; the logs are in {}", kept.display())));
     }

@@ -18,6 +18,7 @@ mod leaving;
 mod links;
 mod live_queries;
 mod lost_nodes;
+mod membership;
 mod observe;
 mod operate;
 mod photos;

@@ -10,6 +10,7 @@ use crate::peers::{PeerError, Peers};
 use crate::router::{GroupEntry, IdleConfig, Router};
 use crate::test_service;
 use bytes::Bytes;
+use cluster::contact::CutOff;
 use cluster::entry::Entry;
 use cluster::group::{Done, Group, NotLeading, ReadDone, Settled};
 use cluster::meta::Meta;
@@ -51,6 +52,7 @@ pub struct ClusterState {
     /// Nodes whose replicas know no leader.
     blind: BTreeSet<NodeId>,
     cut_off: BTreeSet<NodeId>,
+    pub without_quorum: BTreeSet<GroupId>,
     /// Nodes whose replicas are far behind, and the reads that wait for them.
     pub behind: BTreeMap<NodeId, Vec<ReadDone>>,
     /// Nodes whose clocks are off.
@@ -172,8 +174,10 @@ impl Peers for TestPeers {
         off.then(|| wire::error::reasons::CLOCK_OFF.refuse("10.0 s ahead"))
     }
 
-    fn cut_off(&self) -> bool {
-        self.state.lock().unwrap().cut_off.contains(&self.me)
+    fn cut_off(&self, group: GroupId) -> Option<CutOff> {
+        let state = self.state.lock().unwrap();
+        let of_group = state.without_quorum.contains(&group).then_some(CutOff::Group);
+        state.cut_off.contains(&self.me).then_some(CutOff::Node).or(of_group)
     }
 }
 

@@ -61,6 +61,31 @@ async fn p9_a_caller_that_times_out_learns_that_it_ran_and_gets_the_reply_later(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn p9_a_call_without_a_request_id_gets_its_reply_from_the_next_leader() {
+    let cluster = Cluster::start().await;
+    let topology = cluster.routers[&1].meta().topology.clone();
+    let of = |entity: &str| topology.group_of("alice", "kit", entity);
+    let mut payers = (0..).map(|n| format!("a{n}")).filter(|name| of(name) != of("full") && of(name) != of("b"));
+    // The call enters at the old leader or at a third node, and its saga succeeds or is undone.
+    for (entry, to) in [(1, "b"), (3, "full")] {
+        let from = payers.next().unwrap();
+        cluster.lead(1);
+        cluster.at(1, bump(&from, 10)).await.unwrap();
+        cluster.lead_some(0, |group| group == of(to));
+        let move_leader = async {
+            while cluster.count(1, &from).await == 10 {}
+            cluster.lead(2);
+        };
+        let (reply, ()) = tokio::join!(cluster.at(entry, give(&from, to, 4)), move_leader);
+        match to {
+            "b" => assert_eq!((reply.unwrap().count, cluster.count(1, &from).await), (6, 6)),
+            _ => assert_eq!((reply.unwrap_err().is(&DENIED), cluster.count(1, &from).await), (true, 10)),
+        }
+    }
+    assert_eq!(cluster.count(1, "b").await, 4);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p7_batches_that_are_lost_or_duplicated_between_nodes_are_taken_once() {
     let cluster = Cluster::start().await;
     let names: Vec<String> = (0..12).map(|n| format!("e{n}")).collect();

@@ -34,6 +34,19 @@ async fn p22_a_node_cut_off_refuses_at_once_and_sends_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn p22_a_group_without_a_quorum_is_named_and_stops_no_other() {
+    let cluster = Cluster::start().await;
+    let topology = cluster.routers[&1].meta().topology.clone();
+    let of = |entity: &str| topology.group_of("alice", "kit", entity);
+    let other = (0..).map(|n| format!("e{n}")).find(|name| of(name) != of("lost")).unwrap();
+    cluster.state.lock().unwrap().without_quorum = [wire::ids::GroupId::META, of("lost")].into();
+    let error = cluster.at(2, bump("lost", 1)).await.unwrap_err();
+    assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::NotRun, "{error:?}");
+    assert!(error.detail.contains(&format!("group {};", of("lost").0)), "{error:?}");
+    assert_eq!(cluster.at(2, bump(&other, 1)).await.unwrap().count, 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p22_stale_reads_are_answered_and_marked() {
     let cluster = Cluster::start().await;
     for n in 0..20 {

@@ -5,6 +5,7 @@ use crate::bootstrap::formation;
 use actors::peers::{PeerError, Peers};
 use actors::router::Router;
 use bytes::Bytes;
+use cluster::contact::CutOff;
 use cluster::member::{Member, kind};
 use cluster::runtime::{LoopDriver, Receiver, messages};
 use cluster::skew::SkewStatus;
@@ -122,8 +123,8 @@ impl Peers for PeerClient {
         })
     }
 
-    fn cut_off(&self) -> bool {
-        self.member.cut_off(CUT_OFF)
+    fn cut_off(&self, group: GroupId) -> Option<CutOff> {
+        self.member.cut_off(group, CUT_OFF)
     }
 
     fn clock_off(&self) -> Option<Error> {

@@ -8,7 +8,7 @@ use cluster::transport::{self, Me};
 use cluster::trust::Keyring;
 use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
-use wire::ids::ClusterId;
+use wire::ids::{ClusterId, GroupId};
 
 const EVERY: Duration = Duration::from_secs(2);
 
@@ -18,7 +18,7 @@ pub async fn watch(member: Member, cluster: ClusterId, addresses: Vec<String>, k
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while !addresses.is_empty() && !member.is_stopping() {
         ticker.tick().await;
-        if member.registered().borrow().is_ok() && !member.cut_off(EVERY) {
+        if member.registered().borrow().is_ok() && member.reaches(GroupId::META, EVERY) {
             continue;
         }
         for address in &addresses {

@@ -6,6 +6,7 @@ mod clock_lead;
 mod clocks;
 #[cfg(feature = "long-tests")]
 mod counts;
+mod deaths;
 mod determinism;
 mod directed;
 mod disks;
@@ -15,6 +16,7 @@ mod lost_messages;
 mod lost_nodes;
 mod mutants;
 mod old_disks;
+mod planned_moves;
 mod replacement;
 mod seeds;
 mod yields;

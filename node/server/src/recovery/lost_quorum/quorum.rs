@@ -72,6 +72,7 @@ mod tests {
             removed,
             absent: BTreeMap::new(),
             rebuilds: BTreeMap::new(),
+            voters: None,
         }
     }
 

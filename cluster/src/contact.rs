@@ -1,0 +1,55 @@
+//! Decides which groups a node can still use, from the nodes that it hears (P22).
+//!
+//! Each group is judged by itself, so a group that has lost its quorum stops no other. That includes the meta group.
+
+use crate::eviction::Electorates;
+use crate::meta::Meta;
+use crate::topology::Placement;
+use std::collections::BTreeSet;
+use wire::ids::{GroupId, NodeId, ReplicaId};
+
+/// Why a node cannot use a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CutOff {
+    /// It hears too few of the group's voters, and can still use other groups.
+    Group,
+    /// It hears too few nodes to use any group, or to renew its lease (P29).
+    Node,
+}
+
+/// What a node knows about its contact with the others.
+pub struct Contact<'a> {
+    pub meta: &'a Meta,
+    /// Whether a node was heard recently. A node always hears itself.
+    pub hears: &'a dyn Fn(NodeId) -> bool,
+    /// The leader of a group, as far as the local replica knows.
+    pub leader: &'a dyn Fn(GroupId) -> Option<ReplicaId>,
+    pub has_lease: &'a dyn Fn() -> bool,
+}
+
+impl Contact<'_> {
+    /// Whether the node hears the group's leader, or enough replicas to elect one. Meta records voters a moment late, so
+    /// a majority of all placed replicas is enough too.
+    pub fn reaches(&self, group: GroupId) -> bool {
+        let topology = &self.meta.topology;
+        let hears_most = |counts: &dyn Fn(&&Placement) -> bool| {
+            let counted = topology.of(group).filter(|placed| counts(placed));
+            counted.clone().filter(|placed| (self.hears)(placed.node)).count() * 2 > counted.count()
+        };
+        let mut recorded = self.meta.voters.iter().flat_map(|voters| voters.sets());
+        (self.leader)(group).and_then(|replica| topology.node_of(group, replica)).is_some_and(self.hears)
+            || hears_most(&|_| true)
+            || recorded.any(|set| hears_most(&|placed| set.contains(&placed.replica)))
+    }
+
+    /// Returns why calls to the group cannot succeed through this node, if they cannot.
+    pub fn cut_off(&self, group: GroupId) -> Option<CutOff> {
+        let can_renew = || Electorates::of(self.meta, &BTreeSet::new()).prevails(self.hears);
+        if self.reaches(group) {
+            // A node that has just started is about to get its lease.
+            return (!(self.has_lease)() && !can_renew()).then_some(CutOff::Node);
+        }
+        let reaches_any = self.meta.topology.owners().any(|other| self.reaches(other));
+        Some(if reaches_any && can_renew() { CutOff::Group } else { CutOff::Node })
+    }
+}

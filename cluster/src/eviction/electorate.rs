@@ -1,0 +1,163 @@
+//! Decides which sets of nodes can renew each other's leases (P29).
+//!
+//! The *electorate* is the set of replicas that count towards a lease. It follows the groups' voters, so that a learner
+//! which dies stops nobody. Nodes learn of a new electorate at different times, so it changes in two steps, like a
+//! joint configuration in Raft. While meta lists both, a lease needs both and an eviction must be safe under both. The
+//! old one is dropped when no set of nodes can hold leases without having heard of the new one.
+
+use super::is_majority;
+use crate::consensus::Conf;
+use crate::meta::Meta;
+use crate::topology::Placement;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use wire::Format;
+use wire::ids::{GroupId, NodeId, ReplicaId};
+
+/// An electorate on no more nodes than this uses no leases. Its survivors are either a quorum or a single node.
+const SMALL_CLUSTER: usize = 3;
+
+/// Meta's record of the electorate. Without it, as before format 5, every placed replica counts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Voters {
+    pub current: BTreeSet<ReplicaId>,
+    pub next: Option<NextVoters>,
+}
+
+/// The electorate that is about to replace the current one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NextVoters {
+    pub replicas: BTreeSet<ReplicaId>,
+    /// The first version of meta that lists it.
+    pub since: u64,
+}
+
+impl Voters {
+    /// Returns the current electorate, and the next one if there is any.
+    pub fn sets(&self) -> impl Iterator<Item = &BTreeSet<ReplicaId>> {
+        [&self.current].into_iter().chain(self.next.as_ref().map(|next| &next.replicas))
+    }
+
+    /// Whether the replica is in either electorate.
+    pub fn contains(&self, replica: ReplicaId) -> bool {
+        self.sets().any(|set| set.contains(&replica))
+    }
+}
+
+/// Moves meta's electorate towards the memberships in `confs`, which the groups' leaders have reported. `running` has
+/// the nodes that reported recently, each with its version of meta.
+pub fn record_voters(meta: &mut Meta, confs: &BTreeMap<GroupId, Conf>, running: &BTreeMap<NodeId, u64>) {
+    if meta.active < Format::V5 {
+        return;
+    }
+    let all = || meta.topology.placed.iter().map(|placed| placed.replica).collect();
+    let mut voters = meta.voters.clone().unwrap_or_else(|| Voters { current: all(), next: None });
+    let finish = |voters: &mut Voters| {
+        let is_acknowledged = |next: &mut NextVoters| {
+            let knows = |node| running.get(&node).is_some_and(|version| *version >= next.since);
+            can_replace(meta, &voters.current, &next.replicas, knows)
+        };
+        if let Some(next) = voters.next.take_if(is_acknowledged) {
+            voters.current = next.replicas;
+        }
+    };
+    finish(&mut voters);
+    // A change is begun, or kept, only if the running nodes can finish it.
+    let is_possible =
+        |next: &NextVoters| can_replace(meta, &voters.current, &next.replicas, |node| running.contains_key(&node));
+    let wanted = NextVoters { replicas: reported_voters(meta, &voters.current, confs), since: meta.version() + 1 };
+    let wanted = Some(wanted).filter(|wanted| wanted.replicas != voters.current);
+    voters.next = voters.next.clone().into_iter().chain(wanted).find(is_possible);
+    finish(&mut voters);
+    meta.voters = Some(voters);
+}
+
+/// Returns the voters of all groups. A group without a leader, or in a joint configuration, keeps those in `current`.
+fn reported_voters(meta: &Meta, current: &BTreeSet<ReplicaId>, confs: &BTreeMap<GroupId, Conf>) -> BTreeSet<ReplicaId> {
+    let votes = |placed: &&Placement| match confs.get(&placed.group).filter(|conf| conf.voters_outgoing.is_empty()) {
+        Some(conf) => conf.votes(placed.replica),
+        None => current.contains(&placed.replica),
+    };
+    meta.topology.placed.iter().filter(votes).map(|placed| placed.replica).collect()
+}
+
+/// Whether `old` may be dropped once the nodes of a set have saved `new`. They must keep their leases, and the
+/// other nodes must be unable to renew theirs or, if `old` asks for none, unable to run any group.
+fn can_replace(
+    meta: &Meta,
+    old: &BTreeSet<ReplicaId>,
+    new: &BTreeSet<ReplicaId>,
+    is_in: impl Fn(NodeId) -> bool + Copy,
+) -> bool {
+    let (old, new) = (Electorate::of_set(meta, old), Electorate::of_set(meta, new));
+    match old.uses_leases {
+        true => old.prevails(is_in) && new.prevails(is_in),
+        false => !new.uses_leases || new.holds_all(is_in),
+    }
+}
+
+/// The electorates that are in force: one, or two during a change.
+pub(crate) struct Electorates(Vec<Electorate>);
+
+impl Electorates {
+    pub(crate) fn of(meta: &Meta, evicted: &BTreeSet<NodeId>) -> Electorates {
+        let of = |set: Option<&BTreeSet<ReplicaId>>| {
+            let is_listed = |placed: &Placement| set.is_none_or(|set| set.contains(&placed.replica));
+            Electorate::of(meta, |placed| is_listed(placed) && !evicted.contains(&placed.node))
+        };
+        Electorates(match &meta.voters {
+            Some(voters) => voters.sets().map(Some).map(of).collect(),
+            None => vec![of(None)],
+        })
+    }
+
+    /// Whether the nodes of a set can renew each other's leases. Where leases are used, two disjoint sets never can.
+    pub(crate) fn prevails(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
+        self.0.iter().all(|electorate| electorate.prevails(is_in))
+    }
+
+    /// Whether they could do so with an older or a newer version of meta.
+    pub(super) fn may_prevail(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
+        self.0.iter().any(|electorate| electorate.prevails(is_in))
+    }
+
+    /// Whether they hold a majority of any group.
+    pub(super) fn holds_any(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
+        self.0.iter().flat_map(|electorate| electorate.groups.values()).any(|nodes| is_majority(nodes, is_in))
+    }
+}
+
+/// The nodes that hold the replicas of one electorate.
+struct Electorate {
+    nodes: Vec<NodeId>,
+    groups: BTreeMap<GroupId, Vec<NodeId>>,
+    uses_leases: bool,
+}
+
+impl Electorate {
+    fn of(meta: &Meta, counts: impl Fn(&Placement) -> bool) -> Electorate {
+        let mut groups: BTreeMap<GroupId, Vec<NodeId>> = BTreeMap::new();
+        for placed in meta.topology.placed.iter().filter(|placed| counts(placed)) {
+            groups.entry(placed.group).or_default().push(placed.node);
+        }
+        let nodes: BTreeSet<NodeId> = groups.values().flatten().copied().collect();
+        let is_large = nodes.len() > SMALL_CLUSTER.max(meta.topology.replication.into());
+        Electorate { nodes: nodes.into_iter().collect(), groups, uses_leases: is_large && meta.active >= Format::V4 }
+    }
+
+    fn of_set(meta: &Meta, replicas: &BTreeSet<ReplicaId>) -> Electorate {
+        Electorate::of(meta, |placed| replicas.contains(&placed.replica))
+    }
+
+    fn holds_all(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
+        self.groups.values().all(|nodes| is_majority(nodes, is_in))
+    }
+
+    /// A majority of the nodes is enough, unless the others hold a majority of every group. Those others must keep
+    /// running, as when the largest of three zones fails.
+    fn prevails(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
+        !self.uses_leases
+            || self.holds_all(is_in)
+            || (is_majority(&self.nodes, is_in) && !self.holds_all(|node| !is_in(node)))
+    }
+}

@@ -1,0 +1,94 @@
+//! One round of the placement controller: what it concludes from the nodes' reports, and how that changes meta.
+
+use super::{PlacementController, reconcile};
+use crate::consensus::Conf;
+use crate::eviction::record_voters;
+use crate::meta::Meta;
+use crate::meta::absence::{self, Absence};
+use crate::meta::request::{GroupReport, Report};
+use crate::topology::{Placement, ReplicaStage};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use wire::ids::{GroupId, Index, NodeId, ReplicaId};
+
+/// The controller's conclusions at one moment.
+pub struct Observed {
+    /// The nodes that have stopped reporting.
+    pub absent: BTreeMap<NodeId, Absence>,
+    /// The new stages of the replicas whose moves are cancelled.
+    pub cancelled: BTreeMap<ReplicaId, ReplicaStage>,
+    /// The version of meta for which `cancelled` holds.
+    version: u64,
+    /// The leaving replicas that are safe to delete.
+    gone: BTreeSet<ReplicaId>,
+    /// The membership of each group that has a leader.
+    confs: BTreeMap<GroupId, Conf>,
+    /// The nodes that reported recently, each with its version of meta.
+    running: BTreeMap<NodeId, u64>,
+}
+
+impl PlacementController {
+    /// Draws the conclusions from the reports so far. A node is replaced after it has been down for `replace_after`.
+    pub fn observe(&mut self, meta: &Meta, now: Duration, replace_after: Duration) -> Observed {
+        let (gone, absent) = (self.gone(meta), self.absent(meta, now, replace_after));
+        let reports: BTreeMap<NodeId, &Report> = self.fresh_reports(now).map(|report| (report.node, report)).collect();
+        let replicas = reports.values().flat_map(|report| &report.groups);
+        let mut leaders: Vec<&GroupReport> = replicas.filter(|replica| replica.leads.is_some()).collect();
+        // Of two leaders of one group, the one with the higher term stays in the map.
+        leaders.sort_by_key(|leader| leader.term);
+        let confs: BTreeMap<GroupId, Conf> =
+            leaders.into_iter().filter_map(|leader| Some((leader.group, leader.leads.clone()?))).collect();
+        let cancel = |(group, conf): (&GroupId, &Conf)| cancel_moves(meta, *group, conf, &absent, &reports);
+        let cancelled = confs.iter().flat_map(cancel).collect();
+        let running = reports.values().map(|report| (report.node, report.version)).collect();
+        Observed { absent, cancelled, version: meta.version(), gone, confs, running }
+    }
+}
+
+impl Observed {
+    /// Records the conclusions in meta, and brings the placement in line with them.
+    pub fn apply(&self, meta: &mut Meta) -> Result<(), String> {
+        absence::record(meta, &self.absent);
+        record_voters(meta, &self.confs, &self.running);
+        if meta.version() == self.version {
+            for placed in &mut meta.topology.placed {
+                placed.stage = self.cancelled.get(&placed.replica).copied().unwrap_or(placed.stage);
+            }
+        }
+        reconcile(meta, &self.gone)
+    }
+}
+
+/// Cancels a group's moves to nodes that are down and take no more replicas, and returns the new stages.
+///
+/// Placement cannot do this by itself when it wants the replica back on the node that it is leaving: it waits for the
+/// old replica to go, and that one waits for the dead learner. The old replica stays if it still votes, so the group
+/// never has fewer voters and nothing is copied.
+fn cancel_moves(
+    meta: &Meta,
+    group: GroupId,
+    conf: &Conf,
+    absent: &BTreeMap<NodeId, Absence>,
+    reports: &BTreeMap<NodeId, &Report>,
+) -> Vec<(ReplicaId, ReplicaStage)> {
+    let placed = || meta.topology.of(group);
+    // An older report could be from before its node lost its disk, or from before the leader heard of the move.
+    let current_report = |node| reports.get(&node).filter(|report| report.version == meta.version());
+    let is_known = |placed: &Placement| absent.contains_key(&placed.node) || current_report(placed.node).is_some();
+    if !conf.voters_outgoing.is_empty() || !placed().all(is_known) {
+        return Vec::new();
+    }
+    let can_stay = |old: &&Placement| {
+        let is_intact = |replica: &GroupReport| replica.replica == old.replica && replica.applied > Index(0);
+        conf.votes(old.replica)
+            && meta.takes_replicas(old.node)
+            && placed().filter(|other| other.node == old.node).all(|other| other.stage == ReplicaStage::Leaving)
+            && current_report(old.node).is_some_and(|report| report.groups.iter().any(is_intact))
+    };
+    let is_dead = |new: &&Placement| {
+        new.stage == ReplicaStage::Active && absent.contains_key(&new.node) && !meta.takes_replicas(new.node)
+    };
+    let dead_learners = placed().filter(is_dead).filter(|new| !conf.votes(new.replica)).count();
+    let staying = placed().filter(can_stay).take(dead_learners).map(|old| (old.replica, ReplicaStage::Active));
+    placed().filter(is_dead).map(|new| (new.replica, ReplicaStage::Leaving)).chain(staying).collect()
+}
