@@ -52,6 +52,8 @@ pub(crate) enum PeerRequest {
     Table(GroupsRequest),
     /// Takes one step through an account's rows. The flag says whether the step writes.
     AccountData(bool, GroupsRequest),
+    /// Takes one step of an audit, since format 5. The flag says whether the step writes.
+    Audit(bool, GroupsRequest),
 }
 
 /// A publish-subscribe topic. Topics are separate for each account and bus.
@@ -153,6 +155,7 @@ pub(crate) enum GroupResult {
     /// The named messages that were still parked.
     Unparked(Vec<ParkedId>),
     AccountData(AccountStep),
+    Audit(AuditStep),
 }
 
 impl GroupResult {
@@ -232,6 +235,14 @@ impl AccountStep {
     pub(crate) fn total_rows(&self) -> u64 {
         self.counted.values().map(|(rows, _)| rows).sum()
     }
+}
+
+/// The keys and values that one step of an audit has read.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct AuditStep {
+    pub rows: Vec<(Bytes, Bytes)>,
+    /// The key at which the next step begins.
+    pub next: Option<Bytes>,
 }
 
 /// Encodes a request or response. A failure is a bug in this binary, and is reported as `not_run`.

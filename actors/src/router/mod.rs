@@ -13,6 +13,7 @@
 //! A call takes at most one hop: [`serve`] answers other nodes' requests and never forwards them.
 
 mod admission;
+mod auditor;
 mod entity;
 mod entity_id;
 mod forward;

@@ -15,7 +15,7 @@ use crate::protocol::{self, CallHeader, CallRequest, GroupsRequest, PeerReply, P
 use crate::registry::ServiceEntry;
 use crate::registry::codec::Codec;
 use crate::shard::Mutant;
-use crate::system::{account_data, outcome, parked, tables};
+use crate::system::{account_data, losses, outcome, parked, tables};
 use bytes::Bytes;
 use rand::Rng;
 use sdk::Error;
@@ -91,6 +91,7 @@ impl Router {
             PeerRequest::Unpark(action, request) => parked::serve_unpark(system, action, request, deadline).await,
             PeerRequest::Table(request) => tables::serve(system, request, deadline).await,
             PeerRequest::AccountData(writes, request) => account_data::serve(system, writes, request, deadline).await,
+            PeerRequest::Audit(writes, request) => losses::store::serve(system, writes, request, deadline).await,
         }
     }
 

@@ -13,6 +13,7 @@ pub(crate) mod account_rows;
 mod batch;
 mod cipher;
 mod command;
+mod gaps;
 mod idempotency;
 mod incoming;
 mod local;
@@ -31,6 +32,7 @@ mod tests;
 mod timers;
 
 pub use command::{Command, EFFECTS_BYTES_MAX, RunCommand};
+pub(crate) use gaps::Gap;
 pub(crate) use idempotency::{IdempotencyRecord, find_records, has_sessions, store as store_record};
 pub use local::LOCAL_MESSAGES_MAX;
 pub use mutants::{Mutant, Mutants};
@@ -40,6 +42,7 @@ pub(crate) use parked::{ParkedFilter, ParkedId, ScanLimit, Unpark, find as find_
 pub use reconcile::{Channels, Reconciled};
 pub use replies::{Replies, ReplyTo};
 pub(crate) use sessions::SESSIONS_FULL;
+pub(crate) use saga::{ABANDON_SAGA, SAGA, parse_saga_key, saga_of_message};
 pub(crate) use timers::{AHEAD_NS, next as next_timer};
 
 use crate::messaging::{Ack, IncomingBatch, Launch, MessageBatch, ShardAddress};
@@ -331,7 +334,10 @@ impl Shard {
         std::mem::take(&mut self.deferred).into_iter().for_each(|op| batch.push(op));
         let mut steps = Vec::new();
         for command in commands {
-            self.run_one(command, rows, now, seed(), &mut batch);
+            match command.endpoint.name {
+                ABANDON_SAGA => self.abandon_saga(command, rows, now, &mut batch),
+                _ => self.run_one(command, rows, now, seed(), &mut batch),
+            }
             steps.extend(self.cut(term, &mut batch, now));
         }
         for IncomingBatch { batch: arrived, disk_full, reply } in batches {
@@ -343,8 +349,9 @@ impl Shard {
             if self.mutants.has(Mutant::TakeAgain) {
                 received_up_to = received_up_to.min(first - 1);
             }
-            if self.outbox.allows_gap_before(first) {
-                received_up_to = received_up_to.max(first - 1);
+            let mut skip = None;
+            if received_up_to + 1 < first && self.outbox.allows_gap_before(first) {
+                (skip, received_up_to) = (Some(received_up_to..first - 1), first - 1);
             }
             let mut blocked_by = None;
             for (n, message) in (first..).zip(&messages) {
@@ -354,6 +361,9 @@ impl Shard {
                     match self.receive(incoming, RunContext { rows, now, seed: seed() }, &mut batch) {
                         Ok(()) => received_up_to = n,
                         Err(error) => blocked_by = Some(error),
+                    }
+                    if let Some(skip) = skip.take_if(|_| blocked_by.is_none()) {
+                        self.record_receiver_skip(&from, skip, &mut batch);
                     }
                     steps.extend(self.cut(term, &mut batch, now));
                 }
@@ -408,6 +418,7 @@ impl Shard {
             assert_eq!(batch.n, *proposed + 1);
             *proposed = batch.n;
         }
+        self.record_sender_skips(&mut batch);
         let mut ops = batch.take_ops();
         if self.mutants.has(Mutant::RangeDeletesLast) {
             ops.reverse();

@@ -38,6 +38,8 @@ pub(super) struct Outbox {
     channels: BTreeMap<ShardAddress, Channel>,
     /// New messages get numbers above this. It is 0 unless the group was rebuilt.
     floor: u64,
+    /// The numbers that channels have skipped to reach `floor`, until they are recorded in rows.
+    skips: Vec<(ShardAddress, Range<u64>)>,
 }
 
 #[derive(Default)]
@@ -107,7 +109,15 @@ impl Outbox {
     pub(super) fn load(rows: &dyn Rows, service: &str) -> Result<Outbox, Error> {
         let floor = cluster::runtime::rebuild_count(|key| rows.get(key))? * NUMBERS_PER_REBUILD;
         let channel = |(to, state)| Channel::load(rows, service, &to, state, floor).map(|channel| (to, channel));
-        Ok(Outbox { channels: channels(rows, service)?.into_iter().map(channel).collect::<Result<_, _>>()?, floor })
+        let stored = channels(rows, service)?;
+        let skipping = stored.iter().filter(|(_, state)| state.last < floor);
+        let skips = skipping.map(|(to, state)| (to.clone(), state.last..floor)).collect();
+        Ok(Outbox { channels: stored.into_iter().map(channel).collect::<Result<_, _>>()?, floor, skips })
+    }
+
+    /// Takes the skips that are not recorded yet.
+    pub(super) fn take_skips(&mut self) -> Vec<(ShardAddress, Range<u64>)> {
+        std::mem::take(&mut self.skips)
     }
 
     /// Whether this shard accepts a batch that starts at `first` although it has not seen the numbers before. Either the
@@ -130,6 +140,9 @@ impl Outbox {
 
     /// Appends an encoded message to a channel. Nothing may fail after this, or the channel would have a gap.
     pub(super) fn put(&mut self, service: &str, to: ShardAddress, message: Bytes) -> [Op; 2] {
+        if self.floor > 0 && !self.channels.contains_key(&to) {
+            self.skips.push((to.clone(), 0..self.floor));
+        }
         let new = Channel { last: self.floor, acked: self.floor, deleted: self.floor, ..Channel::default() };
         let channel = self.channels.entry(to.clone()).or_insert(new);
         channel.last += 1;

@@ -3,6 +3,7 @@
 //! Afterwards no new message is mistaken for a copy of a lost one, and no receiver waits for a message that no longer
 //! exists.
 
+use super::gaps::{ChannelEnds, Gap, RECEIVER_SKIP, SENDER_SKIP};
 use super::incoming::HIGH_WATER_MARK;
 use super::outbox::{CHANNEL, ChannelState, MESSAGE, channel_prefix, decode, encode, end_of, messages_between};
 use crate::messaging::ShardAddress;
@@ -26,34 +27,62 @@ pub struct Reconciled {
 
 /// The channels between some groups.
 #[derive(Default)]
-pub struct Channels(BTreeMap<(ShardAddress, ShardAddress), Channel>);
-
-/// The stored state of both ends of a channel.
-#[derive(Clone, Copy, Default)]
-struct Channel {
-    last: u64,
-    deleted: u64,
-    mark: u64,
-}
+pub struct Channels(BTreeMap<(ShardAddress, ShardAddress), ChannelEnds>);
 
 impl Channels {
+    /// The tags of the rows that describe channels.
+    pub(crate) const TAGS: [u8; 4] = [CHANNEL, HIGH_WATER_MARK, SENDER_SKIP, RECEIVER_SKIP];
+
     /// Adds the channel ends that are stored in a group's rows.
     pub fn read(&mut self, group: GroupId, rows: &dyn Rows) -> Result<(), Error> {
-        for (service, to, value) in ends(rows, CHANNEL)? {
-            let ChannelState { last, deleted } = decode(&value)?;
-            let channel = self.0.entry((ShardAddress { service, group }, to)).or_default();
-            (channel.last, channel.deleted) = (last, deleted);
-        }
-        for (service, from, value) in ends(rows, HIGH_WATER_MARK)? {
-            self.0.entry((from, ShardAddress { service, group })).or_default().mark = decode(&value)?;
+        for tag in Channels::TAGS {
+            let found = rows.scan(&[tag], &[tag + 1], Order::Ascending, ROWS_MAX)?;
+            found.iter().try_for_each(|(key, value)| self.add(group, key, value))?;
         }
         Ok(())
+    }
+
+    /// Adds a row with one of the [`Channels::TAGS`]. A group's rows must be added in the order of their keys.
+    pub(crate) fn add(&mut self, group: GroupId, key: &[u8], value: &[u8]) -> Result<(), Error> {
+        let broken = || reasons::STORAGE.refuse("a lane's row has a key that makes no sense");
+        let service = keys::service_of(key).ok_or_else(broken)?;
+        let (tag, mut rest, mut skipped_from) = (key[0], key.get(service.len() + 2..).ok_or_else(broken)?, 0);
+        if matches!(tag, SENDER_SKIP | RECEIVER_SKIP) {
+            let (other, number) = rest.split_last_chunk().ok_or_else(broken)?;
+            (rest, skipped_from) = (other, u64::from_be_bytes(*number));
+        }
+        let (own, other) = (ShardAddress { service, group }, end_of(rest)?);
+        let ends = if matches!(tag, CHANNEL | SENDER_SKIP) { (own, other) } else { (other, own) };
+        let channel = self.0.entry(ends).or_default();
+        match tag {
+            CHANNEL => {
+                let ChannelState { last, deleted } = decode(value)?;
+                (channel.last, channel.deleted) = (last, deleted);
+            }
+            HIGH_WATER_MARK => channel.mark = decode(value)?,
+            SENDER_SKIP => channel.sender_skips.push(skipped_from..decode(value)?),
+            _ => channel.receiver_skips.push(skipped_from..decode(value)?),
+        }
+        Ok(())
+    }
+
+    /// Whether every message within `service` that was waiting in an `earlier` reading has been delivered.
+    pub(crate) fn has_delivered(&self, earlier: &Channels, service: &str) -> bool {
+        let mut within = earlier.0.iter().filter(|((from, to), _)| from.service == service && to.service == service);
+        within.all(|(ends, before)| self.0.get(ends).is_none_or(|channel| channel.deleted >= before.last))
+    }
+
+    /// Returns the gaps of all channels. `earlier` is a reading that ended before this one began.
+    pub(crate) fn gaps(&self, earlier: &Channels) -> Vec<Gap> {
+        let unused = ChannelEnds::default();
+        let gaps = self.0.iter().map(|(ends, now)| now.gaps(earlier.0.get(ends).unwrap_or(&unused), &ends.0, &ends.1));
+        gaps.flatten().collect()
     }
 
     /// Computes the changes that make both ends of every channel agree. All groups must have been read.
     pub fn reconcile(self) -> Result<Reconciled, Error> {
         let mut reconciled = Reconciled::default();
-        for ((from, to), Channel { last, deleted, mark }) in self.0 {
+        for ((from, to), ChannelEnds { last, deleted, mark, .. }) in self.0 {
             if mark > last {
                 // The receiver has messages that the sender lost. Continue with a number that neither has seen.
                 let first = channel_prefix(MESSAGE, &from.service, &to);
@@ -69,18 +98,6 @@ impl Channels {
         }
         Ok(reconciled)
     }
-}
-
-/// The owning service, the other end and the value of every row with this tag.
-fn ends(rows: &dyn Rows, tag: u8) -> Result<Vec<(String, ShardAddress, bytes::Bytes)>, Error> {
-    let broken = || reasons::STORAGE.refuse("a lane's row has a key that makes no sense");
-    let found = rows.scan(&[tag], &[tag + 1], Order::Ascending, ROWS_MAX)?;
-    let parsed = found.into_iter().map(|(key, value)| {
-        let at = key.iter().position(|byte| *byte == 0).ok_or_else(broken)?;
-        let service = String::from_utf8(key[1..at].to_vec()).map_err(|_| broken())?;
-        Ok((service, end_of(&key[at + 1..])?, value))
-    });
-    parsed.collect()
 }
 
 #[cfg(test)]

@@ -5,17 +5,23 @@
 //! announces it. `open` holds the announced messages that have not ended, and `early` those that ended before they were
 //! announced.
 
+use super::batch::Batch;
 use super::idempotency::CommandResult;
 use super::outbox::{decode, encode, prefix};
-use super::{Now, ReplyTo, Shard};
+use super::{Command, Now, ReplyTo, Shard};
+use crate::messaging::{Message, MessageKind};
+use crate::system::losses::RESULT_LOST;
 use bytes::Bytes;
 use sdk::Error;
 use sdk::runtime::{Layered, Op, Rows, value::Value};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use wire::error::reasons;
 
 /// The tag of a saga's row.
-const SAGA: u8 = 9;
+pub(crate) const SAGA: u8 = 9;
+/// The name of the runtime's command that ends a saga whose messages were lost (P31). Its body is the saga's number.
+pub(crate) const ABANDON_SAGA: &str = "~AbandonSaga";
 
 /// A saga's row.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -85,7 +91,41 @@ fn key(service: &str, saga: u64) -> Bytes {
     key.into()
 }
 
+/// Returns the service and the number in the key of a saga's row.
+pub(crate) fn parse_saga_key(key: &[u8]) -> Result<(String, u64), Error> {
+    let number = key.last_chunk().copied().map(u64::from_be_bytes);
+    let broken = || reasons::STORAGE.refuse("a saga's row has a malformed key");
+    sdk::runtime::keys::service_of(key).zip(number).ok_or_else(broken)
+}
+
+/// Returns the number of the saga that a message in an outbox belongs or reports to.
+pub(crate) fn saga_of_message(row: &[u8]) -> Result<Option<u64>, Error> {
+    Ok(match decode(row)? {
+        Message { what: MessageKind::Report { saga, .. }, .. } => Some(saga),
+        Message { link, .. } => link.map(|link| link.saga),
+    })
+}
+
 impl Shard {
+    /// Runs the command [`ABANDON_SAGA`].
+    pub(super) fn abandon_saga(&mut self, command: Command, rows: &dyn Rows, now: Now, batch: &mut Batch) {
+        let mut abandon = || {
+            let (service, number) = (self.service.name(), wire::endpoint::decode(&command.body)?);
+            let staged = Layered { base: rows, delta: &self.staged };
+            let Some(row) = staged.get(&key(service, number))? else { return Ok(Bytes::new()) };
+            let detail = "the call ran, but its result was lost together with a group's last writes; check whether it \
+                          took effect before you repeat it under a new request id";
+            let saga = Saga { refused: Some(RESULT_LOST.because(detail).by_cluster()), ..decode(&row)? };
+            tracing::warn!(endpoint = saga.endpoint, "ended a call whose messages were lost");
+            let (ops, (waiting, result)) = self.end_saga(number, saga, rows, now)?;
+            self.stage(batch, ops);
+            waiting.into_iter().for_each(|reply| batch.replies.push_replayed(reply, result.clone()));
+            Ok(Bytes::new())
+        };
+        let result = abandon();
+        batch.replies.push(command.reply, result);
+    }
+
     /// Applies a report to a saga that this shard holds. Returns the effects and, if the saga has ended, its result.
     pub(super) fn on_saga_report(
         &mut self,
@@ -96,13 +136,20 @@ impl Shard {
         let (service, number) = (self.service.name(), report.saga);
         let staged = Layered { base: rows, delta: &self.staged };
         let Some(bytes) = staged.get(&key(service, number))? else {
-            tracing::error!(service, saga = number, "received a report for an unknown saga");
+            // The saga was lost in a rebuild, or an audit has ended it.
+            tracing::warn!(service, saga = number, "received a report for an unknown saga");
             return Ok((vec![], None));
         };
         let mut saga: Saga = decode(&bytes)?;
         if !saga.on_report(report) {
             return Ok((vec![row(service, number, &saga)?], None));
         }
+        self.end_saga(number, saga, rows, now).map(|(ops, result)| (ops, Some(result)))
+    }
+
+    /// Returns the effects that delete a saga and store its result under its request id.
+    fn end_saga(&mut self, number: u64, saga: Saga, rows: &dyn Rows, now: Now) -> Result<(Vec<Op>, SagaResult), Error> {
+        let (service, staged) = (self.service.name(), Layered { base: rows, delta: &self.staged });
         let result = saga.result();
         let mut ops = vec![Op::Delete { key: key(service, number) }];
         if let Some(once) = saga.once.map(|key| Bytes::from(key.0))
@@ -116,7 +163,7 @@ impl Shard {
             }
         }
         let waiting = self.settling.remove(&number).unwrap_or_default();
-        Ok((ops, Some((waiting, result))))
+        Ok((ops, (waiting, result)))
     }
 }
 

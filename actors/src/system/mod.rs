@@ -9,6 +9,7 @@
 //! | [`tables`] | `Jobs`, `Timers`, `Outbox` |
 //! | [`account_data`] | `Stored`, `Erase`, `Export`, `Import` |
 //! | [`parked`] | `Parked`, `RetryParked`, `DropParked` |
+//! | [`losses`] | `Losses`, `AcknowledgeLosses` |
 //! | [`tree`] | `Tree` |
 //!
 //! [`backlog`] and [`hot`] provide figures for metrics and status. The node adds further endpoints to `_` with
@@ -17,6 +18,7 @@
 pub mod account_data;
 pub mod backlog;
 pub mod hot;
+pub mod losses;
 pub mod outcome;
 pub mod parked;
 pub mod tables;
@@ -32,6 +34,7 @@ use crate::shard::Unpark;
 use account_data::{EraseRequest, ExportRequest, ImportRequest, StoredRequest};
 use bytes::Bytes;
 use hot::HotEntities;
+use losses::{AcknowledgeLossesRequest, LossesRequest};
 use outcome::OutcomeRequest;
 use parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
 use sdk::{Error, Key};
@@ -85,6 +88,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::of::<RetryParkedRequest>(),
         Endpoint::of::<DropParkedRequest>(),
         Endpoint::of::<TreeRequest>(),
+        Endpoint::of::<LossesRequest>(),
+        Endpoint::of::<AcknowledgeLossesRequest>(),
     ]
 }
 
@@ -123,6 +128,8 @@ impl System {
             RetryParkedRequest::ENDPOINT => parked::unpark(self, call, Unpark::Retry).await,
             DropParkedRequest::ENDPOINT => parked::unpark(self, call, Unpark::Drop).await,
             TreeRequest::ENDPOINT => tree::tree(self, call).await,
+            LossesRequest::ENDPOINT => losses::list(self, call).await,
+            AcknowledgeLossesRequest::ENDPOINT => losses::acknowledge(self, call).await,
             name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
         };
         reply.map(Bytes::from)

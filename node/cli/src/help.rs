@@ -16,7 +16,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
         "For operators, to inspect a cluster",
         &[
             "status", "doctor", "nodes", "groups", "moves", "top", "logs", "trace", "jobs", "timers", "outbox",
-            "parked", "tree",
+            "parked", "losses", "tree",
         ],
     ),
     ("For operators, to back up a cluster", &["backup", "restore", "resume"]),

@@ -96,6 +96,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Drain(asked) => on_runtime(operate::drain(&target, &asked, format)),
         Command::Undrain { node } => on_runtime(operate::undrain(&target, node, format)),
         Command::Remove(asked) => on_runtime(operate::remove(&target, &asked, format)),
+        Command::Losses(asked) => on_runtime(operate::losses(&target, &asked, format)),
         Command::Watch(asked) => on_runtime(watch::run(&target, asked, format)),
         Command::Tree => on_runtime(operate::tree(&target, format)),
         Command::Parked(asked) => on_runtime(operate::parked(&target, asked, format)),

@@ -6,6 +6,7 @@ use super::failure::Failure;
 use super::spinner::Spinner;
 use super::table::columns;
 use super::{on_runtime, output};
+use actors::system::losses::Loss;
 use cluster::runtime::SurvivingReplica;
 use node_server::recovery::lost_quorum::{Assessment, Done, Other, Plan, Reachability, RecoverError, look};
 use std::collections::BTreeSet;
@@ -29,8 +30,13 @@ pub fn run(asked: &Recover) -> Result<(), Failure> {
                 output::line("\nNothing was changed. To carry out this plan, add --yes.");
                 return Ok(());
             }
-            let _spinner = Spinner::start("building the new data directory");
-            plan.carry_out().map_err(refused)?
+            let spinner = Spinner::start("building the new data directory");
+            let (done, losses) = plan.carry_out_for(&crate::linked::services()).map_err(refused)?;
+            drop(spinner);
+            if !losses.is_empty() {
+                output::line(&damage(&losses));
+            }
+            done
         }
     };
     output::line(&outcome(&done, &asked.data));
@@ -63,7 +69,8 @@ fn prospect(plan: &Plan) -> String {
              which may not have included {me}. Entries after the column \"last\" are lost, and their number is unknown."
         ),
     ];
-    said.push("  Groups resume from different points in time, so a message between two groups may be lost.".into());
+    said.push("  Groups resume from different points in time, so a message between two groups, or one half of a transfer, may \
+         be lost. The recovery lists these, and the node repairs what it can when it starts.".into());
     if !lost.is_empty() {
         said.push(missing(&lost, groups.len() - 1));
     }
@@ -167,6 +174,14 @@ fn missing(lost: &[GroupId], all: usize) -> String {
     said.join("\n")
 }
 
+/// Lists the transfers and messages that the recovered groups disagree about.
+fn damage(losses: &[Loss]) -> String {
+    let lines: String = losses.iter().map(|loss| format!("\n  {}", output::one_line(&loss.to_string()))).collect();
+    format!(
+        "\nThe recovered groups disagree about the following. The node repairs what it can when it starts:\n{lines}"
+    )
+}
+
 fn outcome(done: &Done, data: &Path) -> String {
     let Done { cluster, node, aside } = done;
     let (data, aside, secret) = (data.display(), aside.display(), data.join("secret"));
@@ -174,6 +189,7 @@ fn outcome(done: &Done, data: &Path) -> String {
     format!(
         "\nDone: this is {node} of cluster {cluster} now, a cluster of one node.\n\
          \n  start it         commons start --data {data}, with the usual --http and --listen\
+         \n  check transfers  commons losses, which lists what was repaired and what needs a correction\
          \n  add nodes        commons start --data EMPTY_DIR --join HOST:PORT --secret-file FILE,\
          \n                   where FILE is a copy of the new secret in {secret}\
          \n  clients          the token is unchanged; clients on other machines need the new CA certificate:\

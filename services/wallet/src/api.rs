@@ -1,6 +1,7 @@
 //! The public API of the `wallet` service. Amounts are whole numbers in the caller's smallest unit. A wallet's currency
 //! is only a label, and nothing is converted.
 
+pub(crate) mod audit;
 mod holds;
 mod statement;
 mod transfer;
@@ -9,11 +10,12 @@ pub use holds::*;
 pub use statement::*;
 pub use transfer::*;
 
+use audit::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
-use wire::{Reason, Rfc3339, endpoints};
+use wire::{Format, Reason, Rfc3339, endpoints};
 
 endpoints! { wallet:
     Command Create(CreateRequest)             -> CreateResponse,       key id or new;
@@ -33,6 +35,10 @@ endpoints! { wallet:
     internal Command Accept(AcceptRequest)    -> AcceptResponse,       key to_id;
     internal Command Finish(FinishRequest)    -> FinishResponse,       key from_id;
     internal Command Refund(RefundRequest)    -> RefundResponse,       key from_id;
+    internal since(Format::V5) Handler AuditLostWrites(AuditLostWritesRequest) -> AuditLostWritesResponse;
+    internal since(Format::V5) Query Halves(HalvesRequest)           -> HalvesResponse, key id;
+    internal since(Format::V5) settles Command Flush(FlushRequest)   -> FlushResponse,  key id;
+    internal since(Format::V5) settles Command Repair(RepairRequest) -> RepairResponse, key id;
 }
 
 /// The wallet every account has without creating it.

@@ -2,7 +2,10 @@
 //! wallet, the hold, the available amount and the limits on counts, in that order.
 
 use super::api::*;
+use super::audit::DELETION_KEPT;
+use super::history::{BATCH, entries};
 use super::rows::*;
+use sdk::Format;
 use sdk::prelude::*;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -84,12 +87,24 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
         if wallet.transfers > 0 {
             return Err(HAS_TRANSFERS.because("transfers from it are under way, and may come back: ask again"));
         }
+        if tx.is_active(Format::V5) && may_have_transfers(tx, &wallet)? {
+            // Without this row, an audit could not tell the deleted halves of transfers from lost ones.
+            let now = tx.now();
+            tx.put_until(&DELETED, &now, now.plus(DELETION_KEPT))?;
+            tx.delete_table(&REPAIRS);
+        }
         tx.delete(&WALLET)?;
         tx.delete_table(&SHOWN);
         tx.delete_table(&HIDDEN);
         tx.delete_table(&HOLDS);
     }
     Ok(DeleteResponse {})
+}
+
+/// Whether any transaction belongs to a transfer. A long history is assumed to have one.
+fn may_have_transfers(tx: &Tx, wallet: &Wallet) -> Result<bool> {
+    let is_transfer = |(_, entry, _): &(u64, Entry, bool)| entry.metadata.contains_key("transfer_id");
+    Ok(wallet.entries > BATCH as u64 || entries(tx, 0..wallet.entries, true)?.iter().any(is_transfer))
 }
 
 /// Runs the operation, or returns the stored result if its key was used before.

@@ -10,7 +10,7 @@ use sdk::prelude::*;
 use std::ops::Range;
 
 /// The entries read in one scan, and the most examined for one page. A `reference` filter may reject most of them.
-const BATCH: usize = 256;
+pub const BATCH: usize = 256;
 const EXAMINED_MAX: usize = 10_000;
 
 pub fn transactions(view: &View, req: TransactionsRequest) -> Result<TransactionsResponse> {
@@ -92,7 +92,7 @@ fn first_at(view: &View, within: Range<u64>, moment: Time) -> Result<u64> {
     Ok(start)
 }
 
-fn entry(view: &View, number: u64) -> Result<Option<Entry>> {
+pub fn entry(view: &View, number: u64) -> Result<Option<Entry>> {
     match view.get_at(&SHOWN, &number)? {
         Some(entry) => Ok(Some(entry)),
         None => view.get_at(&HIDDEN, &number),
@@ -100,7 +100,7 @@ fn entry(view: &View, number: u64) -> Result<Option<Entry>> {
 }
 
 /// A batch of entries in order, and whether each is visible.
-fn entries(view: &View, within: Range<u64>, include_hidden: bool) -> Result<Vec<(u64, Entry, bool)>> {
+pub fn entries(view: &impl Read, within: Range<u64>, include_hidden: bool) -> Result<Vec<(u64, Entry, bool)>> {
     let shown = view.scan(&SHOWN).from(&within.start).before(&within.end).take(BATCH)?;
     let mut found: Vec<_> = shown.into_iter().map(|(number, entry)| (number, entry, true)).collect();
     if include_hidden {

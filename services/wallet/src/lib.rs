@@ -2,12 +2,15 @@
 //!
 //! A call's balance, transaction and idempotency key are written in one commit, so a wallet's transactions always add
 //! up to its balance. A hold reserves part of the balance but does not change it. A transfer is two commands with a
-//! message between them, as `transfer.rs` describes.
+//! message between them, as `transfer.rs` describes. `audit` repairs the transfers that lose a step when a group loses
+//! its last writes.
 //!
 //! `wallet.changed` events and logging the final balance of a deleted wallet are not implemented. There are no batch
 //! transfers, because one reply could not say which of them were refunded.
 
 mod api;
+#[cfg(feature = "implementation")]
+mod audit;
 #[cfg(feature = "implementation")]
 mod calendar;
 #[cfg(feature = "implementation")]

@@ -37,6 +37,8 @@ struct Sides<'a> {
     debit: Option<Side<'a>>,
     credit: Option<Side<'a>>,
     refund: Option<Side<'a>>,
+    /// An audit took the credit back, because the debit was lost.
+    reversal: Option<Side<'a>>,
 }
 
 /// Payer, payee, amount.
@@ -102,6 +104,7 @@ impl<'a> Sides<'a> {
             (Some(to), None, true) => (&mut self.debit, (wallet, to, amount)),
             (Some(to), None, false) => (&mut self.refund, (wallet, to, amount)),
             (None, Some(from), false) => (&mut self.credit, (from, wallet, amount)),
+            (None, Some(from), true) => (&mut self.reversal, (from, wallet, amount)),
             _ => return Err(Fault::Unequal { transfer: id.into() }),
         };
         match side.replace(ends) {
@@ -112,7 +115,12 @@ impl<'a> Sides<'a> {
 
     fn close(self, id: &str, sums: &mut Sums) -> Result<(), Fault> {
         let transfer = || id.to_string();
-        let arrived = match (self.credit, self.refund) {
+        let credit = match self.reversal {
+            None => self.credit,
+            reversal if reversal == self.credit => None,
+            Some(_) => return Err(Fault::Unequal { transfer: transfer() }),
+        };
+        let arrived = match (credit, self.refund) {
             (Some(_), Some(_)) => return Err(Fault::Twice { transfer: transfer() }),
             (credit, refund) => credit.or(refund),
         };

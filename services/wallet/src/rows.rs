@@ -1,5 +1,6 @@
 //! The rows that are stored for a wallet.
 
+use super::api::audit::Remedy;
 use super::api::{Account, DEFAULT_ID, HOLDS_MAX, Hold, InFlight, Transaction};
 use sdk::prelude::*;
 use std::collections::BTreeMap;
@@ -17,6 +18,10 @@ pub static HOLDS: Table<String, Held> = Table::new("holds").expiring();
 pub static SENT: Table<String, Sent> = Table::new("sent");
 /// Replies under the caller's idempotency keys: operation, key.
 pub static KEYS: Table<(String, String), KeyRecord> = Table::new("keys").version(2).expiring();
+/// When a wallet with this id and with transfers was last deleted. It exists since format 5.
+pub static DELETED: Row<Time> = Row::new("deleted").expiring();
+/// What audits have done about transfers, by transfer id. It exists since format 5.
+pub static REPAIRS: Table<String, Repaired> = Table::new("repairs");
 
 /// A wallet's settings, balance and counters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -139,6 +144,13 @@ impl Sent {
         let Sent { to_id, amount, reference, created, .. } = self;
         InFlight { transfer_id, to_id, amount, reference, created }
     }
+}
+
+/// The remedies that audits have applied to a transfer in one wallet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Repaired {
+    pub count: u64,
+    pub last: Remedy,
 }
 
 /// The request and the result that are stored under an idempotency key. The result is `None` while a transfer is in

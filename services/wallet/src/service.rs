@@ -1,11 +1,12 @@
 //! The definition of the `wallet` service: its rows, endpoints, errors and examples.
 
 use super::api::*;
+use super::audit::{audit_lost_writes, flush, halves, repair};
 use super::commands::{balance, create, credit, debit, delete, list, read};
 use super::end_users;
 use super::history::{statement, transactions};
 use super::holds::{authorize, capture, holds, void};
-use super::rows::{HIDDEN, HOLDS, KEYS, SENT, SHOWN, WALLET};
+use super::rows::{DELETED, HIDDEN, HOLDS, KEYS, REPAIRS, SENT, SHOWN, WALLET};
 use super::transfer::{accept, finish, refund, transfer};
 use sdk::Service;
 use sdk::end_user::Audience::SignedIn;
@@ -42,6 +43,8 @@ pub fn service() -> Service {
         .table(&HOLDS)
         .table(&KEYS)
         .table(&SENT)
+        .row(&DELETED)
+        .table(&REPAIRS)
         .command(create)
         .query(read)
         .query(balance)
@@ -59,6 +62,10 @@ pub fn service() -> Service {
         .command(accept)
         .command(finish)
         .command(refund)
+        .handler(audit_lost_writes)
+        .query(halves)
+        .command(flush)
+        .command(repair)
         .user_handler(SignedIn, end_users::read)
         .user_handler(SignedIn, end_users::balance)
         .user_handler(SignedIn, end_users::transactions)

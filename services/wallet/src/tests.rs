@@ -1,5 +1,6 @@
 //! Tests of the rules, paging, idempotency, isolation, row layouts and the conservation of money.
 
+mod audit;
 mod end_users;
 mod flights;
 mod history;

@@ -14,6 +14,7 @@
 //! nothing. After a refund the key is free again, as after any other refusal.
 
 use super::api::*;
+use super::audit::new_transfer_id;
 use super::commands::{Change, answered, insufficient, invalid_amount, record, remember, unknown};
 use super::rows::*;
 use sdk::prelude::*;
@@ -36,7 +37,7 @@ pub fn transfer(tx: &mut Tx, req: TransferRequest) -> Result<TransferResponse> {
         let detail = format!("{TRANSFERS_MAX} transfers are under way: ask again");
         return Err(TOO_MANY_TRANSFERS.because(detail).retry_after_ms(1000));
     }
-    let transfer_id = tx.new_id();
+    let transfer_id = new_transfer_id(tx);
     wallet.in_flight += amount;
     wallet.transfers += 1;
     let metadata = metadata(&transfer_id, "to_id", &to_id);
@@ -45,12 +46,17 @@ pub fn transfer(tx: &mut Tx, req: TransferRequest) -> Result<TransferResponse> {
         // The key does not expire while the transfer is in flight.
         tx.put_at(&KEYS, &key_of(&key), &KeyRecord { asked, answer: None })?;
     }
-    let (to, created) = (to_id.clone(), tx.now());
-    let sent = Sent { to_id: to, amount, reference: reference.clone(), visible, created, key };
-    tx.put_at(&SENT, &transfer_id, &sent)?;
-    let refund = RefundRequest { from_id: from_id.clone(), transfer_id: transfer_id.clone() };
-    tx.send(AcceptRequest { to_id, from_id, transfer_id, amount, reference, visible })?.if_refused(refund)?;
+    let sent = Sent { to_id, amount, reference, visible, created: tx.now(), key };
+    send(tx, transfer_id, sent)?;
     Ok(TransferResponse {})
+}
+
+/// Records a transfer as in flight and sends its amount. The caller has counted it in the wallet's row.
+pub fn send(tx: &mut Tx, transfer_id: String, sent: Sent) -> Result<()> {
+    tx.put_at(&SENT, &transfer_id, &sent)?;
+    let (from_id, Sent { to_id, amount, reference, visible, .. }) = (tx.key().to_string(), sent);
+    let refund = RefundRequest { from_id: from_id.clone(), transfer_id: transfer_id.clone() };
+    tx.send(AcceptRequest { to_id, from_id, transfer_id, amount, reference, visible })?.if_refused(refund)
 }
 
 pub fn accept(tx: &mut Tx, req: AcceptRequest) -> Result<AcceptResponse> {

@@ -15,7 +15,7 @@ const EACH: i64 = 100;
 const TELLERS: usize = 3;
 
 /// Now and then money goes to a wallet that is not there, and has to come back.
-const ASTRAY: &str = "nobody";
+pub(super) const ASTRAY: &str = "nobody";
 
 /// A transfer and the outcome that its sender received.
 struct SentTransfer {
@@ -63,7 +63,7 @@ pub async fn audited_by(run: Run, total: fn(&Sums) -> i128) -> Result<(), String
     reconcile(&client, &sent.into_iter().flatten().collect::<Vec<_>>()).await
 }
 
-fn name(wallet: u64) -> String {
+pub(super) fn name(wallet: u64) -> String {
     format!("w{wallet}")
 }
 
@@ -96,7 +96,7 @@ async fn audit(run: &Run, client: &Client, total: fn(&Sums) -> i128) -> Result<(
     while run.goes_on() {
         let read = |wallet| async move {
             run.pause(600).await;
-            entries(client, wallet).await.map(|entries| (name(wallet), entries))
+            entries(client, &name(wallet)).await.map(|entries| (name(wallet), entries))
         };
         let wallets = try_join_all((0..WALLETS).map(read)).await?;
         let sums = services::wallet::reconcile(wallets.iter().map(|(id, entries)| (id.as_str(), entries.as_slice())));
@@ -115,7 +115,7 @@ async fn reconcile(client: &Client, sent: &[SentTransfer]) -> Result<(), String>
         let left = sent.iter().map(|transfer| (transfer.reference.as_str(), transfer.leaves_in(wallet)));
         let mut due: BTreeMap<&str, Vec<i64>> = left.filter(|(_, left)| !left.is_empty()).collect();
         let balance = sure("a balance", client.call(BalanceRequest { id: name(wallet) }).await)?.balance;
-        let entries = entries(client, wallet).await?;
+        let entries = entries(client, &name(wallet)).await?;
         let mut entered: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
         for Transaction { reference, amount, .. } in entries.iter().filter(|entry| entry.reference != "seed") {
             entered.entry(reference).or_default().push(*amount);
@@ -140,12 +140,12 @@ async fn reconcile(client: &Client, sent: &[SentTransfer]) -> Result<(), String>
     if total == WALLETS as i64 * EACH { Ok(()) } else { broken(format!("there are {total} units in all")) }
 }
 
-async fn entries(client: &Client, wallet: u64) -> Result<Vec<Transaction>, String> {
+pub(super) async fn entries(client: &Client, wallet: &str) -> Result<Vec<Transaction>, String> {
     let mut all = Vec::new();
     let mut cursor = String::new();
     loop {
         let asked =
-            TransactionsRequest { id: name(wallet), limit: 100, cursor, include_hidden: true, ..Default::default() };
+            TransactionsRequest { id: wallet.into(), limit: 100, cursor, include_hidden: true, ..Default::default() };
         let page = sure("a statement", client.call(asked).await)?;
         all.extend(page.transactions);
         if page.cursor.is_empty() {

@@ -3,6 +3,8 @@
 mod accounts;
 mod bank;
 #[cfg(test)]
+pub(crate) mod bank_after_loss;
+#[cfg(test)]
 mod chains;
 mod counters;
 mod edits;

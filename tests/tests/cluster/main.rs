@@ -17,6 +17,7 @@ mod growing;
 mod leaving;
 mod links;
 mod live_queries;
+mod losses;
 mod lost_nodes;
 mod membership;
 mod observe;

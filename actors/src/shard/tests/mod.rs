@@ -3,6 +3,7 @@
 pub(crate) mod fixture;
 mod idempotency;
 mod local;
+mod lost_writes;
 mod messaging;
 mod parked;
 mod replies;

@@ -6,7 +6,7 @@
 
 mod api;
 mod read;
-mod walk;
+pub(super) mod walk;
 mod write;
 
 pub use api::*;
@@ -75,6 +75,7 @@ pub(super) async fn export(system: &System, call: Call) -> Result<Vec<u8>, Error
 
 pub(super) async fn import(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     let request: ImportRequest = checked_request(&call)?;
+    super::losses::check_import(system, &call).await?;
     encode(&AccountTasks::new(system, call, &request.account)?.import(request).await?)
 }
 

@@ -14,11 +14,11 @@ const SMALL_SCAN: usize = 8;
 const LARGE_SCAN: usize = 32;
 
 /// Takes a row's key and value, and returns how many additional bytes it produced from them.
-pub(super) type Visit<'a> = &'a mut dyn FnMut(Bytes, Bytes) -> Result<usize, Error>;
+pub(crate) type Visit<'a> = &'a mut dyn FnMut(Bytes, Bytes) -> Result<usize, Error>;
 
 /// Visits the rows below `prefixes` in key order, beginning at `from`. Returns where the next step begins, if one is
 /// needed.
-pub(super) fn walk(
+pub(crate) fn walk(
     rows: &dyn Rows,
     mut prefixes: Vec<Vec<u8>>,
     from: &[u8],

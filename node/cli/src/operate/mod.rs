@@ -1,8 +1,9 @@
 //! This module implements the operator commands `nodes`, `groups`, `plan`, `moves`, `drain`, `undrain` and
-//! `doctor`. Its submodules implement `remove`, `account`, `token`, `parked` and `tree`.
+//! `doctor`. Its submodules implement `remove`, `losses`, `account`, `token`, `parked` and `tree`.
 
 mod account;
 mod follow;
+mod losses;
 mod parked;
 mod remove;
 #[cfg(test)]
@@ -11,6 +12,7 @@ mod token;
 mod tree;
 
 pub use account::{AccountVerb, account};
+pub use losses::{LossesArgs, losses};
 pub use parked::parked;
 pub use remove::{RemoveArgs, remove};
 pub use token::{Tokens, token};

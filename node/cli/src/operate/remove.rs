@@ -1,6 +1,6 @@
 //! `commons remove`. With `--force` it first checks whether the nodes took the quorum of any group, and rebuilds those.
 
-use super::{ask, follow, going_on, named};
+use super::{ask, follow, going_on, losses, named};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format, show};
@@ -44,7 +44,7 @@ pub async fn remove(target: &ConnectArgs, asked: &RemoveArgs, format: Format) ->
     if asked.dry_run {
         return show(format, &plan, |plan: &ForceRemoveResponse| format!("{}\nNothing was changed.", warning(plan)));
     }
-    let mut states = Vec::new();
+    let (mut states, was_needed) = (Vec::new(), plan.needed);
     if plan.needed {
         states.extend(plan.nodes.iter().map(|&node| DutyResponse { node, state: "removed".into(), replicas: 0 }));
         force(&client, asked, plan).await?;
@@ -60,6 +60,14 @@ pub async fn remove(target: &ConnectArgs, asked: &RemoveArgs, format: Format) ->
             "removed" => format!("n{} was removed from the cluster; you can delete its data directory", state.node),
             _ => going_on(state),
         })?;
+    }
+    // A repeated command finds nothing left to rebuild, and must still show the losses.
+    match (asked.force, asked.no_wait) {
+        (true, false) => losses::after_removal(&client, format).await?,
+        (true, true) if was_needed => {
+            output::remark("`commons losses` shows which transfers and messages were damaged")
+        }
+        _ => {}
     }
     Ok(())
 }

@@ -161,7 +161,7 @@ fn audited(call: &Call) -> Result<Option<serde_json::Value>, Error> {
             let request = (call.endpoint.request_to_json)(&call.body)?;
             Some(json!({ "key": crate::settings::printable_key(request["key"].as_str().unwrap_or_default()) }))
         }
-        "CommitData" | "RemoveData" => Some((call.endpoint.request_to_json)(&call.body)?),
+        "CommitData" | "RemoveData" | "AcknowledgeLosses" => Some((call.endpoint.request_to_json)(&call.body)?),
         "ForceRemove" => Some((call.endpoint.request_to_json)(&call.body)?).filter(|asked| asked["dry_run"] != true),
         name if AUDITED.contains(&name) => Some((call.endpoint.request_to_json)(&call.body)?),
         _ => None,

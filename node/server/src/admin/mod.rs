@@ -9,6 +9,7 @@ mod clock;
 mod doctor;
 pub mod force_remove;
 pub mod groups;
+mod losses;
 pub mod moves;
 pub mod nodes;
 mod plan;
@@ -74,8 +75,13 @@ pub async fn answer(
         GroupsRequest::ENDPOINT => encode(&groups::groups(&look_or_survey(member, call).await?)),
         MovesRequest::ENDPOINT => encode(&moves::moves(&look(member, call).await?)),
         DoctorRequest::ENDPOINT => {
-            let (seen, parked) = futures::join!(look_or_survey(member, call), parked(router, call));
-            encode(&clock::add_finding(doctor::doctor(&seen?, services, parked.as_ref()), router.clock_lead()))
+            let (seen, parked, losses) =
+                futures::join!(look_or_survey(member, call), parked(router, call), losses::findings(router, call));
+            let mut response = doctor::doctor(&seen?, services, parked.as_ref());
+            response.findings.extend(losses);
+            response.findings.extend(router.clock_lead().map(clock::finding));
+            response.findings.sort_by_key(|finding| finding.severity != "error");
+            encode(&response)
         }
         PlanRequest::ENDPOINT => {
             let asked: PlanRequest = wire::endpoint::decode(&call.body)?;

@@ -197,7 +197,10 @@ fn the_same_again_while_the_first_is_in_flight_is_neither_done_nor_run() {
     wallets.sweep().unwrap();
     delete(&wallets, "a").unwrap();
     delete(&wallets, "b").unwrap();
-    assert_eq!(wallets.row_count(), 0, "the key has gone a week after its answer");
+    assert_eq!(wallets.row_count(), 4, "only the two deletions and their expiry entries are left, and not the key");
+    wallets.advance(Duration::from_secs(7 * 86_400));
+    wallets.sweep().unwrap();
+    assert_eq!(wallets.row_count(), 0, "a deletion is recorded for a week");
 }
 
 #[test]

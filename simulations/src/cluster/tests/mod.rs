@@ -13,6 +13,7 @@ mod disks;
 mod duties;
 #[cfg(feature = "long-tests")]
 mod lost_messages;
+mod lost_money;
 mod lost_nodes;
 mod mutants;
 mod old_disks;

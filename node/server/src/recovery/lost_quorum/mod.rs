@@ -15,14 +15,16 @@ use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formats;
 use crate::disk;
 use crate::error::StartError;
-use actors::driver::Committed;
-use actors::shard::{Channels, Reconciled};
+use actors::env::{Env, SystemEnv};
+use actors::system::losses::Loss;
+use actors::system::losses::offline::RecoveredGroups;
 use cluster::meta::{self, DataKey, Meta, MetaError};
 use cluster::runtime::{CopiedReplica, Fatal, OpenError, SoleReplica, SurvivingReplica, surviving_replicas};
 use cluster::trust::file::{self as secrets, FILE, Secrets};
 use cluster::trust::{Keyring, Secret};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
+use sdk::Service;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -185,6 +187,12 @@ impl Plan {
 
     /// Does it: a crash on the way leaves the old node as it was, or the new one.
     pub fn carry_out(self) -> Result<Done, RecoverError> {
+        self.carry_out_for(&[]).map(|(done, _)| done)
+    }
+
+    /// Like [`Plan::carry_out`]. It also returns the lost messages, and the data of `services` that the node will have
+    /// to repair or report when it starts.
+    pub fn carry_out_for(self, services: &[Service]) -> Result<(Done, Vec<Loss>), RecoverError> {
         let mut random = StdRng::from_os_rng();
         self.has_room()?;
         let mut meta = self.meta.clone();
@@ -194,7 +202,7 @@ impl Plan {
         let keyring: Keyring = new.clone().keyring().map_err(StartError::from)?;
         meta.data_key = DataKey::founding(self.data_key, meta.active, &keyring);
         let draft = self.folder.draft()?;
-        let heirs = self.copy(&draft.state(), cluster, node, &meta)?;
+        let (heirs, losses) = self.copy(&draft.state(), cluster, node, &meta, services)?;
         let options = Options::new(cluster, node).create(random.random());
         let (mut log, _) = Log::open(disk(draft.log())?, &options)?;
         let batch = LogBatch { appends: heirs.iter().map(SoleReplica::log).collect() };
@@ -207,7 +215,7 @@ impl Plan {
         // Closed before it is moved.
         drop((survivors, engine));
         let aside = folder.replace_with(draft, cluster, node)?;
-        Ok(Done { cluster, node, aside })
+        Ok((Done { cluster, node, aside }, losses))
     }
 
     fn has_room(&self) -> Result<(), RecoverError> {
@@ -224,7 +232,8 @@ impl Plan {
         cluster: ClusterId,
         node: NodeId,
         meta: &Meta,
-    ) -> Result<Vec<SoleReplica>, RecoverError> {
+        services: &[Service],
+    ) -> Result<(Vec<SoleReplica>, Vec<Loss>), RecoverError> {
         let engine = Rocks::open(state, Presence::MayCreate, &Settings::default()).map_err(StartError::from)?;
         let engine: Arc<dyn Engine> = Arc::new(engine);
         storage::replica::claim(&*engine, cluster, node, true)?;
@@ -235,33 +244,25 @@ impl Plan {
                 None => CopiedReplica::empty(&engine, placed.group, placed.replica)?,
             });
         }
-        let mut mended = lanes(&copied)?;
-        mended.ops.insert(GroupId::META, meta::recover::rows(meta)?);
+        let unreadable = |error: wire::Error| RecoverError::Lanes(error.to_string());
+        let stores = copied.iter().filter(|it| it.group != GroupId::META).map(|it| (it.group, it.store.clone()));
+        let emptied = meta.topology.owners().filter(|group| self.of(*group).is_none());
+        let groups = RecoveredGroups::new(stores.collect(), meta.clone(), emptied).map_err(unreadable)?;
+        let (gaps, mut changes) = groups.reconcile().map_err(unreadable)?;
+        // The node audits these rows again, so a failure here must not prevent the recovery.
+        let mut losses = groups.preview(services, wire::Rfc3339(SystemEnv.wall_ns())).unwrap_or_else(|error| {
+            vec![Loss::default().what(format!("the transfers cannot be checked before the start: {}", error.detail))]
+        });
+        losses.extend(gaps);
+        changes.insert(GroupId::META, meta::recover::rows(meta)?);
         let close = |copied: CopiedReplica| {
-            let ops = mended.ops.remove(&copied.group).unwrap_or_default();
+            let ops = changes.remove(&copied.group).unwrap_or_default();
             copied.close(ops)
         };
         let heirs = copied.into_iter().map(close).collect::<Result<_, _>>()?;
         engine.flush().map_err(Fatal::from)?;
-        Ok(heirs)
+        Ok((heirs, losses))
     }
-}
-
-/// What makes the lanes of messages among the groups fit again: each went back to a moment of its own.
-fn lanes(copied: &[CopiedReplica]) -> Result<Reconciled, RecoverError> {
-    let mut lanes = Channels::default();
-    for CopiedReplica { group, store, .. } in copied.iter().filter(|copied| copied.group != GroupId::META) {
-        let read = store.view(|rows| Ok(lanes.read(*group, &Committed(rows)))).map_err(Fatal::from)?;
-        read.map_err(|error| RecoverError::Lanes(error.to_string()))?;
-    }
-    let mended = lanes.reconcile().map_err(|error| RecoverError::Lanes(error.to_string()))?;
-    if mended.lost > 0 {
-        tracing::warn!(
-            messages = mended.lost,
-            "the effects of these messages were lost together with their receivers' newest rows"
-        );
-    }
-    Ok(mended)
 }
 
 fn disk(folder: PathBuf) -> Result<Arc<RealDisk>, StartError> {

@@ -1,0 +1,112 @@
+//! Finds the messages that were lost when a group lost its last writes (P31).
+//!
+//! Both ends of a channel skip numbers after a rebuild: the sender to a range that it has never used, and the receiver
+//! over messages that no longer exist. That would erase the difference between them, so each end stores a *skip row*
+//! with the numbers that it skipped from and to. An audit compares the two ends, with their skips, at any later time.
+
+use super::batch::Batch;
+use super::outbox::{channel_prefix, encode, messages_between};
+use super::{Shard, ShardAddress};
+use sdk::runtime::Op;
+use std::fmt;
+use std::ops::Range;
+use wire::Format;
+
+/// The tags of the skip rows of senders and of receivers. They exist since format 5.
+pub(super) const SENDER_SKIP: u8 = 16;
+pub(super) const RECEIVER_SKIP: u8 = 17;
+
+/// The stored state of both ends of a channel.
+#[derive(Clone, Default)]
+pub(super) struct ChannelEnds {
+    pub(super) last: u64,
+    pub(super) deleted: u64,
+    pub(super) mark: u64,
+    /// The skips of each end, in order.
+    pub(super) sender_skips: Vec<Range<u64>>,
+    pub(super) receiver_skips: Vec<Range<u64>>,
+}
+
+/// Messages of one channel that only one end knows.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Gap {
+    pub from: ShardAddress,
+    pub to: ShardAddress,
+    /// The receiver's high-water mark at the time, which identifies the gap within its channel.
+    pub mark: u64,
+    /// The number of messages that the receiver had taken and has lost, together with their effects.
+    pub lost_by_receiver: u64,
+    /// The number of messages that the receiver still has, while the sender has lost the commands that sent them.
+    pub lost_by_sender: u64,
+}
+
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Gap { from, to, lost_by_receiver, lost_by_sender, .. } = self;
+        let count = lost_by_receiver + lost_by_sender;
+        let (side, part) = if *lost_by_sender > 0 { ("sender", "cause") } else { ("receiver", "effect") };
+        write!(
+            f,
+            "the {side} lost the {part} of {count} {} from {} in group {} to {} in group {}",
+            if count == 1 { "message" } else { "messages" },
+            from.service,
+            from.group.0,
+            to.service,
+            to.group.0,
+        )
+    }
+}
+
+impl ChannelEnds {
+    /// Returns the gaps of a channel. Its ends are not read at one instant, so this takes two readings, and compares
+    /// each end only with a later reading of the other.
+    pub(super) fn gaps(&self, earlier: &ChannelEnds, from: &ShardAddress, to: &ShardAddress) -> Vec<Gap> {
+        // A channel that has been idle since the loss has not skipped yet.
+        let current = if self.mark < earlier.deleted { self.mark..earlier.deleted } else { earlier.mark..earlier.mark };
+        let is_recorded = self.receiver_skips.iter().any(|skip| skip.start == current.start);
+        let skips = self.receiver_skips.iter().cloned().chain((!is_recorded).then_some(current));
+        let gap = |Range { start: mark, end }| {
+            let sender_skip = self.sender_skips.iter().find(|skip| mark < skip.end);
+            let sent = sender_skip.map_or(self.last, |skip| skip.start);
+            let is_crossed = sender_skip.is_some_and(|skip| skip.end <= end);
+            let before_rebuild = if is_crossed { messages_between(mark, sent.max(mark)) } else { 0 };
+            Gap {
+                from: from.clone(),
+                to: to.clone(),
+                mark,
+                lost_by_receiver: before_rebuild + messages_between(mark, end),
+                lost_by_sender: messages_between(sent.min(mark), mark),
+            }
+        };
+        skips.map(gap).filter(|gap| gap.lost_by_receiver + gap.lost_by_sender > 0).collect()
+    }
+}
+
+impl Shard {
+    /// Records that this shard has skipped numbers in the channel from `from`.
+    pub(super) fn record_receiver_skip(&mut self, from: &ShardAddress, skip: Range<u64>, batch: &mut Batch) {
+        let messages = messages_between(skip.start, skip.end);
+        if messages > 0 {
+            let (service, group) = (self.shard_id.service, self.shard_id.group.0);
+            let (from, from_group) = (&from.service, from.group.0);
+            tracing::warn!(service, group, from, from_group, messages, "the effects of received messages were lost");
+        }
+        if self.format >= Format::V5 {
+            self.stage(batch, vec![skip_row(RECEIVER_SKIP, self.shard_id.service, from, skip)]);
+        }
+    }
+
+    /// Records the numbers that the outbox has skipped, no later than in the entry that overwrites a channel's row.
+    pub(super) fn record_sender_skips(&mut self, batch: &mut Batch) {
+        if self.format >= Format::V5 {
+            let (service, skips) = (self.shard_id.service, self.outbox.take_skips());
+            self.stage(batch, skips.into_iter().map(|(to, skip)| skip_row(SENDER_SKIP, service, &to, skip)).collect());
+        }
+    }
+}
+
+/// A skip row's key ends in the number before the skip, and its value is the last number that was skipped.
+fn skip_row(tag: u8, service: &str, other: &ShardAddress, skip: Range<u64>) -> Op {
+    let key = [channel_prefix(tag, service, other), skip.start.to_be_bytes().to_vec()].concat();
+    Op::Put { key: key.into(), value: encode(&skip.end).expect("a number encodes") }
+}

@@ -1,0 +1,154 @@
+//! `_.Losses` and `_.AcknowledgeLosses`: what was lost between groups when some of them lost their last writes (P31).
+//!
+//! A forced removal or a recovery takes each affected group back to a moment of its own. The leader of the first data
+//! group then *audits* the cluster. It stores its findings in that group, where they stay until an operator
+//! acknowledges them.
+//!
+//! | module | job |
+//! |---|---|
+//! | `audit` | The steps of an audit. |
+//! | `store` | The stored state and findings, and the reads and writes in each group. |
+//! | [`offline`] | The part of a recovery that prepares the audit, while no node runs. |
+
+pub(crate) mod audit;
+pub mod offline;
+pub(crate) mod store;
+
+use super::{PAGE_MAX, System};
+use crate::call::Call;
+use cluster::meta::Meta;
+use sdk::Error;
+use store::{AuditState, Store};
+use wire::endpoint::{decode, encode};
+use wire::error::reasons;
+use wire::limits::Bound;
+use wire::{Format, Reason, api_types};
+
+/// A call ran, but messages that it waited for were lost together with a group's last writes.
+pub const RESULT_LOST: Reason = Reason::internal("result_lost");
+/// The audit that follows a loss of writes has not finished.
+pub const AUDIT_PENDING: Reason = Reason::conflict("audit_pending");
+
+const IDS: Bound = Bound::items(1, PAGE_MAX as usize);
+
+crate::system_endpoints! {
+    "Losses": LossesRequest => LossesResponse;
+    "AcknowledgeLosses": AcknowledgeLossesRequest => AcknowledgeLossesResponse;
+}
+
+api_types! {
+    /// Lists the transfers and messages that a forced removal or a recovery has damaged, until they are acknowledged.
+    pub struct LossesRequest {
+        /// The cursor of the previous page.
+        pub cursor: String,
+        /// Whether to start an audit if the cluster has never had one. A recovery with release 0.1.1 or older needs it.
+        pub start: bool,
+    }
+
+    /// A page of losses. Those that need a correction come first.
+    pub struct LossesResponse {
+        /// Whether an audit has yet to finish, so that the list may grow.
+        pub pending: bool,
+        /// Whether that audit cannot start until every node has been upgraded.
+        pub needs_upgrade: bool,
+        /// The losses.
+        pub losses: Vec<Loss>,
+        /// The cursor of the next page. It is empty on the last page.
+        pub cursor: String,
+    }
+
+    /// A finding of an audit.
+    pub struct Loss {
+        /// Its id, for `AcknowledgeLosses`.
+        pub id: String,
+        /// `unrepaired` if an operator must correct the data, `repaired` if the audit has done so, or `messages` for a
+        /// gap between two groups.
+        pub kind: String,
+        /// The account, or empty for a gap.
+        pub account: String,
+        /// What happened.
+        pub what: String,
+    }
+
+    /// Takes losses off the list for good. It changes no account's data.
+    pub struct AcknowledgeLossesRequest {
+        /// The ids of the losses.
+        #[schemars(transform = IDS.on())]
+        pub ids: Vec<String>,
+    }
+
+    /// The losses are no longer listed.
+    pub struct AcknowledgeLossesResponse {}
+}
+
+impl Loss {
+    /// The kinds of losses, in the order in which they are listed.
+    pub const UNREPAIRED: &str = "unrepaired";
+    pub const REPAIRED: &str = "repaired";
+    pub const MESSAGES: &str = "messages";
+
+    /// `identity` must be the same whenever an audit finds this loss.
+    fn new(kind: &str, account: &str, identity: &str, what: String) -> Loss {
+        let rank = [Loss::UNREPAIRED, Loss::REPAIRED].iter().position(|known| *known == kind).unwrap_or(2);
+        let hash = xxhash_rust::xxh3::xxh3_128(format!("{account}\0{identity}").as_bytes());
+        Loss { id: format!("{rank}{hash:032x}"), kind: kind.into(), account: account.into(), what }
+    }
+}
+
+impl std::fmt::Display for Loss {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.account.as_str() {
+            "" => f.write_str(&self.what),
+            account => write!(f, "in account {account:?}, {}", self.what),
+        }
+    }
+}
+
+/// Whether the cluster can have lost writes. Both a forced removal and a recovery remove nodes.
+pub(crate) fn is_possible(meta: &Meta) -> bool {
+    !meta.removed.is_empty()
+}
+
+pub(super) async fn list(system: &System, call: Call) -> Result<Vec<u8>, Error> {
+    let (request, meta) = (decode::<LossesRequest>(&call.body)?, system.cluster.meta());
+    if !is_possible(&meta) {
+        return encode(&LossesResponse::default());
+    }
+    if meta.active < Format::V5 {
+        let pending = AuditState::default().is_due(&meta);
+        return encode(&LossesResponse::default().pending(pending).needs_upgrade(pending));
+    }
+    let store = Store::of_call(system, &call);
+    let mut state = store.state().await?;
+    if state.is_none() && request.start {
+        let requested = AuditState { requested: true, ..AuditState::default() };
+        store.save(state.insert(requested)).await?;
+    }
+    // The state is read first, so the list is complete if no audit is pending.
+    let pending = state.unwrap_or_default().is_due(&meta);
+    let (losses, cursor) = store.open_losses(&request.cursor).await?;
+    encode(&LossesResponse { pending, needs_upgrade: false, losses, cursor })
+}
+
+pub(super) async fn acknowledge(system: &System, call: Call) -> Result<Vec<u8>, Error> {
+    call.endpoint.check(&call.body)?;
+    if system.cluster.meta().active < Format::V5 {
+        return Err(reasons::UPGRADE_PENDING.refuse("losses are recorded only once every node has been upgraded"));
+    }
+    Store::of_call(system, &call).acknowledge(decode::<AcknowledgeLossesRequest>(&call.body)?.ids).await?;
+    encode(&AcknowledgeLossesResponse {})
+}
+
+/// Refuses an import while an audit is pending, because the audit would take the rows that have not arrived yet for
+/// lost ones.
+pub(super) async fn check_import(system: &System, call: &Call) -> Result<(), Error> {
+    let meta = system.cluster.meta();
+    if is_possible(&meta)
+        && meta.active >= Format::V5
+        && Store::of_call(system, call).state().await?.unwrap_or_default().is_due(&meta)
+    {
+        let detail = "the cluster is being audited after a loss of writes; import once `commons losses` has returned";
+        return Err(AUDIT_PENDING.refuse(detail));
+    }
+    Ok(())
+}

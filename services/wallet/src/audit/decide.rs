@@ -1,0 +1,199 @@
+//! Decides what to do about a transfer, from what its two wallets know. These functions are pure.
+//!
+//! | Payer | Payee | Remedy |
+//! |---|---|---|
+//! | In flight | Credited | Finish the transfer. |
+//! | In flight | Not credited | Refund it. |
+//! | Debited and finished | Not credited | Send the amount again. The payer's idempotency key says that it was paid. |
+//! | Not debited, or refunded | Credited | Reverse the credit. The payer has lost its idempotency key as well, so a retry would otherwise pay twice. |
+//!
+//! A half is also missing if its wallet was deleted, and moving money would then create or destroy some. Money is
+//! therefore moved only if the rows prove that there was no deletion. Otherwise the transfer is reported.
+
+use crate::api::audit::*;
+use sdk::Format;
+use sdk::prelude::*;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long the deletion of a wallet is recorded.
+pub const DELETION_KEPT: Duration = Duration::from_secs(7 * 86_400);
+/// The clocks of two groups differ by much less than this.
+const CLOCK_MARGIN: Duration = Duration::from_secs(10);
+/// A missing half that a deletion may explain is reported only if the transfer is at most this much older than the
+/// account's newest. Otherwise every transfer of every wallet that was ever deleted would be reported.
+const UNCERTAIN_WITHIN: Duration = Duration::from_secs(3 * 86_400);
+
+/// Returns the id of a new transfer, which is a UUID. Since format 5 its last eight digits repeat its first eight. This
+/// marks the transfers after which every deletion was recorded, and costs no row.
+pub fn new_transfer_id(tx: &mut Tx) -> String {
+    let id = tx.new_id();
+    if tx.is_active(Format::V5) { [&id[..28], &id[..8]].concat() } else { id }
+}
+
+fn is_of_format_5(half: &Half) -> bool {
+    half.transfer_id.len() == 36 && half.transfer_id.get(28..) == half.transfer_id.get(..8)
+}
+
+/// What an audit knows apart from a single transfer.
+pub struct Context {
+    pub account: Arc<str>,
+    pub request: AuditLostWritesRequest,
+    /// The time of the account's newest half.
+    pub newest: Time,
+}
+
+impl Context {
+    fn group_of(&self, wallet: &str) -> u16 {
+        wire::slot::owner(self.request.groups, &self.account, "wallet", wallet).0 as u16
+    }
+
+    /// Whether the loss can have separated the halves of this transfer. Within one group it cannot.
+    pub fn is_affected(&self, half: &Half) -> bool {
+        let (from, to, lost) = (self.group_of(&half.from_id), self.group_of(&half.to_id), &self.request.lost);
+        from != to && (lost.is_empty() || lost.contains(&from) || lost.contains(&to))
+    }
+
+    fn was_emptied(&self, wallet: &str) -> bool {
+        self.request.emptied.contains(&self.group_of(wallet))
+    }
+}
+
+/// A transfer as its two wallets know it.
+#[derive(Default)]
+pub struct Transfer {
+    pub payer: Side,
+    pub payee: Side,
+}
+
+/// What one wallet knows about a transfer.
+#[derive(Default)]
+pub struct Side {
+    /// The wallet's first transaction of the transfer.
+    pub half: Option<Half>,
+    /// The sum of its transactions of the transfer, which is 0 after a refund or a reversal.
+    pub sum: i128,
+    pub history: History,
+}
+
+/// The facts that show since when a wallet's transactions are complete.
+#[derive(Clone, Copy, Default)]
+pub struct History {
+    pub first_entry: Option<Time>,
+    pub deleted: Option<Time>,
+    pub now: Time,
+}
+
+/// Whether a wallet was deleted after a transfer.
+#[derive(PartialEq)]
+enum Deleted {
+    Yes,
+    No,
+    Unknown,
+}
+
+impl Side {
+    /// Whether this wallet, whose id is `wallet`, was deleted after the other wallet recorded `half`.
+    fn deleted_after(&self, half: &Half, wallet: &str, context: &Context) -> Deleted {
+        let History { first_entry, deleted, now } = self.history;
+        let is_earlier = |time: Time| time.plus(CLOCK_MARGIN) < half.created;
+        let would_be_recorded = is_of_format_5(half)
+            && now.plus(CLOCK_MARGIN) < half.created.plus(DELETION_KEPT)
+            && !context.was_emptied(wallet);
+        if self.half.is_some() {
+            Deleted::No
+        } else if deleted.is_some_and(|deleted| deleted >= half.created) {
+            Deleted::Yes
+        } else if first_entry.is_some_and(is_earlier) || (would_be_recorded && deleted.is_none_or(is_earlier)) {
+            Deleted::No
+        } else {
+            Deleted::Unknown
+        }
+    }
+}
+
+impl Transfer {
+    /// Returns the remedy for the transfer, assuming that none of its messages is on its way.
+    pub fn decide(&self, context: &Context) -> Option<RepairRequest> {
+        let (is_debited, is_credited) = (self.payer.sum < 0, self.payee.sum > 0);
+        let (own, other) = if is_debited { (&self.payer, &self.payee) } else { (&self.payee, &self.payer) };
+        let half = own.half.as_ref()?;
+        let (id, other_id) = ends(half);
+        let deleted = other.deleted_after(half, other_id, context);
+        // The operator may have corrected the balances by hand: after a report, or after a loss under an older release,
+        // whose manual said to do so.
+        let is_reported = half.remedy.is_some_and(is_report);
+        let may_move_money = is_of_format_5(half) && !context.request.lost.is_empty();
+        let is_recent = half.created.plus(UNCERTAIN_WITHIN) >= context.newest;
+        let remedy = match deleted {
+            _ if half.in_flight && is_credited => Remedy::Finish,
+            Deleted::No if half.in_flight => Remedy::Refund,
+            _ if half.in_flight => Remedy::ReportUncertain,
+            _ if is_debited == is_credited || is_reported || !context.is_affected(half) => return None,
+            Deleted::No if !may_move_money => Remedy::Report,
+            Deleted::No if is_debited => Remedy::Resend,
+            Deleted::No => Remedy::Reverse,
+            Deleted::Unknown if is_recent || context.was_emptied(other_id) => Remedy::ReportUncertain,
+            Deleted::Unknown | Deleted::Yes => return None,
+        };
+        Some(RepairRequest { id: id.into(), half: half.clone(), remedy })
+    }
+
+    /// Describes the transfer if it has only one half, before any remedy.
+    pub fn preview(&self, context: &Context) -> Option<Finding> {
+        let RepairRequest { half, remedy, .. } = self.decide(context)?;
+        let state = match remedy {
+            Remedy::Finish => return None,
+            _ if half.in_flight => "is in flight, and has not arrived".into(),
+            _ => loss(&half, remedy),
+        };
+        Some(finding(&half, &state, false))
+    }
+
+    /// Describes the remedies that were applied to the transfer.
+    pub fn findings(&self) -> impl Iterator<Item = Finding> {
+        [&self.payer, &self.payee].into_iter().filter_map(|side| {
+            let half = side.half.as_ref()?;
+            let remedy = half.remedy?;
+            let state = match remedy {
+                Remedy::Finish => "had arrived but was still in flight, and is finished now".into(),
+                Remedy::Resend if side.sum != 0 => "lost its credit, and was credited again".into(),
+                Remedy::Refund | Remedy::Resend => "could not arrive, and was refunded".into(),
+                Remedy::Reverse => "lost its debit, so its credit was reversed".into(),
+                Remedy::Report | Remedy::ReportUncertain => loss(half, remedy),
+            };
+            Some(finding(half, &state, !is_report(remedy)))
+        })
+    }
+}
+
+fn is_report(remedy: Remedy) -> bool {
+    matches!(remedy, Remedy::Report | Remedy::ReportUncertain)
+}
+
+/// Returns the wallet that has this first transaction of a transfer, and the other wallet.
+fn ends(half: &Half) -> (&str, &str) {
+    if half.amount < 0 { (&half.from_id, &half.to_id) } else { (&half.to_id, &half.from_id) }
+}
+
+fn loss(half: &Half, remedy: Remedy) -> String {
+    let amount = half.amount.unsigned_abs();
+    let loss = match half.amount < 0 {
+        true => format!("lost its credit, so the wallets hold {amount} too little"),
+        false => format!("lost its debit, so the wallets hold {amount} too much"),
+    };
+    match remedy {
+        Remedy::ReportUncertain => format!("{loss}, unless that half was deleted with wallet {:?}", ends(half).1),
+        _ => loss,
+    }
+}
+
+fn finding(half: &Half, state: &str, repaired: bool) -> Finding {
+    let Half { transfer_id, from_id, to_id, amount, repairs, .. } = half;
+    let amount = amount.unsigned_abs();
+    Finding {
+        id: format!("{transfer_id} {repairs} {}", ends(half).0),
+        what: format!("the transfer {transfer_id} of {amount} from wallet {from_id:?} to wallet {to_id:?} {state}"),
+        repaired,
+    }
+}

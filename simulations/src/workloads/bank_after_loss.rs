@@ -1,0 +1,132 @@
+//! Clients transfer money while groups lose their last writes. A reply may be lost with them, but afterwards all money
+//! is there or reported, no call waits for ever, and no wallet is blocked (P31).
+
+use super::bank::{ASTRAY, entries, name};
+use super::{broken, sure};
+use crate::run::{Client, Run};
+use actors::system::losses::{AcknowledgeLossesRequest, Loss, LossesRequest, RESULT_LOST};
+use futures::future::try_join_all;
+use services::wallet::{
+    AuthorizeRequest, CreateRequest, CreditRequest, DeleteRequest, HoldsRequest, ListRequest, TransferRequest,
+    VoidRequest,
+};
+use std::time::Duration;
+
+const ACCOUNTS: [&str; 2] = ["acme", "globex"];
+const WALLETS: u64 = 6;
+const EACH: i64 = 100;
+const TELLERS: usize = 2;
+const ATTEMPT: Duration = Duration::from_millis(300);
+
+/// Returns the losses that the cluster reported. No writes may be lost before the wallets are funded.
+pub async fn run(run: Run) -> Result<Vec<Loss>, String> {
+    for client in ACCOUNTS.map(|account| run.client(account)) {
+        for id in (0..WALLETS).map(name) {
+            sure("a wallet", client.call(CreateRequest { id: id.clone(), ..Default::default() }).await)?;
+            let credit = CreditRequest { id, amount: EACH, reference: "seed".into(), ..Default::default() };
+            sure("a credit", client.call(credit).await)?;
+        }
+    }
+    let tellers = ACCOUNTS.iter().flat_map(|account| (0..TELLERS).map(move |teller| (*account, teller)));
+    let unanswered = try_join_all(tellers.map(|(account, teller)| work(&run, account, teller))).await?;
+    let operator = run.client("operator");
+    let losses = loop {
+        let list = sure("the losses", operator.call(LossesRequest::default()).await)?;
+        if !list.pending {
+            break list.losses;
+        }
+        run.pause(200).await;
+    };
+    try_join_all(unanswered.into_iter().flatten().map(|call| repeat(&run, call))).await?;
+    for account in ACCOUNTS {
+        check_account(&run.client(account), losses.iter().filter(|loss| loss.account == account)).await?;
+    }
+    if !losses.is_empty() {
+        let ids = losses.iter().map(|loss| loss.id.clone()).collect();
+        sure("an acknowledgement", operator.call(AcknowledgeLossesRequest::default().ids(ids)).await)?;
+    }
+    match sure("the losses", operator.call(LossesRequest::default()).await)?.losses.first() {
+        Some(loss) => broken(format!("a loss is listed after its acknowledgement: {loss}")),
+        None => Ok(losses),
+    }
+}
+
+/// A transfer whose caller has no result: its account, request id and request.
+type Unanswered = (&'static str, String, TransferRequest);
+
+/// Pays existing wallets, new ones and one that does not exist, and places holds.
+async fn work(run: &Run, account: &'static str, teller: usize) -> Result<Vec<Unanswered>, String> {
+    let (client, mut unanswered) = (run.client(account), vec![]);
+    let mut newest = name(0);
+    for n in (0..).take_while(|_| run.goes_on()) {
+        let (id, mut from_id) = (format!("{teller}-{n}"), name(run.between(0, WALLETS - 1)));
+        let mut to_id = name(run.between(0, WALLETS - 1));
+        // These calls may fail or be lost.
+        match run.between(0, 11) {
+            0 => to_id = ASTRAY.into(),
+            1 => {
+                (newest, to_id) = (id.clone(), id.clone());
+                let create = CreateRequest { id: id.clone(), ..Default::default() };
+                let _ = client.try_once(&format!("create-{id}"), ATTEMPT, create).await;
+            }
+            2 | 3 => from_id = newest.clone(),
+            4 => {
+                let (reference, wallet) = (id.clone(), to_id.clone());
+                let hold = AuthorizeRequest { id: wallet, amount: 20, ttl: 2, reference, ..Default::default() };
+                let _ = client.try_once(&format!("hold-{id}"), ATTEMPT, hold).await;
+            }
+            _ => {}
+        }
+        let (amount, idempotency_key) = (run.between(1, 15) as i64, id.clone());
+        let transfer = TransferRequest { from_id, to_id, amount, idempotency_key, ..Default::default() };
+        let reply = client.try_once(&id, ATTEMPT, transfer.clone()).await;
+        // A rollback can take a transfer back into flight after its reply, so some answered ones are repeated too.
+        if reply.is_err_and(|error| !error.is_refusal()) || run.between(0, 9) == 0 {
+            unanswered.push((account, id, transfer));
+        }
+        run.pause(60).await;
+    }
+    Ok(unanswered)
+}
+
+/// Repeats a transfer until it has a result.
+async fn repeat(run: &Run, (account, id, transfer): Unanswered) -> Result<(), String> {
+    let client = run.client(account);
+    loop {
+        match client.try_once(&id, ATTEMPT, transfer.clone()).await {
+            Err(error) if error.is(&services::wallet::IN_FLIGHT) => return broken(format!("{id} is still in flight")),
+            Err(error) if !error.is_refusal() && !error.is(&RESULT_LOST) => run.pause(200).await,
+            _ => return Ok(()),
+        }
+    }
+}
+
+/// Checks that the account's money is off by exactly the unrepaired losses, and that every wallet can be deleted.
+async fn check_account(client: &Client, losses: impl Iterator<Item = &Loss>) -> Result<(), String> {
+    let wallets = sure("the wallets", client.call(ListRequest { limit: 1000, ..Default::default() }).await)?.accounts;
+    let mut histories = vec![];
+    for wallet in &wallets {
+        histories.push((wallet.id.as_str(), entries(client, &wallet.id).await?));
+    }
+    let sums = services::wallet::reconcile(histories.iter().map(|(id, entries)| (*id, entries.as_slice())));
+    let sums = sums.map_err(|fault| fault.to_string())?;
+    let (mut too_little, mut too_much) = (0, 0);
+    for loss in losses.filter(|loss| loss.kind == Loss::UNREPAIRED) {
+        let mut words = loss.what.split(' ').skip_while(|word| *word != "hold").skip(1);
+        let amount: i128 = words.next().and_then(|word| word.parse().ok()).ok_or(format!("no amount in: {loss}"))?;
+        *(if words.nth(1) == Some("much") { &mut too_much } else { &mut too_little }) += amount;
+    }
+    let total: i128 = wallets.iter().map(|wallet| i128::from(wallet.balance)).sum();
+    let expected = i128::from(WALLETS as i64 * EACH) + too_much - too_little;
+    if (total, sums.in_flight, sums.ahead) != (expected, too_little, too_much) {
+        return broken(format!("the wallets hold {total} and not {expected}: {sums:?}"));
+    }
+    for wallet in wallets {
+        for hold in sure("the holds", client.call(HoldsRequest { id: wallet.id.clone() }).await)?.holds {
+            // The hold may have expired meanwhile.
+            let _ = client.call(VoidRequest { id: wallet.id.clone(), hold_id: hold.id }).await;
+        }
+        sure("a deletion", client.call(DeleteRequest { id: wallet.id }).await)?;
+    }
+    Ok(())
+}

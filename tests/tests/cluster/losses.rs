@@ -1,0 +1,66 @@
+//! What an operator sees when a forced removal or a recovery loses one half of some transfers.
+
+use anyhow::{Context, Result, ensure};
+use serde_json::json;
+use std::time::Duration;
+use tests::cli::{Ran, commons};
+use tests::cluster::{Cluster, Size};
+use tests::{Node, wait};
+
+const SOON: Duration = Duration::from_secs(90);
+const WALLETS: usize = 12;
+
+fn operate(node: &Node, line: &str) -> Result<Ran> {
+    let (at, token) = (node.listen().to_string(), node.token().context("a token")?);
+    commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
+}
+
+/// Each group has one replica, so either node alone has lost the other's wallets, whatever the timing.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lost_halves_are_reported_until_they_are_acknowledged() -> Result<()> {
+    let size = Size { nodes: 2, groups: 4 };
+    let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication").arg("1"))).await?;
+    cluster.at_rest(SOON).await?;
+    let (http, name) = (cluster.http(0), |n: usize| format!("w{}", n % WALLETS));
+    for n in 0..WALLETS {
+        let wallet = json!({"id": name(n), "overdraft_limit": 100});
+        http.call_once("/v1/wallet/Create", &wallet, &format!("create-{n}")).await?.done()?;
+    }
+    for n in 0..WALLETS {
+        let transfer = json!({"from_id": name(n), "to_id": name(n + 1), "amount": n + 1});
+        http.call_once("/v1/wallet/Transfer", &transfer, &format!("transfer-{n}")).await?.done()?;
+    }
+    cluster.nodes[1].kill()?;
+
+    let node = &cluster.nodes[0];
+    let removed = operate(node, "remove n2 --force --allow-empty")?;
+    let left = http.call("/v1/wallet/List", &json!({})).await?.done()?.to_string();
+    let is_left = |n: usize| left.contains(&format!("\"{}\"", name(n)));
+    let halved = (0..WALLETS).filter(|n| is_left(*n) != is_left(n + 1));
+    let halved: Vec<_> =
+        halved.map(|n| format!("of {} from wallet {:?} to wallet {:?}", n + 1, name(n), name(n + 1))).collect();
+    let names_all = |text: &str| halved.iter().all(|transfer| text.contains(transfer));
+    ensure!(!halved.is_empty() && removed.code == Some(0) && names_all(&removed.out), "{halved:?}: {removed:?}");
+    ensure!(removed.out.matches("unrepaired: ").count() == halved.len(), "{removed:?}");
+    ensure!(removed.out.contains("from wallet in group"), "no gap is listed: {removed:?}");
+    wait::until("the log to name the transfers", SOON, || async { Ok(names_all(&node.said()).then_some(())) }).await?;
+    let repeated = operate(node, "remove n2 --force --allow-empty")?;
+    ensure!(repeated.code == Some(0) && names_all(&repeated.out), "{repeated:?}");
+
+    let doctor = || async { Ok(Some(operate(node, "doctor")?).filter(|ran| names_all(&ran.out))) };
+    ensure!(wait::until("the doctor's findings", SOON, doctor).await?.code == Some(1));
+    ensure!(names_all(&operate(node, "losses --acknowledge")?.out));
+    ensure!(operate(node, "losses")?.out.contains("no losses found"));
+    let doctor = operate(node, "doctor")?;
+    ensure!(!doctor.out.contains("wallet"), "{doctor:?}");
+
+    // The other node has the other halves of the same transfers.
+    cluster.nodes[0].kill()?;
+    let data = cluster.nodes[1].data().display().to_string();
+    let recovered = commons(["recover", "--lost-quorum", "--data", &data, "--yes"])?;
+    ensure!(recovered.code == Some(0) && names_all(&recovered.out), "{recovered:?}");
+    cluster.nodes[1].restart().await?;
+    let listed = operate(&cluster.nodes[1], "losses")?;
+    ensure!(names_all(&listed.out) && listed.out.contains("from wallet in group"), "{listed:?}");
+    cluster.check_no_panic()
+}
