@@ -283,6 +283,15 @@ mod tests {
     }
 
     #[test]
+    fn a_camel_case_field_takes_its_snake_case_spelling() {
+        let schema = (Endpoint::of::<services::db::ReadRequest>().request)();
+        for argument in [r#"{"order_by":"n"}"#, "--order_by=n", "--order-by=n"] {
+            let got = parse(&schema, &[argument.into()], || Ok(String::new())).unwrap();
+            assert_eq!((got.request, got.unknown), (json!({"orderBy": "n"}), vec![]), "{argument}");
+        }
+    }
+
+    #[test]
     fn big_integers_in_free_form_json_keep_their_digits() {
         let schema = (Endpoint::of::<services::db::CreateRequest>().request)();
         let (record, whole) = (r#"{"n":25000000000000000001}"#, r#"{"record":{"n":25000000000000000001}}"#);

@@ -16,6 +16,10 @@ async fn a_misnamed_target_is_refused_and_changes_nothing() -> Result<()> {
         ("/v1/file/Delete", json!({"project": "p", "name": "b.txt"})),
         ("/v1/file/Delete?name=b.txt", json!({"project": "p"})),
         ("/v1/wallet/Credit", json!({"wallet_id": "ada", "amount": 7, "reference": "x"})),
+        ("/v1/db/Batch", json!({"table": "a", "writes": [{"op": "delete", "table": "b", "id": "1"}]})),
+        ("/v1/event/PublishBatch", json!({"topic": "a", "events": [{"topic": "b", "message": {"n": 1}}]})),
+        ("/v1/search/IndexMany", json!({"index": "a", "records": [{"index": "b", "data": {"n": 1}}]})),
+        ("/v1/file/Save", json!({"file": {"project": "p", "path": "a.txt", "content": "b", "if_version": 9}})),
         ("/v1/account/CreateToken", json!({"acount": "acme", "scopes": ["*"]})),
     ] {
         assert_eq!(http.call(path, &body).await?.json()?["reason"], "unknown_field", "{path}");

@@ -69,20 +69,20 @@ fn one(coercer: &Coercer, shape: &Shape, value: Value, how: How) -> Coerced {
 
 fn fields(coercer: &Coercer, message: &Message, given: Map<String, Value>, how: How) -> Coerced {
     let mut places: Vec<Option<Value>> = message.fields.iter().map(|_| None).collect();
-    let mut camel = vec![];
+    let mut aliased = vec![];
     for (name, value) in given {
         // `null` counts as missing.
         if value.is_null() {
             continue;
         }
-        match (message.exact.get(&name), message.camel.get(&name)) {
+        match (message.exact.get(&name), message.aliases.get(&name)) {
             (Some(&at), _) => places[at] = Some(value),
-            (None, Some(&at)) => camel.push((at, value)),
+            (None, Some(&at)) => aliased.push((at, value)),
             (None, None) => {}
         }
     }
-    // The declared spelling wins over the other one.
-    for (at, value) in camel {
+    // The declared spelling wins over an alias.
+    for (at, value) in aliased {
         places[at].get_or_insert(value);
     }
     let mut out = Map::new();

@@ -46,14 +46,14 @@ pub struct Message {
     pub fields: Vec<Field>,
     /// Names as declared.
     pub exact: BTreeMap<String, usize>,
-    /// Their camelCase spellings, where they differ.
-    pub camel: BTreeMap<String, usize>,
+    /// Their snake_case and camelCase spellings, where those differ.
+    pub aliases: BTreeMap<String, usize>,
 }
 
 impl Message {
-    /// Returns the field that a caller means by `name`, which is its declared or its camelCase spelling.
+    /// Returns the field that a caller means by `name`, which is its declared name or an alias.
     pub fn field(&self, name: &str) -> Option<&Field> {
-        self.exact.get(name).or_else(|| self.camel.get(name)).map(|&at| &self.fields[at])
+        self.exact.get(name).or_else(|| self.aliases.get(name)).map(|&at| &self.fields[at])
     }
 }
 
@@ -165,10 +165,9 @@ impl Compiler<'_> {
         for (name, part) in properties {
             let at = message.fields.len();
             message.exact.insert(name.clone(), at);
-            let camel = camel_case(name);
-            if camel != *name {
-                message.camel.insert(camel, at);
-            }
+            // For `shortURL`, the last two are `short_url` and `shortUrl`.
+            let spellings = [camel_case(name), snake_case(name), camel_case(&snake_case(name))];
+            message.aliases.extend(spellings.into_iter().filter(|alias| alias != name).map(|alias| (alias, at)));
             message.fields.push(Field {
                 shape: self.shape(part),
                 required: required.contains(&name.as_str()),
@@ -205,6 +204,20 @@ pub fn camel_case(name: &str) -> String {
             }
             letter => out.push(letter),
         }
+    }
+    out
+}
+
+/// `orderBy` → `order_by`, and `shortURL` → `short_url`.
+fn snake_case(name: &str) -> String {
+    let mut out = String::with_capacity(name.len());
+    let mut is_after_lower = false;
+    for letter in name.chars() {
+        if letter.is_uppercase() && is_after_lower {
+            out.push('_');
+        }
+        is_after_lower = letter.is_lowercase() || letter.is_ascii_digit();
+        out.extend(letter.to_lowercase());
     }
     out
 }

@@ -5,6 +5,7 @@
 //!
 //! - on a destructive call, if a target is left to its default or to "all";
 //! - on any call, if it resembles a target or filter that the request does not give;
+//! - in a nested object, if it gives another value to a target of the whole request;
 //! - always, in [strict](Strictness::Strict) mode.
 //!
 //! A *target* is a field that selects what the call acts on, such as `id`, `path` or `table`. A call is *destructive*
@@ -61,6 +62,10 @@ pub(crate) fn check(
     strictness: Strictness,
 ) -> Result<Vec<String>, Error> {
     let mut ignored = vec![];
+    let root = match (schema.bare(schema.root()), request) {
+        (Shape::Message(message), Value::Object(given)) => Some(Object { message, given }),
+        _ => None,
+    };
     visit(schema, schema.root(), request, &Path::Root, &mut |object, path| {
         let targets = Targets::of(endpoint, schema, object, matches!(path, Path::Root));
         let unknown = || object.given.iter().filter(|(name, _)| object.message.field(name).is_none());
@@ -70,6 +75,10 @@ pub(crate) fn check(
         for (name, value) in unknown() {
             if let Some(intended) = targets.resembled_by(name, value) {
                 return refuse(name, format!("did you mean `{}`?", path.to(&intended)));
+            }
+            let enclosing = root.as_ref().filter(|_| !matches!(path, Path::Root));
+            if let Some(target) = enclosing.and_then(|root| root.overridden_by(schema, name, value)) {
+                return refuse(name, format!("`{target}` applies to the whole call; set it at the top level only"));
             }
         }
         for (name, value) in unknown() {

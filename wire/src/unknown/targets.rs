@@ -137,9 +137,30 @@ impl Targets {
 
 impl Object<'_> {
     fn value(&self, field: &Field) -> Option<&Value> {
-        let camel = || self.message.camel.iter().find(|(_, at)| self.message.fields[**at].name == field.name);
-        let exact = self.given.get(&field.name).filter(|value| !value.is_null());
-        exact.or_else(|| self.given.get(camel()?.0))
+        let aliases = self.message.aliases.iter().filter(|(_, at)| self.message.fields[**at].name == field.name);
+        let names = std::iter::once(&field.name).chain(aliases.map(|(alias, _)| alias));
+        names.filter_map(|name| self.given.get(name)).find(|value| !value.is_null())
+    }
+
+    /// Returns the target of this request that the unknown field `name` of a nested object tries to override, as the
+    /// `table` of one write in a batch does. Repeating the request's own value overrides nothing.
+    ///
+    /// Ids and versions are exempt, because nested objects that come from other systems often have their own.
+    pub fn overridden_by(&self, schema: &Coercer, name: &str, value: &Value) -> Option<&str> {
+        let stem = names::stem(&words(name), "");
+        let is_overridden = |field: &&Field| {
+            let words = words(&field.name);
+            let is_target = words.last().is_some_and(|last| has(TARGETS, last) && last != "id") && words != ["version"];
+            let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), String::from);
+            let is_same = || match self.value(field).filter(|own| !is_empty(own)) {
+                Some(own) => text(own) == text(value),
+                None => field.doc.contains(&format!("default is `{}`", text(value))),
+            };
+            let could_be_value = value.is_string() || value.is_number();
+            let is_scalar = matches!(schema.bare(&field.shape), Shape::Text | Shape::Int(_));
+            is_target && is_scalar && could_be_value && names::is_near(&stem, &names::stem(&words, "")) && !is_same()
+        };
+        self.message.fields.iter().filter(|_| !is_empty(value)).find(is_overridden).map(|field| field.name.as_str())
     }
 
     fn gives(&self, field: &Field) -> bool {

@@ -15,6 +15,7 @@ crate::endpoints! { wallet:
     reads Handler Read(Read) -> Done;
     reads Handler List(List) -> Done;
     Handler Save(Save) -> Done;
+    Handler Batch(Batch) -> Done;
 }
 
 crate::api_types! {
@@ -33,6 +34,15 @@ crate::api_types! {
     pub struct Read { pub table: String, pub id: String, pub query: String, pub tag: String, pub limit: i64 }
     pub struct List { pub email_prefix: String, pub cursor: String }
     pub struct Save { pub file: File, pub files: Vec<File>, pub record: JsonObject }
+    pub struct Batch {
+        /// The default is `default`.
+        pub table: String,
+        pub id: String,
+        pub if_version: i64,
+        pub writes: Vec<Done>,
+        #[serde(rename = "linkTo")]
+        pub link_to: Option<Unlink>,
+    }
     pub struct File { pub project: String, pub path: String, pub content: String }
 }
 
@@ -78,6 +88,44 @@ fn nested_and_misplaced_targets_are_found() {
     assert_refused("Save", json!({"files": [{"path": "a", "bucket": "p"}]}), "files[].bucket", "files[].project");
     assert_refused("Save", json!({"project": "p", "file": {"path": "a"}}), "project", "file.project");
     assert_refused("Read", json!({"options": {"query": "a == 1"}}), "options", "query");
+}
+
+#[test]
+fn a_nested_field_cannot_override_a_target_of_the_request() {
+    for (request, unknown) in [
+        (json!({"table": "a", "writes": [{}, {"table": "b"}]}), "writes[].table"),
+        (json!({"writes": [{"table": "b"}]}), "writes[].table"),
+        (json!({"table": "a", "writes": [{"table": "default"}]}), "writes[].table"),
+        (json!({"table": "a", "writes": r#"[{"tableName": "b"}]"#}), "writes[].tableName"),
+        (json!({"link_to": {"ifVersion": 3}}), "linkTo.ifVersion"),
+    ] {
+        let error = check("Batch", &request, Strictness::Lenient).expect_err(&request.to_string());
+        assert!(error.is(&reasons::UNKNOWN_FIELD) && error.detail.contains(&format!("`{unknown}`")), "{error}");
+    }
+    for request in [
+        json!({"table": "a", "writes": [{"table": "a"}, {"table": ""}, {"table": null}, {"table": false}]}),
+        json!({"writes": [{"table": "default"}]}),
+        json!({"if_version": "3", "writes": [{"if_version": 3}]}),
+        json!({"id": "a", "writes": [{"id": "b"}]}),
+    ] {
+        assert_eq!(check("Batch", &request, Strictness::Lenient).unwrap().len(), 1, "{request}");
+    }
+}
+
+#[test]
+fn a_camel_case_field_takes_its_snake_case_spelling_at_any_depth() {
+    let table = endpoints();
+    let versions = Versions::of(table.iter().find(|e| e.name == "Batch").unwrap(), &table);
+    let encoded = |request: Value| {
+        assert_eq!(versions.unknown_fields(&request, Strictness::Strict).unwrap(), [""; 0]);
+        versions.select(request, crate::Format::V5).unwrap().1
+    };
+    let declared = encoded(json!({"linkTo": {"shortURL": "u"}}));
+    assert_eq!(encoded(json!({"link_to": {"short_url": "u"}})), declared);
+    assert_eq!(encoded(json!({"link_to": {"shortUrl": "u"}})), declared);
+    assert_eq!(encoded(json!({"linkTo": {"short_url": "other", "shortURL": "u"}})), declared);
+    // An alias gives the target, so this destructive call does not fall back to a default.
+    assert_eq!(check("Unlink", &json!({"short_url": "u", "comment": "hi"}), Strictness::Lenient).unwrap(), ["comment"]);
 }
 
 #[test]

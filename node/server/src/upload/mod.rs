@@ -35,11 +35,12 @@ fn takes_base64(root: &Value, path: &str) -> bool {
     value_type(root, field)["format"] == "byte" || path.ends_with("base64") || is_documented
 }
 
-/// Finds a property by its declared name or its camelCase spelling.
+/// Finds a property by its declared name or its camelCase or snake_case spelling.
 fn property<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
     let properties = object["properties"].as_object()?;
-    let camel_case = || properties.iter().find(|(declared, _)| declared.replace('_', "").eq_ignore_ascii_case(name));
-    properties.get(name).or_else(|| camel_case().map(|(_, schema)| schema))
+    let name_letters = name.replace('_', "");
+    let aliased = || properties.iter().find(|(own, _)| own.replace('_', "").eq_ignore_ascii_case(&name_letters));
+    properties.get(name).or_else(|| aliased().map(|(_, schema)| schema))
 }
 
 /// Looks through references, options and lists for the schema of a single value.
