@@ -202,10 +202,10 @@ def package_module(tags: list[Json]) -> str:
         f'{BANNER}\n"""A typed client for Commons. The types of a service are in the module of its name."""',
         "from __future__ import annotations",
         "import functools as _functools\nimport typing as _t",
-        "from ._runtime.client import Client as _Client\nfrom ._runtime.errors import CommonsError",
+        "from ._runtime.client import Client as _Client\nfrom ._runtime.errors import CommonsError, IgnoredFieldsWarning",
         "from ._runtime.stream import Stream",
         block("if _t.TYPE_CHECKING", [f"from . import {name} as _{name}" for name in names]),
-        '__all__ = ["Commons", "CommonsError", "Stream"]\n',
+        '__all__ = ["Commons", "CommonsError", "IgnoredFieldsWarning", "Stream"]\n',
         block("class Commons(_Client)", ['"""A client of one cluster. Threads can share it."""', *properties], "\n\n"),
     ]
     return "\n\n".join(parts) + "\n"

@@ -4,7 +4,7 @@ import { asCommonsError, nodeError } from "./transport.js";
 
 /**
  * @import { Attempt } from "./transport.js"
- * @typedef {{ id?: unknown, live?: true, time?: string, item?: object, end?: true, error?: object }} Frame
+ * @typedef {{ id?: unknown, live?: true, time?: string, ignored_fields?: string[], item?: object, end?: true, error?: object }} Frame
  */
 
 /** A node sends a frame at least every 15 seconds, so a connection that is silent for this long is dead. */
@@ -87,8 +87,8 @@ export class SharedSocket {
     };
     signal?.addEventListener("abort", release);
     try {
-      const { time } = await inbox.next(opening);
-      return { time, release, items: this.#items(id, inbox, signal, isRedelivered) };
+      const { time, ignored_fields: ignored } = await inbox.next(opening);
+      return { time, ignored, release, items: this.#items(id, inbox, signal, isRedelivered) };
     } catch (error) {
       release();
       throw error;

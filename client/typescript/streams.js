@@ -115,7 +115,11 @@ export class Streams {
       attempt.signal.throwIfAborted();
       const shared = body.length <= SHARED_REQUEST_LENGTH_MAX ? this.#socketFor(attempt) : undefined;
       try {
-        if (shared) return await shared.open(endpoint, body, attempt, { signal, isRedelivered });
+        if (shared) {
+          const opened = await shared.open(endpoint, body, attempt, { signal, isRedelivered });
+          this.#transport.reportIgnored(opened.ignored, endpoint);
+          return opened;
+        }
       } catch (error) {
         if (shared?.hasAnswered || attempt.signal.aborted) {
           // The node hangs or is cut off from its cluster, so the next try must not be tied to it.

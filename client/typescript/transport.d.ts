@@ -11,6 +11,8 @@ export interface Options {
   WebSocket?: new (url: string) => unknown;
   /** Where the user's session is kept. Default: `localStorage` in a page. With `null` it is kept only in memory. */
   storage?: { getItem(key: string): string | null; setItem(key: string, value: string): void; removeItem(key: string): void } | null;
+  /** Called when a node ignored unknown fields of a request to an endpoint such as `db/Read`. Default: `console.warn`, once for each. */
+  onIgnoredFields?: (fields: string[], endpoint: string) => void;
 }
 
 export interface CallOptions {
@@ -68,6 +70,7 @@ export class Transport {
   write(path: string, request: unknown, options?: TransportOptions): Promise<any>;
   /** Makes one try to open a stream over HTTP. */
   stream(path: string, body: string, attempt: Attempt, signal?: AbortSignal): Promise<AsyncGenerator<any, void>>;
+  reportIgnored(fields: string[] | undefined, endpoint: string): void;
   retry<T>(options: TransportOptions, run: (attempt: Attempt) => Promise<T>): Promise<T>;
 }
 

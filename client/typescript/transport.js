@@ -2,6 +2,7 @@
 
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 2000;
+const WARNINGS_MAX = 100;
 
 export class CommonsError extends Error {
   name = "CommonsError";
@@ -25,14 +26,26 @@ export const nodeError = (object) => new CommonsError(object);
 
 export const encode = (request) => JSON.stringify(request ?? {}, (_, value) => (typeof value === "bigint" ? String(value) : value));
 
+/** Returns a listener that logs each distinct set of ignored fields once. */
+function warnOnce() {
+  const logged = new Set();
+  return (fields, endpoint) => {
+    const message = `commons: ${endpoint} ignored unknown fields: ${fields.join(", ")}`;
+    if (logged.has(message) || logged.size >= WARNINGS_MAX) return;
+    logged.add(message);
+    console.warn(message);
+  };
+}
+
 export class Transport {
   #urls;
   #token;
   #timeoutMs;
   #fetch;
+  #onIgnoredFields;
   #current = 0;
 
-  constructor({ url = "http://localhost:8080", token, timeoutMs = 30_000, fetch = globalThis.fetch } = {}) {
+  constructor({ url = "http://localhost:8080", token, timeoutMs = 30_000, fetch = globalThis.fetch, onIgnoredFields = warnOnce() } = {}) {
     this.#urls = [url].flat().map((one) => one.replace(/\/+$/, ""));
     if (!this.#urls.length || !this.#urls.every((one) => /^https?:\/\/./.test(one))) {
       throw new TypeError("url: must be one or more addresses that begin with http:// or https://");
@@ -42,6 +55,7 @@ export class Transport {
     this.#token = token;
     this.#timeoutMs = timeoutMs;
     this.#fetch = fetch.bind(globalThis);
+    this.#onIgnoredFields = onIgnoredFields;
   }
 
   get url() {
@@ -59,6 +73,16 @@ export class Transport {
 
   async stream(path, body, attempt, signal) {
     return items((await this.#post(path, body, attempt)).body.getReader(), signal);
+  }
+
+  reportIgnored(fields, endpoint) {
+    if (!fields?.length) return;
+    try {
+      this.#onIgnoredFields(fields, endpoint);
+    } catch (error) {
+      // The call may have run, so an error of the listener must neither fail nor repeat it.
+      console.error(error);
+    }
   }
 
   async retry({ idempotencyKey, signal, session, timeoutMs = this.#timeoutMs }, run) {
@@ -112,6 +136,7 @@ export class Transport {
     if (token) headers.set("Authorization", `Bearer ${token}`);
     headers.set("Commons-Timeout-Ms", withinMs);
     const response = await this.#fetch(url + path, { method: "POST", body, headers, signal });
+    this.reportIgnored(response.headers?.get("Commons-Ignored-Fields")?.split(/, */), path.slice("/v1/".length));
     if (response.ok) return response;
     const error = await response.json().catch(() => null);
     throw isErrorObject(error) ? new CommonsError(error) : new Error(`HTTP ${response.status} from ${url + path}, but not from a node`);

@@ -1,5 +1,7 @@
-"""The error that every failed call raises."""
+"""The error that every failed call raises, and the warning about ignored fields."""
 
+import inspect
+import warnings
 from typing import Any, Literal
 
 Outcome = Literal["not_run", "ran", "unknown"]
@@ -32,6 +34,19 @@ class CommonsError(Exception):
 
     def __str__(self) -> str:
         return f"{self.reason}: {self.detail} (outcome: {self.outcome})"
+
+
+class IgnoredFieldsWarning(UserWarning):
+    """The node ignored fields of a request that its endpoint does not have."""
+
+
+def warn_of_ignored(endpoint: str, fields: str) -> None:
+    """Issues the warning for the first caller outside this package, so that Python shows it once for each such line."""
+    package = __name__.partition(".")[0]
+    level, frame = 1, inspect.currentframe()
+    while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] == package:
+        level, frame = level + 1, frame.f_back
+    warnings.warn(f"{endpoint} ignored unknown fields: {fields}", IgnoredFieldsWarning, stacklevel=level)
 
 
 def from_json(value: Any) -> CommonsError | None:

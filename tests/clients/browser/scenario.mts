@@ -35,6 +35,19 @@ export async function run(url: string, token: string, id: string) {
   equal((await new Commons({ url: ["http://127.0.0.1:1", url], token }).wallet.balance({ id })).balance, credited.balance);
   await lostAnswers(url, token, id);
   await streams(commons, id);
+  await ignoredFields(url, token, id);
+}
+
+async function ignoredFields(url: string, token: string, id: string) {
+  const reported: string[] = [];
+  const onIgnoredFields = (fields: string[], endpoint: string) => reported.push(`${endpoint} ${fields.join("+")}`);
+  const commons = new Commons({ url, token, onIgnoredFields });
+  const [request, stop] = [{ id, topic: id, colour: "red" }, new AbortController()];
+  await commons.wallet.balance({ id });
+  await commons.wallet.balance(request);
+  await commons.mq.subscribe(request, { signal: stop.signal });
+  stop.abort();
+  equal(reported, ["wallet/Balance topic+colour", "mq/Subscribe id+colour"]);
 }
 
 const REFUSAL = JSON.stringify({ code: 403, detail: "no", reason: "forbidden", outcome: "not_run", source: "cluster" });

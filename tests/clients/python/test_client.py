@@ -65,6 +65,12 @@ class ClientTest(unittest.TestCase):
         expected = ["5", "insufficient_credit ran", "{'resize': 'cat.jpg'} 1"]
         self.assertEqual(printed.getvalue().splitlines()[:3], expected)
 
+    def test_ignored_fields_are_a_warning_at_the_line_of_the_call(self):
+        with self.assertWarns(commons_client.IgnoredFieldsWarning) as caught:
+            reply = self.commons.db.batch(table="warned", writes=[{"record": {"id": "a"}, "colour": "red"}])
+        self.assertEqual(str(caught.warning), "db/Batch ignored unknown fields: writes[].colour")
+        self.assertEqual((caught.filename, reply["ids"]), (__file__, ["a"]))
+
     def test_large_integers_and_bytes_keep_their_types(self):
         self.commons.wallet.create(id="large")
         credited = self.commons.wallet.credit(id="large", amount=2**53 + 1, reference="é", visible=True)

@@ -6,7 +6,7 @@
 //! | client | `{id, open: "db/Watch", request, token, timeout_ms}` | Opens a stream. Each `id` is larger than the last |
 //! | client | `{id, took: N}` | The application has received N more items |
 //! | client | `{id, close: true}` | Ends the stream |
-//! | node | `{id, live: true, time}` | The stream is live. `time` is the node's time just before it opened the stream |
+//! | node | `{id, live: true, time, ignored_fields}` | The stream is live. `time` is the node's time just before it opened the stream |
 //! | node | `{id, item}` | An item |
 //! | node | `{id, end: true}`, `{id, error}` | The stream's last frame |
 //! | node | `{}` | A heartbeat, because a page cannot see pings |
@@ -189,9 +189,9 @@ impl Connection {
     fn handle_event(&mut self, id: u64, event: Event) -> Option<String> {
         let stream = self.streams.get_mut(&id)?;
         Some(match event {
-            Event::Live { taker, time } => {
+            Event::Live { taker, time, ignored } => {
                 stream.taker = Some(taker);
-                json!({"id": id, "live": true, "time": time}).to_string()
+                json!({"id": id, "live": true, "time": time, "ignored_fields": ignored}).to_string()
             }
             Event::Item { json, share } => {
                 stream.untaken.push_back(share);

@@ -33,6 +33,7 @@ pub enum Event {
     Live {
         taker: Taker,
         time: Rfc3339,
+        ignored: Vec<String>,
     },
     /// Dropping `share` returns the item's part of the window.
     Item {
@@ -95,13 +96,13 @@ async fn forward(
         return Err(no_stream());
     }
     let mut given = request.map_or(Given::Nothing, Given::Json);
-    admitted.check_fields(&mut given)?;
+    let ignored = admitted.check_fields(&mut given)?;
     let (resolved, request) = admitted.prepare(given, arrived)?;
     let IngressResponse::Items(mut items) = call::run(ingress, &resolved, request).await? else {
         return Err(no_stream());
     };
     let time = Rfc3339(i64::try_from(since_epoch.as_nanos()).unwrap_or(i64::MAX));
-    let mut event = Event::Live { taker: items.taker(), time };
+    let mut event = Event::Live { taker: items.taker(), time, ignored };
     let window = Arc::new(Semaphore::new(WINDOW_BYTES));
     while events.send((id, event)).await.is_ok() {
         // The smallest share is reserved first, so that the token is checked after the usual wait for the client.
