@@ -3,8 +3,8 @@
 import { call } from "../lib/api.js";
 import { h, prose } from "../lib/dom.js";
 import { capital } from "../lib/format.js";
-import { badge, button, field, input, select } from "../lib/widgets.js";
-import { ask, textarea } from "./dialogs.js";
+import { badge, button, field, input, notice, select } from "../lib/widgets.js";
+import { ask, tell, textarea } from "./dialogs.js";
 import { isSame } from "./exact.js";
 
 /** @import { Row } from "./grid.js" */
@@ -46,7 +46,9 @@ async function editConditions(service, target, name, operations) {
   ask(`Rules of ${name}`, "Save", [h("p.muted", prose(CONDITION_HELP)), fields], async (values) => {
     await checkUnchanged(rules, read);
     const typed = operations.map((operation) => [operation, values[operation].trim()]);
-    await call(`${service}/SetRules`, { ...target, ...Object.fromEntries(typed) });
+    const { warnings = [] } = await call(`${service}/SetRules`, { ...target, ...Object.fromEntries(typed) });
+    const notices = warnings.map((/** @type {string} */ warning) => notice("warn", warning, undefined));
+    if (notices.length > 0) tell("The rules were saved with warnings", notices);
   });
 }
 

@@ -15,10 +15,22 @@ pub struct Document {
     pub data: Map<String, Value>,
 }
 
+/// What the fields of a condition refer to: a record, or inside `any(…)` one item of an array.
+#[derive(Clone, Copy)]
+pub struct Object<'a> {
+    /// The id, if the object is a record.
+    id: Option<&'a Value>,
+    data: &'a Map<String, Value>,
+}
+
 impl Document {
+    pub fn object(&self) -> Object<'_> {
+        Object { id: Some(&self.id), data: &self.data }
+    }
+
     /// The key under which the record is sorted and indexed by `field`.
     pub fn key(&self, field: &str) -> SortKey {
-        match (self.follow(field), field::instant_path(field)) {
+        match (self.object().follow(field), field::instant_path(field)) {
             (Some((value, None)), None) => SortKey::of(Some(value)),
             (Some((value, None)), Some(_)) => SortKey::of(field::instant(value).as_ref()),
             _ => SortKey::of(None),
@@ -26,35 +38,12 @@ impl Document {
     }
 
     pub fn passes_through_array(&self, field: &str) -> bool {
-        matches!(self.follow(field), Some((_, Some(_))))
+        self.object().passes_through_array(field)
     }
 
     /// All values that `field` names.
     pub fn values(&self, field: &str) -> Vec<Cow<'_, Value>> {
-        let mut found = vec![];
-        if let Some((value, rest)) = self.follow(field) {
-            collect(value, rest, &mut found);
-        }
-        match field::instant_path(field) {
-            Some(_) => found.iter().filter_map(|value| field::instant(value)).map(Cow::Owned).collect(),
-            None => found,
-        }
-    }
-
-    /// Follows `field` through objects. Returns its value, or the first array on the way with the rest of the path.
-    /// The field `id` is the record's id, whatever its data holds under that name.
-    fn follow<'f>(&self, field: &'f str) -> Option<(&Value, Option<&'f str>)> {
-        let path = field::instant_path(field).unwrap_or(field);
-        if path == "id" {
-            return Some((&self.id, None));
-        }
-        let (name, mut rest) = split_first(path);
-        let mut value = self.data.get(&*name)?;
-        while let Some(path) = rest.filter(|_| !value.is_array()) {
-            let (name, next) = split_first(path);
-            (value, rest) = (value.get(&*name)?, next);
-        }
-        Some((value, rest))
+        self.object().values(field)
     }
 
     /// The record as callers see it: the given `fields`, or all if there are none, and its id.
@@ -74,6 +63,45 @@ impl Document {
         let name = if data.get("id").is_some_and(|own| *own != self.id) { "_id" } else { "id" };
         data[name] = self.id;
         data
+    }
+}
+
+impl<'a> Object<'a> {
+    /// Returns the object that an item of an array is, if it is one.
+    pub fn of_item(item: &'a Value) -> Option<Object<'a>> {
+        item.as_object().filter(|_| !is_scalar(item)).map(|data| Object { id: None, data })
+    }
+
+    pub fn passes_through_array(self, field: &str) -> bool {
+        matches!(self.follow(field), Some((_, Some(_))))
+    }
+
+    /// All values that `field` names.
+    pub fn values(self, field: &str) -> Vec<Cow<'a, Value>> {
+        let mut found = vec![];
+        if let Some((value, rest)) = self.follow(field) {
+            collect(value, rest, &mut found);
+        }
+        match field::instant_path(field) {
+            Some(_) => found.iter().filter_map(|value| field::instant(value)).map(Cow::Owned).collect(),
+            None => found,
+        }
+    }
+
+    /// Follows `field` through objects. Returns its value, or the first array on the way with the rest of the path.
+    /// The field `id` of a record is its id, whatever its data holds under that name.
+    fn follow<'f>(self, field: &'f str) -> Option<(&'a Value, Option<&'f str>)> {
+        let path = field::instant_path(field).unwrap_or(field);
+        if let Some(id) = self.id.filter(|_| path == "id") {
+            return Some((id, None));
+        }
+        let (name, mut rest) = split_first(path);
+        let mut value = self.data.get(&*name)?;
+        while let Some(path) = rest.filter(|_| !value.is_array()) {
+            let (name, next) = split_first(path);
+            (value, rest) = (value.get(&*name)?, next);
+        }
+        Some((value, rest))
     }
 }
 

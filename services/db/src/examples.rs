@@ -141,7 +141,7 @@ pub fn of_tables(service: Service) -> Service {
         .example(
             "Let users read every record, and change the one that has their id",
             SetRulesRequest::default().table(table()).read("$user != ''".into()).update("id == $user".into()),
-            SetRulesResponse {},
+            SetRulesResponse::default(),
         )
         .example(
             "Show the rules",

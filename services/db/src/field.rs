@@ -53,6 +53,11 @@ pub fn parse(input: &mut &str) -> Parsed<String> {
     field(input, continues_name)
 }
 
+/// Parses the path of the array in `any(path, …)` and returns its canonical text.
+pub fn parse_path(input: &mut &str) -> Parsed<String> {
+    path(input, continues_name)
+}
+
 fn field(input: &mut &str, continues: fn(char) -> bool) -> Parsed<String> {
     multispace0.parse_next(input)?;
     if opt((Caseless("instant"), multispace0, '(', multispace0)).parse_next(input)?.is_none() {

@@ -203,7 +203,7 @@ pub fn values(query: &Query, field: &str) -> Option<Values> {
             }
             Test::Contains(_) => None,
         },
-        Expr::Is(_) | Expr::Not(_) => None,
+        Expr::Is(_) | Expr::Not(_) | Expr::AnyItem(..) => None,
     }
 }
 

@@ -3,8 +3,11 @@
 //! Evaluation uses SQL's three truth values. A comparison with a field that is missing, null or of another type is
 //! unknown. `field == null` is the exception: it means `not exists(field)`. If a field names several values, because
 //! its path passes through an array, a comparison holds if it holds for any of them.
+//!
+//! `any(path, condition)` tests the items of an array one at a time, and the fields of the condition are those of the
+//! item. It is false for an empty array. A value that is not an array, and an item that is not an object, are unknown.
 
-use super::document::Document;
+use super::document::{Document, Object};
 use super::field;
 use sdk::Result;
 use serde_json::Value;
@@ -50,7 +53,7 @@ pub enum Test {
 pub fn parse(id: &str, query: &str, params: &Params) -> Result<Query> {
     match (id, query.trim()) {
         ("", "") => Ok(ALWAYS),
-        ("", _) => syntax::parse(query, params, Mixing::AndFirst, comparison),
+        ("", _) => syntax::parse(query, params, Mixing::AndFirst, comparison, Some(field::parse_path)),
         _ => Ok(is("id", Test::In(vec![id.into()]))),
     }
 }
@@ -58,9 +61,14 @@ pub fn parse(id: &str, query: &str, params: &Params) -> Result<Query> {
 /// Parses a rule, or the query of an end user. `$user` is the id `user`, whatever `params` has under that name, and it
 /// may stand in place of a field. `true` and `false` are conditions.
 pub fn parse_as(user: &str, query: &str, params: &Params) -> Result<Query> {
+    parse_unsimplified(user, query, params).map(simplify)
+}
+
+/// Like [`parse_as`], but keeps the parts that cannot affect this user. [`simplify`] it before evaluating it.
+pub fn parse_unsimplified(user: &str, query: &str, params: &Params) -> Result<Query> {
     let mut params = params.clone();
     params.insert("user".into(), if user.is_empty() { NOBODY } else { user }.into());
-    syntax::parse(query, &params, Mixing::AndFirst, user_comparison).map(simplify)
+    syntax::parse(query, &params, Mixing::AndFirst, user_comparison, Some(field::parse_path))
 }
 
 fn user_comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
@@ -84,7 +92,8 @@ fn user_comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
     }
 }
 
-/// Returns a query that matches the same records, and that is [`ALWAYS`] or [`NEVER`] or contains neither.
+/// Returns a query that matches the same records, and that is [`ALWAYS`] or [`NEVER`] or has neither
+/// outside `any(…)`.
 pub fn simplify(query: Query) -> Query {
     simplified(query, false)
 }
@@ -107,6 +116,15 @@ fn simplified(query: Query, is_negated: bool) -> Query {
         Expr::Is(comparison) if !names_nobody(&comparison.test) => Expr::Is(comparison),
         Expr::Is(_) if is_negated => ALWAYS,
         Expr::Is(_) => NEVER,
+        Expr::AnyItem(path, inner) if !is_negated => match simplified(*inner, false) {
+            inner if inner == NEVER => NEVER,
+            inner => Expr::AnyItem(path, Box::new(inner)),
+        },
+        // Otherwise `not any(banned, id == $user)` would admit a caller who is not signed in while the list is empty.
+        Expr::AnyItem(_, inner) if inner.contains(&|part| matches!(part, Expr::Is(is) if names_nobody(&is.test))) => {
+            ALWAYS
+        }
+        any_item @ Expr::AnyItem(..) => any_item,
     }
 }
 
@@ -207,28 +225,33 @@ fn string(input: &mut &str) -> Parsed<Option<String>> {
     }
 }
 
-/// Adds up `measure` over the comparisons of a query.
-fn sum(query: &Query, measure: &impl Fn(&Comparison) -> usize) -> usize {
-    match query {
-        Expr::All(parts) | Expr::Any(parts) => parts.iter().map(|part| sum(part, measure)).sum(),
-        Expr::Not(inner) => sum(inner, measure),
-        Expr::Is(comparison) => measure(comparison),
-    }
-}
-
 /// Estimates the work of evaluating `query` against a record of `record_bytes`, as a number of bytes read.
 pub fn cost(query: &Query, document: &Document, record_bytes: usize) -> usize {
-    let cost = sum(query, &|Comparison { field, test }| {
-        let list_length = if let Test::In(values) = test { values.len() } else { 1 };
-        if document.passes_through_array(field) {
-            record_bytes + list_length * document.values(field).len()
-        } else if matches!(test, Test::Contains(_)) {
-            record_bytes
-        } else {
-            list_length
+    cost_in(query, document.object(), record_bytes).max(record_bytes)
+}
+
+fn cost_in(query: &Query, object: Object, bytes: usize) -> usize {
+    match query {
+        Expr::All(parts) | Expr::Any(parts) => parts.iter().map(|part| cost_in(part, object, bytes)).sum(),
+        Expr::Not(inner) => cost_in(inner, object, bytes),
+        Expr::Is(Comparison { field, test }) => {
+            let list_length = if let Test::In(values) = test { values.len() } else { 1 };
+            if object.passes_through_array(field) {
+                bytes + list_length * object.values(field).len()
+            } else if matches!(test, Test::Contains(_)) {
+                bytes
+            } else {
+                list_length
+            }
         }
-    });
-    cost.max(record_bytes)
+        Expr::AnyItem(path, inner) => {
+            let arrays = object.values(path);
+            let items: Vec<_> =
+                arrays.iter().filter_map(|array| array.as_array()).flatten().filter_map(Object::of_item).collect();
+            // The items together are no larger than the object.
+            bytes + items.iter().map(|item| cost_in(inner, *item, bytes / items.len())).sum::<usize>()
+        }
+    }
 }
 
 pub fn matches(query: &Query, document: &Document) -> bool {
@@ -237,14 +260,26 @@ pub fn matches(query: &Query, document: &Document) -> bool {
 
 /// Evaluates a query. `None` is "unknown", which does not match, and stays unknown under `not`.
 pub fn holds(query: &Query, document: &Document) -> Option<bool> {
+    holds_in(query, document.object())
+}
+
+fn holds_in(query: &Query, object: Object) -> Option<bool> {
     match query {
-        Expr::All(parts) => any(parts.iter().map(|part| holds(part, document).map(|yes| !yes))).map(|yes| !yes),
-        Expr::Any(parts) => any(parts.iter().map(|part| holds(part, document))),
-        Expr::Not(inner) => holds(inner, document).map(|yes| !yes),
-        Expr::Is(Comparison { field, test }) => match &document.values(field)[..] {
+        Expr::All(parts) => any(parts.iter().map(|part| holds_in(part, object).map(|yes| !yes))).map(|yes| !yes),
+        Expr::Any(parts) => any(parts.iter().map(|part| holds_in(part, object))),
+        Expr::Not(inner) => holds_in(inner, object).map(|yes| !yes),
+        Expr::Is(Comparison { field, test }) => match &object.values(field)[..] {
             [] => passes(test, &Value::Null),
             values => any(values.iter().map(|value| passes(test, value))),
         },
+        Expr::AnyItem(path, inner) => {
+            let in_array =
+                |array: &Value| any(array.as_array()?.iter().map(|item| holds_in(inner, Object::of_item(item)?)));
+            match &object.values(path)[..] {
+                [] => None,
+                arrays => any(arrays.iter().map(|array| in_array(array))),
+            }
+        }
     }
 }
 

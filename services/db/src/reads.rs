@@ -78,7 +78,7 @@ pub async fn explain_v2(cx: Cx, req: ExplainV2Request) -> Result<ExplainResponse
 async fn page(cx: &Cx, user: Option<&str>, req: ReadV2Request) -> Result<Merged> {
     let ReadV2Request { table, id, query, offset, limit, order_by: written, order, cursor, fields, params } = req;
     let limit = page_size(offset, limit)?;
-    rules::parse_asked(&id, &query, &params.0, user)?;
+    rules::check_asked(cx, &id, &query, &params.0, user)?;
     let order_by = match written.as_str() {
         "" => String::new(),
         _ => field::canonical(&written).map_err(|_| BAD_ORDER.because(format!("invalid ordering: {written}")))?,
@@ -157,7 +157,7 @@ async fn totals(
     params: JsonObject,
     total_of: String,
 ) -> Result<AggregateResponse> {
-    rules::parse_asked("", &query, &params.0, user)?;
+    rules::check_asked(cx, "", &query, &params.0, user)?;
     let (part, bindings) = bind(cx, user, table, params).await?;
     if total_of.is_empty() && query.trim().is_empty() && rules::reads_all(bindings.reader.as_ref())? {
         let count = call(cx, LookRequest { part }).await?.table.count;

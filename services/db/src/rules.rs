@@ -6,11 +6,14 @@
 
 use super::api::{inner::*, *};
 use super::calls::{find, open};
+use super::field;
 use super::head::TableState;
 use super::query::{self, ALWAYS, Query};
+use sdk::Format;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
 use service_support_common::inner::call;
+use service_support_query::lint;
 use service_support_query::syntax::{Expr, Params};
 
 pub static RULES: Row<StoredRules> = Row::new("rules");
@@ -41,12 +44,17 @@ pub fn parse(rule: &str, user: &str) -> Result<Query> {
     if rule.is_empty() { Ok(query::NEVER) } else { query::parse_as(user, rule, &Params::new()) }
 }
 
-/// Parses the condition of a request, without the rule. `user` is absent for an ordinary token.
-pub fn parse_asked(id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<Query> {
+/// Parses the condition of a request, without the rule and unsimplified. `user` is absent for an ordinary token.
+fn parse_asked(id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<Query> {
     match user {
-        Some(user) if id.is_empty() && !query.trim().is_empty() => query::parse_as(user, query, params),
+        Some(user) if id.is_empty() && !query.trim().is_empty() => query::parse_unsimplified(user, query, params),
         _ => query::parse(id, query, params),
     }
+}
+
+/// Refuses the condition of a request if it is invalid, or if some node of the cluster could not parse it.
+pub fn check_asked(cx: &Cx, id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<()> {
+    parse_asked(id, query, params, user)?.check_supported(cx.is_active(Format::V5))
 }
 
 /// Returns the condition for the records that a request asks for and that its caller may read.
@@ -84,9 +92,16 @@ pub fn check_current(view: &View, reader: Option<&Reader>) -> Result<i64> {
 }
 
 pub async fn set_rules(cx: Cx, req: SetRulesRequest) -> Result<SetRulesResponse> {
-    let checked = |name: &str, rule: &str| match parse(rule.trim(), "") {
-        Ok(_) => Ok(rule.trim().to_string()),
-        Err(error) => Err(BAD_RULE.because(error.detail.replacen("query", name, 1))),
+    let mut warnings = vec![];
+    let mut checked = |name: &str, rule: &str| {
+        let rule = rule.trim();
+        if !rule.is_empty() {
+            let parsed = query::parse_unsimplified("", rule, &Params::new())
+                .map_err(|error| BAD_RULE.because(error.detail.replacen("query", name, 1)))?;
+            parsed.check_supported(cx.is_active(Format::V5))?;
+            warnings.extend(lint::warnings(name, &parsed, |is| field::instant_path(&is.field).unwrap_or(&is.field)));
+        }
+        Ok::<_, Error>(rule.to_string())
     };
     let rules = Rules {
         read: checked("read", &req.read)?,
@@ -94,7 +109,8 @@ pub async fn set_rules(cx: Cx, req: SetRulesRequest) -> Result<SetRulesResponse>
         update: checked("update", &req.update)?,
         delete: checked("delete", &req.delete)?,
     };
-    call(&cx, StoreRulesRequest { table: open(&cx, req.table).await?, rules }).await.map(|_| SetRulesResponse {})
+    call(&cx, StoreRulesRequest { table: open(&cx, req.table).await?, rules }).await?;
+    Ok(SetRulesResponse { warnings })
 }
 
 pub async fn read_rules(cx: Cx, req: ReadRulesRequest) -> Result<Rules> {

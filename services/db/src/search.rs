@@ -34,7 +34,7 @@ pub async fn user_search(cx: Cx, user: EndUser, req: SearchRequest) -> Result<Se
 async fn search_as(cx: &Cx, user: Option<&str>, req: SearchRequest) -> Result<SearchResponse> {
     let SearchRequest { table, text, query, params, limit, cursor, fields } = req;
     let (limit, fields) = (reads::page_size(0, limit)?, field::outermost_paths(&fields)?);
-    rules::parse_asked("", &query, &params.0, user)?;
+    rules::check_asked(cx, "", &query, &params.0, user)?;
     let after = Bytes(SortKey::from_cursor(&cursor, &text, Direction::Descending)?.0);
     let part = find(cx, table).await?;
     let Inspected { rules, search, .. } = call(cx, InspectRequest { table: part.clone() }).await?;

@@ -1,5 +1,6 @@
 mod access;
 mod access_model;
+mod any_item;
 mod fields;
 mod indexes;
 mod language;

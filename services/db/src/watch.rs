@@ -70,7 +70,7 @@ pub async fn user_watch(cx: Cx, user: EndUser, req: WatchV2Request, out: Sink<Ch
 }
 
 async fn watch_as(cx: Cx, user: Option<String>, req: WatchV2Request, out: Sink<ChangeV2>) -> Result<()> {
-    rules::parse_asked("", &req.query, &req.params.0, user.as_deref())?;
+    rules::check_asked(&cx, "", &req.query, &req.params.0, user.as_deref())?;
     let (position, sent, renew_at) = ((req.after > 0).then_some(req.after), req.after, cx.node_context().now());
     match (Watcher { cx, out, req, user, table: String::new(), position, sent, renew_at }).run().await {
         Err(Stop::Failed(error)) => Err(error),

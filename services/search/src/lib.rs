@@ -10,6 +10,8 @@
 
 #[cfg(feature = "implementation")]
 mod analyzer;
+#[cfg(feature = "implementation")]
+mod any_item;
 mod api;
 #[cfg(feature = "implementation")]
 mod commands;

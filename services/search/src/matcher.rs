@@ -2,9 +2,10 @@
 
 use super::analyzer::Kind;
 use super::api::TOO_BROAD;
-use super::commands::{LENGTHS, POSTINGS, Posting};
+use super::commands::{LENGTHS, POSTINGS, Posting, size_bytes};
 use super::query::{Likeness, Query, Slot, Test};
-use super::terms::FieldId;
+use super::terms::{FieldId, flatten};
+use super::{any_item, page};
 use sdk::{Read, Result, View};
 use service_support_query::sort_key::{Direction, SortKey, Span};
 use service_support_query::syntax::Expr;
@@ -16,6 +17,7 @@ const READS_MAX: usize = if cfg!(test) { 20_000 } else { 1_000_000 };
 /// Looking a term up counts as this many reads.
 const SEEK_READS: usize = 5;
 const POSITIONS_A_READ: usize = 16;
+const RECORD_BYTES_A_READ: usize = 64;
 const EXPANSION_MAX: usize = 1000;
 const POSTINGS_AT_ONCE: usize = 256;
 /// BM25's two constants, as Lucene has them.
@@ -60,7 +62,21 @@ impl<'a> Matcher<'a> {
             Expr::Not(_) => self.all(std::slice::from_ref(query)),
             Expr::Any(parts) => parts.iter().try_fold(Scores::new(), |sum, part| Ok(added(sum, self.matches(part)?))),
             Expr::Is((field, test)) => self.test(*field, test),
+            Expr::AnyItem(path, condition) => self.any_item(path, condition),
         }
+    }
+
+    fn any_item(&mut self, path: &str, condition: &Query) -> Result<Scores> {
+        let mut found = Scores::new();
+        for (id, score) in self.matches(&any_item::candidates(path, condition))? {
+            let record = page::record(self.view, &id)?;
+            let values = flatten(&record)?;
+            self.spend(SEEK_READS + values.len() + size_bytes(&record) / RECORD_BYTES_A_READ)?;
+            if any_item::holds(path, condition, &values)? {
+                found.insert(id, score);
+            }
+        }
+        Ok(found)
     }
 
     /// Negations come last and only take away: all records are read only if there is nothing else to take from.

@@ -110,7 +110,7 @@ fn text_fields(view: &View, names: &[String]) -> Result<Vec<FieldId>> {
     Ok(fields.into_iter().map(|(field, _)| FieldId(field)).collect())
 }
 
-fn record(view: &View, id: &String) -> Result<JsonObject> {
+pub fn record(view: &View, id: &String) -> Result<JsonObject> {
     view.get_at(&RECORDS, id)?.ok_or_else(|| STORAGE.refuse("the index names a record that is not there"))
 }
 

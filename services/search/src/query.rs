@@ -18,7 +18,8 @@ pub type Written = Expr<Comparison>;
 pub type Query = Expr<(FieldId, Test)>;
 
 pub struct Comparison {
-    field: FieldId,
+    /// The dotted path of the field. Inside `any(…)` it starts at the item.
+    pub path: String,
     /// `None` is `==`.
     side: Option<Side>,
     value: Value,
@@ -92,12 +93,13 @@ impl Likeness {
 }
 
 pub fn parse(query: &str, params: &Params) -> sdk::Result<Written> {
-    syntax::parse(query, params, Mixing::Refused, comparison)
+    syntax::parse(query, params, Mixing::Refused, comparison, None)
 }
 
 /// Parses a rule for the caller with the id `user`, which is empty if they are not signed in.
 pub fn parse_rule(rule: &str, user: &str) -> sdk::Result<Written> {
-    syntax::parse(rule, &Params::from_iter([("user".into(), user.into())]), Mixing::Refused, rule_comparison)
+    let params = Params::from_iter([("user".into(), user.into())]);
+    syntax::parse(rule, &params, Mixing::Refused, rule_comparison, Some(|input| path(input, "=<>!(),")))
 }
 
 /// In a rule, `$user` can also stand in the place of a field, as in `$user != ""`.
@@ -111,23 +113,28 @@ fn rule_comparison(input: &mut &str, params: &Params) -> Parsed<Written> {
     }
     Ok(match (user == "", (*user == value) == (operator == Operator::Equal)) {
         // `compile_rule` treats this like any other comparison with the id of a caller who is not signed in.
-        (true, _) => Expr::Is(Comparison { field: FieldId::ROOT, side: None, value, is_bound: true }),
+        (true, _) => Expr::Is(Comparison { path: String::new(), side: None, value, is_bound: true }),
         (false, true) => Expr::All(vec![]),
         (false, false) => Expr::Any(vec![]),
     })
 }
 
-fn comparison(input: &mut &str, params: &Params) -> Parsed<Written> {
+/// Parses a field's path. Unless it is in backticks, it ends at white space or at one of the characters `ends`.
+fn path(input: &mut &str, ends: &str) -> Parsed<String> {
     let quoted = if input.starts_with('`') { syntax::quoted_name(input)? } else { None };
-    let field = match quoted {
-        Some(name) => Some(FieldId::of(&name)),
+    let path = match quoted {
+        Some(name) => Some(name),
         None => {
-            opt(take_till(1.., |c: char| c.is_whitespace() || "=<>!()".contains(c))).parse_next(input)?.map(FieldId::of)
+            opt(take_till(1.., |c: char| c.is_whitespace() || ends.contains(c))).parse_next(input)?.map(String::from)
         }
     };
-    let Some(field) = field else { return stop("expected a field") };
+    path.map_or_else(|| stop("expected a field"), Ok)
+}
+
+fn comparison(input: &mut &str, params: &Params) -> Parsed<Written> {
+    let path = path(input, "=<>!()")?;
     let (operator, value, is_bound) = syntax::compared(input, params, string)?;
-    let is = |side| Expr::Is(Comparison { field, side, value, is_bound });
+    let is = |side| Expr::Is(Comparison { path, side, value, is_bound });
     Ok(match operator {
         Operator::Equal => is(None),
         Operator::Unequal => Expr::Not(Box::new(is(None))),
@@ -147,18 +154,24 @@ pub fn compile(written: &Written, analyzers: &[Analyzer]) -> Query {
         Expr::All(parts) => Expr::All(each(parts)),
         Expr::Any(parts) => Expr::Any(each(parts)),
         Expr::Not(inner) => Expr::Not(Box::new(compile(inner, analyzers))),
-        Expr::Is(Comparison { field, value: Value::Null, .. }) => Expr::Not(Box::new(Expr::Is((*field, Test::Exists)))),
-        Expr::Is(Comparison { field, side: Some(side), value, .. }) => {
+        Expr::Is(comparison) => compile_comparison(comparison, FieldId::of(&comparison.path), analyzers),
+        // The parser accepts this only in rules.
+        Expr::AnyItem(..) => Expr::Any(vec![]),
+    }
+}
+
+fn compile_comparison(comparison: &Comparison, field: FieldId, analyzers: &[Analyzer]) -> Query {
+    match comparison {
+        Comparison { value: Value::Null, .. } => Expr::Not(Box::new(Expr::Is((field, Test::Exists)))),
+        Comparison { side: Some(side), value, .. } => {
             let key = value.as_str().and_then(moment).unwrap_or_else(|| SortKey::of(Some(value)));
             let mut spans = vec![Span::beside(key, *side)];
             if matches!(side, Side::AtMost | Side::AtLeast) {
                 spans.extend(Span::also_equal_to(value));
             }
-            Expr::Is((*field, Test::Within(spans)))
+            Expr::Is((field, Test::Within(spans)))
         }
-        Expr::Is(Comparison { field, side: None, value, is_bound }) => {
-            any_of(&[*field], &equal_to(value, *is_bound, analyzers))
-        }
+        Comparison { side: None, value, is_bound, .. } => any_of(&[field], &equal_to(value, *is_bound, analyzers)),
     }
 }
 
@@ -167,24 +180,39 @@ pub fn compile(written: &Written, analyzers: &[Analyzer]) -> Query {
 ///
 /// For a caller who is not signed in, a comparison with `$user` is neither true nor false, like SQL's `NULL`: negating
 /// it opens no record.
+///
+/// In the result, the paths and fields inside `any(…)` start at the record, like all others.
 pub fn compile_rule(written: &Written, is_signed_in: bool) -> Query {
-    fn compile_part(written: &Written, is_signed_in: bool, is_negated: bool) -> Query {
-        let each = |parts: &[Written]| parts.iter().map(|part| compile_part(part, is_signed_in, is_negated)).collect();
+    fn compile_part(written: &Written, prefix: &str, is_signed_in: bool, is_negated: bool) -> Query {
+        let each =
+            |parts: &[Written]| parts.iter().map(|part| compile_part(part, prefix, is_signed_in, is_negated)).collect();
         match written {
             Expr::All(parts) => Expr::All(each(parts)),
             Expr::Any(parts) => Expr::Any(each(parts)),
-            Expr::Not(inner) => Expr::Not(Box::new(compile_part(inner, is_signed_in, !is_negated))),
+            Expr::Not(inner) => Expr::Not(Box::new(compile_part(inner, prefix, is_signed_in, !is_negated))),
             Expr::Is(Comparison { is_bound: true, .. }) if !is_signed_in => match is_negated {
                 true => Expr::All(vec![]),
                 false => Expr::Any(vec![]),
             },
-            Expr::Is(Comparison { field, side: None, value, .. }) if !value.is_null() => {
-                Expr::Is((*field, whole(value)))
+            Expr::Is(comparison) => {
+                let field = FieldId::of(&format!("{prefix}{}", comparison.path));
+                match comparison {
+                    Comparison { side: None, value, .. } if !value.is_null() => Expr::Is((field, whole(value))),
+                    _ => compile_comparison(comparison, field, &[]),
+                }
             }
-            Expr::Is(_) => compile(written, &[]),
+            Expr::AnyItem(_, inner) if is_negated && !is_signed_in && inner.contains(&names_user) => Expr::All(vec![]),
+            Expr::AnyItem(path, inner) => {
+                let inner = compile_part(inner, &format!("{prefix}{path}."), is_signed_in, is_negated);
+                Expr::AnyItem(format!("{prefix}{path}"), Box::new(inner))
+            }
         }
     }
-    compile_part(written, is_signed_in, false)
+    compile_part(written, "", is_signed_in, false)
+}
+
+fn names_user(part: &Written) -> bool {
+    matches!(part, Expr::Is(Comparison { is_bound: true, .. }))
 }
 
 /// Compiles what a person typed into a search box: every word and quoted phrase must occur in one of `fields`.

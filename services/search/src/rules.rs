@@ -3,10 +3,12 @@
 
 use super::api::*;
 use super::commands::{HEAD, check_name, head};
-use super::query::{self, Query};
+use super::query::{self, Query, Written};
 use super::reindex;
+use sdk::Format;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
+use service_support_query::lint;
 
 /// The text of the rule. A closed index has no such row.
 pub static READ_RULE: Row<String> = Row::new("read_rule");
@@ -17,13 +19,20 @@ pub fn set_rules(tx: &mut Tx, req: SetRulesRequest) -> Result<SetRulesResponse> 
         reindex::prepare(tx)?;
         tx.put(&HEAD, &Default::default())?;
     }
+    let (mut warnings, has_format_5) = (vec![], tx.is_active(Format::V5));
     if req.read.trim().is_empty() {
         tx.delete(&READ_RULE)?;
     } else {
-        compile(&req.read, "")?;
+        if let Some(rule) = parse(&req.read, "")? {
+            rule.check_supported(has_format_5)?;
+            // The reply is stored, and an older node could not decode one with warnings.
+            if has_format_5 {
+                warnings = lint::warnings("read", &rule, |comparison| &comparison.path);
+            }
+        }
         tx.put(&READ_RULE, &req.read)?;
     }
-    Ok(SetRulesResponse {})
+    Ok(SetRulesResponse { warnings })
 }
 
 pub fn read_rules(view: &View, _: ReadRulesRequest) -> Result<ReadRulesResponse> {
@@ -34,14 +43,16 @@ pub fn read_rules(view: &View, _: ReadRulesRequest) -> Result<ReadRulesResponse>
 /// Returns the query for the records that `user` may read, or `None` if they may read all. An index that does not exist
 /// gets the same error as a closed one.
 pub fn for_user(view: &View, user: &str) -> Result<Option<Query>> {
-    compile(&view.need(&READ_RULE, NOT_ALLOWED, "no rule opens this index to end users")?, user)
+    let rule = view.need(&READ_RULE, NOT_ALLOWED, "no rule opens this index to end users")?;
+    Ok(parse(&rule, user)?.map(|written| query::compile_rule(&written, !user.is_empty())))
 }
 
-fn compile(rule: &str, user: &str) -> Result<Option<Query>> {
+/// Returns `None` for the rule that opens every record.
+fn parse(rule: &str, user: &str) -> Result<Option<Written>> {
     if rule.trim().eq_ignore_ascii_case("true") {
         return Ok(None);
     }
-    let written = query::parse_rule(rule, user)
-        .map_err(|error| Error { detail: error.detail.replacen("query", "read", 1), ..error })?;
-    Ok(Some(query::compile_rule(&written, !user.is_empty())))
+    query::parse_rule(rule, user)
+        .map(Some)
+        .map_err(|error| Error { detail: error.detail.replacen("query", "read", 1), ..error })
 }

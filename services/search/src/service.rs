@@ -111,7 +111,7 @@ pub fn service() -> Service {
         .example(
             "Let end users find published articles and their own",
             SetRulesRequest::default().index(articles()).read(rule()),
-            SetRulesResponse {},
+            SetRulesResponse::default(),
         )
         .example("Show the rule", ReadRulesRequest { index: articles() }, ReadRulesResponse { read: rule() })
 }

@@ -96,7 +96,7 @@ pub fn flatten(data: &JsonObject) -> Result<Vec<(FieldId, &Value)>> {
 }
 
 /// A big integer is carried as an object, but it is a number.
-fn is_object(value: &Value) -> bool {
+pub fn is_object(value: &Value) -> bool {
     value.is_object() && exact::digits(value).is_none()
 }
 

@@ -136,8 +136,9 @@ pub struct BatchResponse {
 /// A query compares fields with `==`, `!=`, `<`, `<=`, `>`, `>=`, `in [1, 2]`, `contains`, `startswith` and
 /// `exists(field)`, joined by `not`, `and`, `or` and parentheses. As in SQL, a comparison with a field that is missing,
 /// null or of another type does not match, and neither does its negation. `field == null` matches a null or missing
-/// field. A path through an array matches if any item does. A name that is not a plain word goes in backticks or double
-/// quotes, as in `"first name"`. `instant(field)` compares RFC 3339 strings as points in time.
+/// field. A path through an array matches if any item does, and `any(lines, sku == 'jam' and n > 2)` if one item meets
+/// the whole condition. A name that is not a plain word goes in backticks or double quotes, as in `"first name"`.
+/// `instant(field)` compares RFC 3339 strings as points in time.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {

@@ -9,6 +9,8 @@ api_types! {
     /// `true` allows everybody, `$user != ''` every user who is signed in, and an empty rule nobody. For a caller who
     /// is not signed in, a comparison with `$user` does not match, and neither does its negation. The call replaces all
     /// four rules. They do not apply to ordinary tokens.
+    ///
+    /// To test several fields of one item of an array, write `any(members, id == $user and role == 'owner')`.
     pub struct SetRulesRequest {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
@@ -28,7 +30,10 @@ api_types! {
     }
 
     /// The rules apply from now on.
-    pub struct SetRulesResponse {}
+    pub struct SetRulesResponse {
+        /// The ways in which the rules may allow more than intended. The wording may change.
+        pub warnings: Vec<String>,
+    }
 
     /// Show what end users may do with the records of a table.
     pub struct ReadRulesRequest {

@@ -107,13 +107,16 @@ api_types! {
         pub index: String,
         /// A query such as `owner == $user OR public == true`, where `$user` is the caller's id. Here `==` compares
         /// whole values exactly, and not words. `true` opens every record to everybody, and an empty rule closes the
-        /// index.
+        /// index. `any(members, id == $user AND role == 'owner')` tests several fields of one item of an array.
         #[schemars(transform = ANY_QUERY.on())]
         pub read: String,
     }
 
     /// The rule applies to every later search.
-    pub struct SetRulesResponse {}
+    pub struct SetRulesResponse {
+        /// The ways in which the rule may open more records than intended. The wording may change.
+        pub warnings: Vec<String>,
+    }
 
     /// Show which records of an index end users find.
     pub struct ReadRulesRequest {

@@ -47,6 +47,38 @@ fn what_rules_open() {
 }
 
 #[test]
+fn any_tests_one_item_at_a_time() {
+    let sandbox = holding(json!({
+        "a": {"members": [{"id": "ann", "role": "viewer", "until": "2030-01-01"}, {"id": "bob", "role": "owner"}]},
+        "b": {"members": [{"id": "ann", "role": "owner", "keys": [{"n": 1, "on": false}, {"n": 2, "on": true}]}]},
+        "c": {"members": []},
+        "d": {"any": 1, "team": {"members": [{"id": "ann"}]}},
+    }));
+    for (rule, for_ann, for_bob, for_anonymous, warnings) in [
+        ("members.id == $user AND members.role == 'owner'", "ab", "a", "", 1),
+        ("any(members, id == $user AND role == 'owner')", "b", "a", "", 0),
+        ("any(members, id == $user AND role != 'viewer')", "b", "a", "", 0),
+        ("any(members, id == $user AND until > '2029-12-31T23:00:00Z')", "a", "", "", 0),
+        ("any(members, id == $user OR until == null)", "ab", "ab", "ab", 0),
+        ("any(members, id == $user AND any(keys, n == 2 AND on == true))", "b", "", "", 0),
+        ("any(members, any(keys, n == 1 AND on == true))", "", "", "", 0),
+        ("NOT any(members, id == $user)", "cd", "bcd", "", 0),
+        ("any(team.members, id == $user) AND any == 1", "d", "", "", 0),
+    ] {
+        assert_eq!(set_rule(&sandbox, rule).unwrap().warnings.len(), warnings, "{rule}");
+        for (id, expected) in [("ann", for_ann), ("bob", for_bob), ("", for_anonymous)] {
+            let page = search_as(&sandbox, id, json!({"query": "x == null"})).unwrap();
+            let ids: String = page.records.iter().map(|record| record.id.as_str()).collect();
+            assert_eq!(ids, expected, "{rule} for {id:?}");
+        }
+    }
+    assert!(search_as(&sandbox, "ann", json!({"query": "any(members, id == 'x')"})).unwrap_err().is(&BAD_QUERY));
+    sandbox.set_format(sdk::Format::V4);
+    assert!(set_rule(&sandbox, "any(members, id == $user)").unwrap_err().is(&wire::error::reasons::UPGRADE_PENDING));
+    assert_eq!(set_rule(&sandbox, "a.id == $user AND a.n == 1").unwrap(), SetRulesResponse::default());
+}
+
+#[test]
 fn an_index_without_a_rule_is_closed_like_a_missing_one() {
     let sandbox = Sandbox::new(service());
     let search = || search_as(&sandbox, "ann", json!({"text": "x"}));

@@ -5,6 +5,8 @@
 #[cfg(feature = "implementation")]
 pub mod by_json;
 #[cfg(feature = "implementation")]
+pub mod lint;
+#[cfg(feature = "implementation")]
 pub mod sort_key;
 #[cfg(feature = "implementation")]
 pub mod syntax;

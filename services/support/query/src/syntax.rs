@@ -1,5 +1,5 @@
-//! The grammar that the query languages of `db` and `search` share: `and`, `or`, `not`, parentheses, operators, values
-//! and parameters. Errors give the position.
+//! The grammar that the query languages of `db` and `search` share: `and`, `or`, `not`, `any(…)`, parentheses,
+//! operators, values and parameters. Errors give the position.
 //!
 //! A parameter is written `$name` and stands for one value of the request's `params`. Its value is never parsed, so it
 //! cannot change the structure of the query.
@@ -11,6 +11,7 @@ use winnow::combinator::{alt, not, opt, preceded, repeat, terminated};
 use winnow::error::{ContextError, ErrMode};
 use winnow::prelude::*;
 use winnow::token::{none_of, one_of, take_while};
+use wire::error::reasons::UPGRADE_PENDING;
 use wire::exact;
 
 const COMPARISONS_MAX: usize = 64;
@@ -24,6 +25,8 @@ pub type Parsed<T> = Result<T, Stop>;
 pub type Params = Map<String, Value>;
 /// Parses one comparison of a language.
 pub type ParseComparison<T> = fn(&mut &str, &Params) -> Parsed<Expr<T>>;
+/// Parses the first argument of `any(…)`, which is the path of an array.
+pub type ParsePath = fn(&mut &str) -> Parsed<String>;
 
 /// A query, as a tree over one language's comparisons.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,6 +35,28 @@ pub enum Expr<T> {
     Any(Vec<Expr<T>>),
     Not(Box<Expr<T>>),
     Is(T),
+    /// `any(path, condition)`: one item of the array at the path satisfies the whole condition.
+    AnyItem(String, Box<Expr<T>>),
+}
+
+impl<T> Expr<T> {
+    /// Returns whether `test` holds for this expression or for any part of it.
+    pub fn contains(&self, test: &impl Fn(&Expr<T>) -> bool) -> bool {
+        test(self)
+            || match self {
+                Expr::All(parts) | Expr::Any(parts) => parts.iter().any(|part| part.contains(test)),
+                Expr::Not(inner) | Expr::AnyItem(_, inner) => inner.contains(test),
+                Expr::Is(_) => false,
+            }
+    }
+
+    /// Refuses `any(…)` unless format 5 is active, because older nodes cannot parse it.
+    pub fn check_supported(&self, has_format_5: bool) -> sdk::Result<()> {
+        if has_format_5 || !self.contains(&|part| matches!(part, Expr::AnyItem(..))) {
+            return Ok(());
+        }
+        Err(UPGRADE_PENDING.refuse("any() needs format 5, which becomes active once every node is upgraded"))
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,9 +82,15 @@ pub enum Mixing {
     Refused,
 }
 
-/// Reads a whole query. Positions in errors count characters from 1.
-pub fn parse<T>(query: &str, params: &Params, mixing: Mixing, comparison: ParseComparison<T>) -> sdk::Result<Expr<T>> {
-    let mut grammar = Grammar { params, mixing, comparison, comparisons: 0 };
+/// Reads a whole query. Positions in errors count characters from 1. A language without `array` has no `any(…)`.
+pub fn parse<T>(
+    query: &str,
+    params: &Params,
+    mixing: Mixing,
+    comparison: ParseComparison<T>,
+    array: Option<ParsePath>,
+) -> sdk::Result<Expr<T>> {
+    let mut grammar = Grammar { params, mixing, comparison, array, comparisons: 0 };
     let mut whole = |input: &mut &str| {
         let expr = grammar.expr(input, 0)?;
         if input.is_empty() { Ok(expr) } else { stop("expected 'and', 'or' or the end") }
@@ -75,6 +106,7 @@ struct Grammar<'a, T> {
     params: &'a Params,
     mixing: Mixing,
     comparison: ParseComparison<T>,
+    array: Option<ParsePath>,
     comparisons: usize,
 }
 
@@ -120,7 +152,24 @@ impl<T> Grammar<'_, T> {
         if self.comparisons > COMPARISONS_MAX {
             return stop(format!("more than {COMPARISONS_MAX} comparisons"));
         }
+        // Without the parenthesis it is a field of that name.
+        if word(input, "any")? && sign(input, '(')? {
+            return self.any_item(input, depth);
+        }
+        *input = at;
         (self.comparison)(input, self.params)
+    }
+
+    /// Parses what follows `any(`.
+    fn any_item(&mut self, input: &mut &str, depth: usize) -> Parsed<Expr<T>> {
+        let Some(array) = self.array else { return stop("any() can only be used in a rule") };
+        multispace0.parse_next(input)?;
+        let path = array(input)?;
+        if !sign(input, ',')? {
+            return stop("expected ',' and a condition, as in any(members, role == 'owner')");
+        }
+        let condition = Box::new(self.expr(input, depth + 1)?);
+        if sign(input, ')')? { Ok(Expr::AnyItem(path, condition)) } else { stop("expected ')'") }
     }
 }
 
