@@ -71,7 +71,7 @@ impl Builder {
             (Some(pem), _) => Some(pem),
             (None, Some(path)) => {
                 let unread = |why| Error::Unsendable(format!("COMMONS_CA names {path}, which cannot be read: {why}"));
-                Some(std::fs::read_to_string(&path).map_err(unread)?)
+                Some(wire::text_file::read(&path).map_err(unread)?)
             }
             (None, None) => None,
         };

@@ -72,7 +72,9 @@ pub async fn run_with(
     ready: impl FnOnce(&IngressState) + Send + 'static,
 ) -> Result<(), StartError> {
     let services = linked::services_with_mail(start.mail.clone());
-    node_server::start::run_with(config(start), options, services, stop, Box::new(ready)).await
+    let data = start.data.clone();
+    let ran = node_server::start::run_with(config(start), options, services, stop, Box::new(ready)).await;
+    ran.inspect_err(|error| node_server::recovery::remedy::log(error, &data))
 }
 
 /// The address at which other nodes reach this one.

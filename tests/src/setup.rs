@@ -189,6 +189,8 @@ impl Setup {
         }
         // Tests of one node count what is written: no report of usage comes in between, unless they say so.
         command.env("COMMONS_USAGE_SECS", "3600");
+        // Tests that poll /readyz would be taken for load balancers.
+        command.env("COMMONS_SHUTDOWN_DELAY", "0");
         // No test may reach the public server that a provider has as its default.
         command.env("COMMONS_TEST_LOOPBACK_ONLY", "1");
         command.envs(self.env.iter().map(|(name, value)| (name, value)));

@@ -17,6 +17,8 @@ pub mod ids;
 pub mod limits;
 pub mod rpc;
 pub mod slot;
+#[doc(hidden)]
+pub mod text_file;
 pub mod unknown;
 pub mod value;
 

@@ -35,9 +35,9 @@ impl Https {
     pub(super) fn new(ca_file: &str) -> Result<Https, String> {
         let mut roots: RootCertStore = webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect();
         if !ca_file.is_empty() {
-            let found =
-                CertificateDer::pem_file_iter(ca_file).map_err(|why| format!("cannot read {ca_file}: {why}"))?;
-            if roots.add_parsable_certificates(found.flatten()).0 == 0 {
+            let file = std::fs::read(ca_file).map_err(|why| format!("cannot read {ca_file}: {why}"))?;
+            let pem = wire::text_file::to_utf8(&file);
+            if roots.add_parsable_certificates(CertificateDer::pem_slice_iter(&pem).flatten()).0 == 0 {
                 return Err(format!("{ca_file} holds no certificate"));
             }
         }

@@ -43,20 +43,18 @@ pub enum Origin {
     Joined(u16),
 }
 
-/// Why the runtime could not be opened. Each message says what to do.
+/// Why the runtime could not be opened. The caller adds the remedy for damaged or lost data.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     #[error("reading the state: {0}")]
     State(#[from] replica::Error),
     #[error("the state's membership of {0} does not decode ({1}): start the version that wrote this folder")]
     Members(ReplicaId, wire::codec::CodecError),
-    #[error(
-        "{0}: this node's log and state contradict each other; restore the folder from where both are of one moment"
-    )]
+    #[error("{0}: this node's log and state contradict each other")]
     Damage(#[from] Damage),
-    #[error("the log has replicas and the state has none: the state folder was lost; put it back")]
+    #[error("the log has replicas and the state has none: the state folder was lost")]
     StateLost,
-    #[error("{0} is in the state and not in the log: the log folder was lost or is another one; put it back")]
+    #[error("{0} is in the state and not in the log: the log folder was lost or is another one")]
     LogLost(ReplicaId),
 }
 

@@ -42,8 +42,10 @@ pub enum Rejection {
     NotJoined,
     #[error("it answers for no cluster yet: it is joining one itself")]
     Joining,
-    #[error("it goes by {0}, as this node does: this address leads back here, or the data folder was copied")]
+    #[error("it is another process that goes by {0}, as this node does: the data folder was copied")]
     OwnNode(NodeId),
+    #[error("this address leads back here, which is expected while this node replaces the one that had its address")]
+    OwnAddress,
     #[error("it is {found}, not {wanted}")]
     OtherNode { found: NodeId, wanted: NodeId },
     #[error("{node} was started again since: it says {theirs}, {seen} was seen: a copied data folder?")]
@@ -61,7 +63,7 @@ pub enum Rejection {
 
 /// The labels under which rejections are counted. A label is sent as its position, so entries are never changed or
 /// reused.
-const LABELS: [&str; 11] = [
+const LABELS: [&str; 12] = [
     "version",
     "trust",
     "other_cluster",
@@ -73,6 +75,7 @@ const LABELS: [&str; 11] = [
     "twin",
     "busy",
     "stranger",
+    "own_address",
 ];
 /// The label of a rejection from a newer release that this one does not know.
 const UNKNOWN: &str = "unknown";
@@ -87,6 +90,7 @@ impl Rejection {
             Rejection::NotJoined => "not_joined",
             Rejection::Joining => "joining",
             Rejection::OwnNode(_) => "own_node",
+            Rejection::OwnAddress => "own_address",
             Rejection::OtherNode { .. } => "other_node",
             Rejection::OlderIncarnation { .. } => "older_life",
             Rejection::DuplicateNode { .. } => "twin",
@@ -144,6 +148,8 @@ impl RejectionLog {
             // Nodes dial each other while one of them is still joining, so that rejection is routine.
             if reason == Rejection::Joining.label() {
                 tracing::debug!(%address, reason, "a connection was rejected: {rejection}");
+            } else if reason == Rejection::OwnAddress.label() {
+                tracing::info!(%address, reason, "a connection was rejected: {rejection}");
             } else {
                 tracing::warn!(%address, reason, "a connection was rejected: {rejection}");
             }
@@ -196,6 +202,7 @@ mod tests {
             Rejection::DuplicateNode { node, incarnation: Incarnation(1) },
             Rejection::Busy,
             Rejection::NotANode("noise".into()),
+            Rejection::OwnAddress,
         ]
     }
 

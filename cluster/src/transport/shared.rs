@@ -142,6 +142,7 @@ impl NetworkState {
             Some(theirs) if theirs != ours => Err(Rejection::OtherCluster { theirs, ours }),
             None if theirs.class == ConnectionClass::OneShot => Ok(()),
             None => Err(Rejection::NotJoined),
+            Some(_) if theirs.node == self.me.node && theirs.process == self.process => Err(Rejection::OwnAddress),
             Some(_) if theirs.node == self.me.node => Err(Rejection::OwnNode(theirs.node)),
             Some(_) => Ok(()),
         }

@@ -84,12 +84,12 @@ pub fn load(path: &Path) -> Result<Secrets, FileError> {
             "other users of this machine can access the cluster secret; run chmod 600 on the file"
         );
     }
-    parse(path, &io::read_to_string(io::Read::take(file, BYTES_MAX)).map_err(read)?)
+    parse(path, &wire::text_file::read_from(io::Read::take(file, BYTES_MAX)).map_err(read)?)
 }
 
 fn parse(path: &Path, text: &str) -> Result<Secrets, FileError> {
     let mut secrets = Vec::new();
-    for (at, line) in text.trim_start_matches('\u{feff}').lines().enumerate() {
+    for (at, line) in text.lines().enumerate() {
         let line = line.trim();
         if line.is_empty() || line.starts_with('#') {
             continue;

@@ -1,10 +1,12 @@
 //! This module decides which node a command connects to, and with which token.
 //!
 //! Flags take precedence. Everything else comes either from a context or from the environment, and never from both, so
-//! that a token is not sent to a cluster that it was not meant for.
+//! that a token is not sent to a cluster that it was not meant for. If nothing names a node and the token file is in the
+//! data directory of a running node, that node is tried before the default address.
 
 use super::context::{Config, Context};
 use super::failure::Failure;
+use super::local_nodes::{self, LocalNode};
 use super::spinner::Spinner;
 use clap::Args;
 use client::Client;
@@ -20,7 +22,8 @@ pub struct ConnectArgs {
     /// Use the settings that `commons context set` saved under this name
     #[arg(long, global = true, help_heading = HEADING, value_name = "NAME")]
     pub context: Option<String>,
-    /// The node to connect to, as HOST:PORT [env: COMMONS_NODE] [default: the current context, or 127.0.0.1:7070]
+    /// The node to connect to, as HOST:PORT [env: COMMONS_NODE] [default: the current context, the node whose
+    /// DIR/token is the --token-file, or 127.0.0.1:7070]
     #[arg(long, global = true, help_heading = HEADING, value_name = "ADDR")]
     pub node: Option<String>,
     /// The token to authenticate with [env: COMMONS_TOKEN]
@@ -63,13 +66,37 @@ impl ConnectArgs {
     pub async fn connect(&self) -> Result<Client, Failure> {
         let context = self.resolve()?;
         let token = token_of(&context)?;
-        let Context { node, ca, .. } = context;
-        let mut builder = Client::builder().agent(format!("commons/{}", node_server::VERSION)).node(node).token(token);
-        if let Some(path) = ca {
-            builder = builder.ca(read("--ca", &path)?);
-        }
+        let ca = context.ca.as_ref().map(|path| read("--ca", path)).transpose()?;
+        let connect = |node: String, ca: Option<String>| {
+            let builder = Client::builder().agent(format!("commons/{}", node_server::VERSION)).node(node).token(&token);
+            ca.into_iter().fold(builder, |builder, ca| builder.ca(ca)).connect()
+        };
         let _spinner = Spinner::start("connecting");
-        Ok(builder.connect().await?)
+        let token_file = context.token_file.as_deref().filter(|_| context.token.is_none() && !self.is_known());
+        let Some(local) = token_file.and_then(LocalNode::of_token_file) else {
+            return Ok(connect(context.node, ca).await?);
+        };
+        match connect(local.address.to_string(), ca.clone().or_else(|| local.ca())).await {
+            // The recorded address may be stale, or valid only inside a container.
+            Err(error) if !matches!(error, client::Error::Answered(_)) => {
+                Ok(connect(context.node, ca).await.map_err(|_| error)?)
+            }
+            answered => Ok(answered?),
+        }
+    }
+
+    /// Returns what to do when no node can be reached.
+    pub fn unreachable_advice(&self) -> String {
+        if self.is_known() {
+            return "is a node running there? It must be the node's --listen address, not its --http address".into();
+        }
+        let program = std::env::current_exe().unwrap_or_default();
+        let has_token = self.resolve().is_ok_and(|context| context.token.is_some() || context.token_file.is_some());
+        local_nodes::advice(Path::new("/proc"), program.file_name().unwrap_or_default()).unwrap_or_else(|| {
+            // `commons dev` needs no token, so whoever has one is looking for another node.
+            let start = if has_token { "Start it" } else { "Start one with `commons dev`" };
+            format!("is a node running there? {start}, or choose another with --node")
+        })
     }
 
     fn resolve(&self) -> Result<Context, Failure> {
@@ -108,7 +135,8 @@ impl ConnectArgs {
 fn token_of(context: &Context) -> Result<String, Failure> {
     match (&context.token, &context.token_file) {
         (None, Some(path)) => Ok(read("--token-file", path)?.trim().into()),
-        (token, _) => Ok(token.clone().unwrap_or_default()),
+        // `$(cat FILE)` keeps a byte order mark and a carriage return.
+        (token, _) => Ok(token.as_deref().unwrap_or_default().trim_start_matches('\u{feff}').trim().into()),
     }
 }
 
@@ -118,5 +146,5 @@ pub fn env(name: &str) -> Option<String> {
 }
 
 fn read(flag: &str, path: &Path) -> Result<String, Failure> {
-    std::fs::read_to_string(path).map_err(|why| Failure::Usage(format!("{flag} {}: {why}", path.display())))
+    wire::text_file::read(path).map_err(|why| Failure::Usage(format!("{flag} {}: {why}", path.display())))
 }

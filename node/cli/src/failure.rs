@@ -28,10 +28,14 @@ impl From<Error> for Failure {
 
 impl Failure {
     /// Prints the failure and returns its exit code. The message and its hint share one line, and with
-    /// `--output json` or `yaml` the error object follows. `target` supplies the token that a hint may be about.
+    /// `--output json` or `yaml` the error object follows. `target` supplies the token and the node that advice is about.
     pub fn report(&self, format: Format, target: Option<&ConnectArgs>) -> ExitCode {
         let token = target.and_then(ConnectArgs::resolved_token);
-        self.lines(format, token.as_deref()).iter().for_each(|line| output::remark(line));
+        let mut lines = self.lines(format, token.as_deref());
+        if let (Failure::Call(Error::Unreachable { outcome: Outcome::NotRun, .. }), Some(target)) = (self, target) {
+            lines[0] += &format!(": {}", output::one_line(&target.unreachable_advice()));
+        }
+        lines.iter().for_each(|line| output::remark(line));
         ExitCode::from(self.code())
     }
 
@@ -68,9 +72,6 @@ impl Failure {
             }
             Failure::Call(error) => {
                 let advice = match (error, error.outcome()) {
-                    (Error::Unreachable { .. }, Outcome::NotRun) => {
-                        ": is a node running there? Start one with `commons dev`, or choose another with --node"
-                    }
                     (Error::Answered(error), _) if error.code == 401 => {
                         ": pass a token with --token, COMMONS_TOKEN or --token-file DIR/token"
                     }

@@ -21,6 +21,7 @@ mod file_values;
 mod function;
 mod help;
 mod linked;
+mod local_nodes;
 mod logs;
 mod mail;
 mod node_config;

@@ -20,6 +20,10 @@ pub struct NodeFlags {
     /// The time between background checks of all stored rows for damage; 0 turns them off [default: 24h]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     scrub_interval: Option<Duration>,
+    /// How long a stopping node goes on serving while /readyz fails, so that load balancers stop sending it calls
+    /// [default: 8s if /readyz is being polled, otherwise 0]
+    #[arg(long, value_name = "TIME", value_parser = duration)]
+    shutdown_delay: Option<Duration>,
 }
 
 impl NodeFlags {
@@ -28,6 +32,7 @@ impl NodeFlags {
         options.trusted_proxies = self.trusted_proxy;
         options.keep_alive = self.keep_alive;
         options.scrub_interval = self.scrub_interval;
+        options.shutdown_delay = self.shutdown_delay;
         options
     }
 }

@@ -36,10 +36,7 @@ pub fn run(secret: Secret, target: &ConnectArgs) -> Result<(), Failure> {
             return on_runtime(rotate::run(secrets, target.address()?, window, &data));
         }
         Secret::Set { data } => {
-            let mut text = String::new();
-            std::io::stdin()
-                .take(STDIN_BYTES_MAX)
-                .read_to_string(&mut text)
+            let text = wire::text_file::read_from(std::io::stdin().take(STDIN_BYTES_MAX))
                 .map_err(|why| Failure::Usage(format!("cannot read stdin: {why}")))?;
             let current = ClusterSecret::parse(&text).map_err(|why| Failure::Usage(why.to_string()))?;
             let (named, path) = (current.key_id(), data.join(FILE));

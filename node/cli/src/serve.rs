@@ -11,7 +11,8 @@ use cluster::meta::Services;
 use node_egress::Reach;
 use node_server::error::StartError;
 use node_server::ingress::{IngressState, http::tls};
-use node_server::start::{Config, Mode, Options, run_with};
+use node_server::recovery::remedy;
+use node_server::start::{Config, Mode, Options, SHUTDOWN_DELAY, run_with};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -33,8 +34,8 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
         if start.with_parent {
             signals::on_end_of_stdin(stopper.clone());
         }
-        signals::end_in_time(stop.clone());
         let (http, listen, data) = (start.http, start.listen, start.data.clone());
+        let directory = data.clone();
         let mail = start.mail.provider(start.dev)?;
         let config = Config {
             data: start.data,
@@ -61,6 +62,7 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
         };
         let options = Options::default().require_token(start.require_token).cors_origins(start.cors_origin);
         let mut options = start.node_flags.apply(options);
+        signals::end_in_time(stop.clone(), options.shutdown_delay.unwrap_or(SHUTDOWN_DELAY));
         options.engine = crate::linked::engine(&data);
         let is_open = start.dev && !start.require_token;
         let ready = move |ingress: &IngressState| {
@@ -80,7 +82,7 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
         drop(stopper);
         ran.map_err(|why| match why {
             StartError::List(why) => Failure::Usage(why.to_string()),
-            why => Failure::Run(why.to_string()),
+            why => Failure::Run(remedy::explain(&why, &directory)),
         })
     })
 }
@@ -111,7 +113,8 @@ fn service(said: &str, known: &[&str]) -> Result<String, Failure> {
 /// Truncates a damaged log, and prints what was lost.
 pub fn repair(data: &Path) -> Result<(), Failure> {
     let spinner = Spinner::start("reading the log");
-    let report = node_server::recovery::repair::repair(data).map_err(|why| Failure::Run(why.to_string()))?;
+    let report =
+        node_server::recovery::repair::repair(data).map_err(|why| Failure::Run(remedy::explain(&why, data)))?;
     drop(spinner);
     output::line(report.trim_end());
     Ok(())

@@ -151,14 +151,14 @@ fn read_value(setting: &SettingInfo) -> Result<String, Failure> {
             hidden.local_modes = (hidden.local_modes - LocalModes::ECHO) | LocalModes::ECHONL;
             let _ = tcsetattr(&stdin, OptionalActions::Now, &hidden);
         }
-        let read = stdin.read_line(&mut value);
+        let read = stdin.read_line(&mut value).map(|_| value);
         if let Some(saved) = saved {
             let _ = tcsetattr(&stdin, OptionalActions::Now, &saved);
         }
         read
     } else {
-        stdin.lock().take(VALUE_BYTES_MAX as u64 + 1).read_to_string(&mut value)
+        // UTF-16 takes two bytes for a character. A value that is cut here is still too long for the node.
+        wire::text_file::read_from(stdin.lock().take(4 * VALUE_BYTES_MAX as u64))
     };
-    read.map_err(|why| Failure::Usage(format!("cannot read the value from stdin: {why}")))?;
-    Ok(value)
+    read.map_err(|why| Failure::Usage(format!("cannot read the value from stdin: {why}")))
 }

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// A node promises to exit within 15 s. That includes 5 s to transfer leadership and 5 s for calls to finish.
+/// A node promises to exit within 15 s of its shutdown delay. That includes 5 s to transfer leadership and 5 s for
+/// calls to finish.
 const GONE_WITHIN: Duration = Duration::from_millis(14_500);
 
 /// Stops at the first signal; a second one ends the process at once.
@@ -42,12 +43,13 @@ pub fn on_end_of_stdin(stopper: Arc<Stopper>) {
     });
 }
 
-/// Logs an error and exits if a graceful shutdown takes longer than [`GONE_WITHIN`].
-pub fn end_in_time(mut stop: Stop) {
+/// Logs an error and exits if a graceful shutdown takes longer than `delay` and [`GONE_WITHIN`] together.
+pub fn end_in_time(mut stop: Stop, delay: Duration) {
+    let limit = delay + GONE_WITHIN;
     tokio::spawn(async move {
         stop.wait().await;
-        tokio::time::sleep_until(tokio::time::Instant::now() + GONE_WITHIN).await;
-        tracing::error!("did not stop within {GONE_WITHIN:?}, exiting now; no acknowledged write is lost");
+        tokio::time::sleep_until(tokio::time::Instant::now() + limit).await;
+        tracing::error!("did not stop within {limit:?}, exiting now; no acknowledged write is lost");
         std::process::exit(1);
     });
 }

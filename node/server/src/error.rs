@@ -10,7 +10,8 @@ use std::path::PathBuf;
 use storage::data_dir::DataDirError;
 use wire::ids::NodeId;
 
-/// Why the node did not start or did not stop well. Each sentence says what to do.
+/// Why the node did not start or did not stop well. Each message says what to do, except for damaged or lost data,
+/// whose remedy depends on whether other nodes hold the same data.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error("{0}")]
@@ -39,7 +40,7 @@ pub enum StartError {
     Trust(#[from] cluster::trust::TrustError),
     #[error("{0}")]
     Kept(#[from] CachedMetaError),
-    #[error("{} is missing: it says which cluster this node belongs to. Put it back, or join with an empty folder as a new node", .0.display())]
+    #[error("{} is missing: it says which cluster this node belongs to", .0.display())]
     KeptLost(PathBuf),
     #[error("{0}")]
     Joining(#[from] join::Refused),

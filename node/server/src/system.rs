@@ -78,8 +78,10 @@ impl Dispatch for SystemDispatch {
             return Box::pin(async move { backups.answer(&call).await.map(Answer::Reply) });
         }
         let (member, router, services) = (self.member.clone(), self.router.clone(), self.services.clone());
+        let observer = self.observer.clone();
         Box::pin(async move {
-            backups.add_findings(&call, admin::answer(&member, &*router, &services, &call).await?).map(Answer::Reply)
+            let reply = admin::answer(&member, &*router, &services, &call);
+            backups.add_findings(&call, observer.with_certificate_findings(&call, reply).await?).map(Answer::Reply)
         })
     }
 }

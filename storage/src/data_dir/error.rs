@@ -1,4 +1,5 @@
-//! The reasons why a data directory cannot be used. Each message tells the operator what to do.
+//! The reasons why a data directory cannot be used. Each message tells the operator what to do, except those about
+//! damaged or lost data. Their remedy depends on whether the node is replicated, which this crate does not know.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -19,17 +20,17 @@ pub enum DataDirError {
     #[error("{} holds `{name}` and is no Commons folder: name an empty or new folder with --data", dir.display())]
     Foreign { dir: PathBuf, name: String },
     #[error(
-        "{}/identity is gone, but {engine}/ has content: put the file back. If it is lost, remove the node from its cluster and start it on an empty folder",
+        "{}/identity is gone, but {engine}/ has content",
         dir.display()
     )]
     IdentityLost { dir: PathBuf, engine: &'static str },
     #[error(
-        "{} has lost its {engine}/ folder: put it back. If it is lost, remove the node from its cluster and start it on an empty folder",
+        "{} has lost its {engine}/ folder",
         dir.display()
     )]
     EngineLost { dir: PathBuf, engine: &'static str },
     #[error(
-        "{} is damaged ({why}): put back a copy of it. If there is none, remove the node from its cluster and start it on an empty folder",
+        "{} is damaged ({why})",
         file.display()
     )]
     Damaged { file: PathBuf, why: &'static str },

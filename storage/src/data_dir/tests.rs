@@ -168,12 +168,10 @@ fn its_format_is_raised_and_never_lowered() {
 fn a_damaged_identity_is_refused_whichever_bit_it_is() {
     let test_dir = TestDir::settled();
     let whole = fs::read(test_dir.identity()).expect("read");
-    let words =
-        "put back a copy of it. If there is none, remove the node from its cluster and start it on an empty folder";
     let check = |content: &[u8], what: String| {
         fs::write(test_dir.identity(), content).expect("written");
         let refusal = test_dir.refused();
-        assert!(refusal.starts_with("DIR/identity is damaged (") && refusal.ends_with(words), "{what}: {refusal}");
+        assert!(refusal.starts_with("DIR/identity is damaged (") && refusal.ends_with(')'), "{what}: {refusal}");
     };
     for bit in 0..whole.len() * 8 {
         let mut broken = whole.clone();
@@ -234,11 +232,7 @@ fn a_lost_identity_is_no_fresh_folder() {
         fs::remove_file(test_dir.identity()).expect("removed");
         let other = if engine == LOG { STATE } else { LOG };
         fs::remove_dir_all(test_dir.path.join(other)).expect("removed");
-        assert!(
-            test_dir
-                .refused()
-                .starts_with(&format!("DIR/identity is gone, but {engine}/ has content: put the file back."))
-        );
+        assert!(test_dir.refused().starts_with(&format!("DIR/identity is gone, but {engine}/ has content")));
     }
 }
 
@@ -253,7 +247,7 @@ fn a_lost_engine_is_refused_once_there_was_one() {
             if empty {
                 fs::create_dir(test_dir.path.join(engine)).expect("made");
             }
-            assert!(test_dir.refused().starts_with(&format!("DIR has lost its {engine}/ folder: put it back.")));
+            assert!(test_dir.refused().starts_with(&format!("DIR has lost its {engine}/ folder")));
             assert_eq!(fs::read(test_dir.identity()).expect("read"), life, "a refused start is no life");
         }
     }

@@ -5,9 +5,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use wire::ids::{Index, ReplicaId};
 
-/// The operator's command for a cluster of one; [`super::Log::repair`] is what it runs.
-pub const REPAIR_COMMAND: &str = "commons repair --data DIR";
-
 /// A kind of damage: something found on disk that no crash can explain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DamageKind {
@@ -69,11 +66,7 @@ impl fmt::Display for Damage {
             write!(f, "; seen behind it: ")?;
             list(f, &self.behind)?;
         }
-        write!(
-            f,
-            ". These replicas must not vote again. With other nodes alive they are replaced: remove this node and let a new \
-             one join. Alone, first copy the folder, then run `{REPAIR_COMMAND}`: it cuts the log here and lists what is lost"
-        )
+        write!(f, ". These replicas must not vote again")
     }
 }
 

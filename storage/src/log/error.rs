@@ -18,10 +18,7 @@ pub enum OpenError {
     NewerFormat { found: u16, known: u16 },
     #[error("another process has this log open; stop it first, or give this node its own data folder")]
     Locked,
-    #[error(
-        "there is no log in this folder, but this node has had one; put the folder back. If it is gone for good, remove \
-         this node from the cluster and let a new one join"
-    )]
+    #[error("there is no log in this folder, but this node has had one")]
     NoLog,
     #[error("{0}")]
     Damaged(Box<Damage>),

@@ -51,7 +51,7 @@ mod writer;
 
 pub use batch::{Entry, EntryKind, HardState, LogBatch, ReplicaAppend, Start};
 pub use counters::Counters;
-pub use damage::{Damage, DamageKind, REPAIR_COMMAND};
+pub use damage::{Damage, DamageKind};
 pub use error::{LogError, OpenError};
 pub use ledger::RuleViolation;
 pub use manifest::{CutReason, CutRecord, FORMAT, PagePosition};

@@ -16,7 +16,7 @@ pub enum OwnerError {
     WrongCluster { found: ClusterId, expected: ClusterId },
     #[error("this folder holds the state of {found}, not of {expected}; give each node its own data folder")]
     WrongNode { found: NodeId, expected: NodeId },
-    #[error("the state in this folder does not say whose it is: put this node's own state folder back")]
+    #[error("the state in this folder does not say whose it is")]
     Nobodys,
     #[error(transparent)]
     Rows(#[from] Error),

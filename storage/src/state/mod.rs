@@ -156,16 +156,10 @@ pub struct Stats {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// One row is not what was written under its key.
-    #[error(
-        "row {key} is damaged: its checksum does not match; put back a copy of the node's whole folder, or remove the node from \
-         its cluster and start it on an empty folder"
-    )]
+    #[error("row {key} is damaged: its checksum does not match")]
     Damaged { key: String },
     /// The engine's own files are damaged: which rows that takes is unknown.
-    #[error(
-        "the state engine's files are damaged ({0}); put back a copy of the node's whole folder, or remove the node from its \
-         cluster and start it on an empty folder"
-    )]
+    #[error("the state engine's files are damaged ({0})")]
     Corrupt(String),
     /// Nothing of the batch was applied. A retry succeeds within half a minute of disk space being freed.
     #[error("the disk of the state engine is full: {0}")]

@@ -51,8 +51,9 @@ fn kinds(data: &Path) -> Result<Vec<PathBuf>> {
         for entry in fs::read_dir(data.join(folder))? {
             let entry = entry?;
             // Nothing is read from these; the token is the operator's own word, without a checksum.
-            let is_read =
-                !["ballast", "lock", "LOCK", "pid", "LOG", "token"].iter().any(|name| entry.file_name() == *name);
+            let is_read = !["address", "ballast", "lock", "LOCK", "pid", "LOG", "token"]
+                .iter()
+                .any(|name| entry.file_name() == *name);
             if is_read && entry.metadata()?.is_file() && entry.metadata()?.len() > 0 {
                 all.push((entry.metadata()?.len(), Path::new(folder).join(entry.file_name())));
             }

@@ -125,6 +125,7 @@ async fn all_three_disks_are_replaced_one_after_another() -> Result<()> {
         node.setup.set("--join", other);
         node.setup.set("--secret-file", &secret);
         node.restart().await?;
+        ensure!(!node.said().contains("was copied"), "{}", node.said());
     }
     has_every_key(&Http::new(cluster.nodes[2].http(), token)).await?;
     let nodes = operate(&cluster.nodes[0], "--output json nodes")?.json()?;

@@ -25,6 +25,7 @@ mod operate;
 mod photos;
 mod python;
 mod recover;
+mod remedies;
 mod rolling;
 mod routing;
 mod scaling;

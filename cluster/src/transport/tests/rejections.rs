@@ -50,7 +50,7 @@ async fn an_address_that_leads_home_or_to_another_node_is_refused() {
     testbed.set(3, testbed.address(1));
     testbed.set(4, testbed.address(2));
     let told = why(one.network.call(NodeId(3), ECHO, Bytes::new(), soon()).await);
-    assert!(told.contains("this address leads back here"), "{told}");
+    assert!(told.contains("this address leads back here") && !told.contains("copied"), "{told}");
     let told = why(one.network.call(NodeId(4), ECHO, Bytes::new(), soon()).await);
     assert!(told.contains("it is n2, not n4"), "{told}");
     until("told", || word_at(&two, "127.0.0.1") == Some("other_node")).await;
@@ -88,7 +88,7 @@ async fn who_joins_may_ask_and_nothing_else() {
     assert_eq!(ask(me(2, 1), ECHO, "a member").await.unwrap(), "a member");
     let told = why(ask(Me { cluster: Some(ClusterId([1; 16])), ..me(2, 1) }, ECHO, "").await);
     assert!(told.contains("it belongs to cluster"), "{told}");
-    assert!(why(ask(me(1, 1), ECHO, "").await).contains("this address leads back here"));
+    assert!(why(ask(me(1, 1), ECHO, "").await).contains("another process that goes by n1"));
 
     let joining = other(&testbed, nobody).await;
     assert!(why(joining.call(one.id, ECHO, "").await).contains("may only ask to join"));

@@ -1,6 +1,7 @@
 //! Stops the node when a read finds damaged rows, so that its next start replaces them from the other nodes (P17).
 
 use crate::recovery::damage::is_replicated;
+use crate::recovery::remedy::RESTORE;
 use cluster::meta::Meta;
 use cluster::runtime::Fatal;
 use cluster::runtime::threads::OnFatal;
@@ -30,9 +31,15 @@ pub fn without_stopping<T>(read: impl FnOnce() -> T) -> T {
 /// Stops the node when a read finds damage, if other nodes hold the same data. A node with the only copy keeps running
 /// and answers with the error, because its other rows are intact.
 pub fn watch(engine: &dyn Engine, meta: watch::Receiver<Arc<Meta>>, on_fatal: OnFatal) {
-    let met = AtomicBool::new(false);
+    let (met, is_logged) = (AtomicBool::new(false), AtomicBool::new(false));
     engine.on_damage(Box::new(move |error| {
-        if IS_TOLERATED.get() || !is_replicated(&meta.borrow()) || met.swap(true, Ordering::Relaxed) {
+        if !is_replicated(&meta.borrow()) {
+            if !is_logged.swap(true, Ordering::Relaxed) {
+                tracing::error!(%error, "this node has the only copy of the damaged rows; to get them back, {RESTORE}");
+            }
+            return;
+        }
+        if IS_TOLERATED.get() || met.swap(true, Ordering::Relaxed) {
             return;
         }
         tracing::error!(%error, "a read met damage, so this node is stopping, and its next start copies the data from other nodes");

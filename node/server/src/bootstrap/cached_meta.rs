@@ -33,7 +33,7 @@ pub enum CachedMetaError {
         "wrong secret: {} belongs to a cluster with another one ({error}). Give this node that cluster's secret with --secret-file", path.display()
     )]
     Sealed { path: PathBuf, error: TrustError },
-    #[error("{} does not decode ({why}): it is damaged, or of a newer version of this program. Put it back, or join with an empty folder as a new node", path.display())]
+    #[error("{} does not decode ({why}): it is damaged, or of a newer version of this program", path.display())]
     Layout { path: PathBuf, why: String },
 }
 

@@ -6,6 +6,7 @@
 //! process runs under its id (`duplicates`) and starts gossip (`discovery`). A node that cannot find its cluster asks its
 //! `--join` addresses again (`rediscovery`), and one that is listed in `removed_nodes` does not start.
 
+pub mod address;
 pub mod cached_meta;
 pub(crate) mod discovery;
 pub(crate) mod duplicates;

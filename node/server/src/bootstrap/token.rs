@@ -6,6 +6,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
+use wire::text_file;
 
 /// The file's name in the data folder.
 pub const FILE: &str = "token";
@@ -13,17 +14,42 @@ pub const FILE: &str = "token";
 /// The token of this folder; a new folder gets one.
 pub fn load_or_create(dir: &Path) -> io::Result<String> {
     let path = dir.join(FILE);
-    match fs::read_to_string(&path) {
+    match text_file::read(&path) {
         Ok(text) => checked(text.trim(), &path),
         Err(missing) if missing.kind() == io::ErrorKind::NotFound => create(dir),
         Err(error) => Err(io::Error::new(error.kind(), format!("cannot read {}: {error}", path.display()))),
     }
 }
 
+/// Returns the token for a node that starts, and whose cluster has `nodes` members, or 0 if it is being created.
+///
+/// All nodes must accept the same token, so only a single node may replace one that is lost.
+pub(crate) fn load_for_start(dir: &Path, nodes: usize) -> io::Result<String> {
+    let path = dir.join(FILE);
+    let is_lost = nodes > 0 && matches!(path.try_exists(), Ok(false));
+    let (path, is_shared) = (path.display(), nodes > 1);
+    let with_remedy = |error: io::Error| {
+        let remedy = match is_shared {
+            true => "Copy the file from another node, because all nodes of a cluster share the operator token",
+            false => "Put the file back, or delete it and start again to get a new token",
+        };
+        io::Error::new(error.kind(), format!("{error}. {remedy}"))
+    };
+    if is_lost && is_shared {
+        return Err(with_remedy(io::Error::new(io::ErrorKind::NotFound, format!("{path} is missing"))));
+    }
+    let token =
+        load_or_create(dir).map_err(|e| if e.kind() == io::ErrorKind::InvalidData { with_remedy(e) } else { e })?;
+    if is_lost {
+        tracing::warn!(%path, "the operator token was missing, so a new one was created; the old one no longer works");
+    }
+    Ok(token)
+}
+
 /// Makes the cluster's token this folder's.
 pub fn adopt(dir: &Path, token: &str) -> io::Result<()> {
     let token = checked(token, &dir.join(FILE))?;
-    match fs::read_to_string(dir.join(FILE)) {
+    match text_file::read(dir.join(FILE)) {
         Ok(text) if text.trim() == token => Ok(()),
         _ => write(dir, &token),
     }
@@ -54,7 +80,7 @@ fn checked(token: &str, path: &Path) -> io::Result<String> {
     if token.starts_with("cmn_") && plain {
         return Ok(token.to_string());
     }
-    let what = "holds no token (cmn_ and at least 12 letters or digits): put it back, or delete the file and start for a new one";
+    let what = "holds no token (cmn_ and at least 12 letters or digits)";
     Err(io::Error::new(io::ErrorKind::InvalidData, format!("{} {what}", path.display())))
 }
 
@@ -73,6 +99,10 @@ mod tests {
         assert_eq!(fs::metadata(dir.join(FILE)).unwrap().permissions().mode() & 0o777, 0o600);
         fs::write(dir.join(FILE), "").unwrap();
         assert!(load_or_create(&dir).unwrap_err().to_string().contains("holds no token"));
+        assert!(load_for_start(&dir, 3).unwrap_err().to_string().contains("Copy the file from another node"));
+        fs::remove_file(dir.join(FILE)).unwrap();
+        assert!(load_for_start(&dir, 2).unwrap_err().to_string().contains("token is missing. Copy"));
+        assert_ne!(load_for_start(&dir, 1).unwrap(), token);
         fs::remove_dir_all(&dir).unwrap();
     }
 }

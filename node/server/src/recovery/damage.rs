@@ -27,7 +27,8 @@ pub fn is_replicated(meta: &Meta) -> bool {
     meta.nodes.len() > 1 && meta.topology.replication > 1
 }
 
-/// Leaves a note if it was damage that ended the node: it may show only when the damaged part is read.
+/// If damage has stopped the node, logs the remedy and records the damage for the next start, which might not read the
+/// damaged part.
 pub fn note(data: &Path, fatal: &Fatal) {
     let damaged = match fatal {
         Fatal::State(error) => error.is_damage(),
@@ -35,9 +36,13 @@ pub fn note(data: &Path, fatal: &Fatal) {
         Fatal::RolledBack(_) => true,
         _ => false,
     };
-    if damaged && let Err(error) = std::fs::write(data.join(NOTE), format!("{fatal}\n")) {
+    if !damaged {
+        return;
+    }
+    if let Err(error) = std::fs::write(data.join(NOTE), format!("{fatal}\n")) {
         tracing::error!(%error, "cannot record the damage for the next start");
     }
+    tracing::error!("{}", super::remedy::after_stop(data));
 }
 
 /// The note of the life before.

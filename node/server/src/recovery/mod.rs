@@ -8,10 +8,12 @@
 //! | A minority of the nodes is gone, and took the quorum of some groups. | [`crate::admin::force_remove`] | the operator: `commons remove --force` |
 //! | A majority of the nodes is gone for good. | [`lost_quorum`] | the operator: `commons recover --lost-quorum` |
 //!
-//! The last three can lose acknowledged writes, which is why they never run by themselves.
+//! The last three can lose acknowledged writes, which is why they never run by themselves. [`remedy`] tells the
+//! operator which way applies to damaged or lost files.
 
 pub(crate) mod damage;
 pub mod lost_quorum;
+pub mod remedy;
 pub mod repair;
 pub(crate) mod replacement;
 pub mod restore;

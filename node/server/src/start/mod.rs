@@ -17,18 +17,20 @@ mod identity;
 mod memory;
 mod open_files;
 mod own_name;
+mod readiness;
 #[cfg(test)]
 mod secrecy_tests;
 mod serve;
 
 pub use budget::MEMORY_MIN;
 pub use config::{Config, Mode, Options};
+pub use readiness::SHUTDOWN_DELAY;
 
 use crate::admin::removed;
 use crate::assembly::{Assembled, Opened};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formation::List;
-use crate::bootstrap::{discovery, duplicates, formats, rediscovery, token};
+use crate::bootstrap::{address, discovery, duplicates, formats, rediscovery, token};
 use crate::error::StartError;
 use crate::ingress::{IngressState, http, rpc};
 use crate::recovery::damage;
@@ -45,6 +47,7 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use storage::data_dir::{DataDir, Identity};
 use tokio::net::TcpListener;
+use wire::ids::NodeId;
 
 /// Called once, when the node first answers calls.
 pub type OnReady = Box<dyn FnOnce(&IngressState) + Send>;
@@ -94,7 +97,13 @@ pub async fn run_with(
         return Ok(());
     };
     removed::refuse_start(&config.data, identity.node)?;
-    let token = token::load_or_create(&config.data).map_err(|e| StartError::File("the token", e))?;
+    let nodes = match &cached {
+        Some(cached) => cached.meta.nodes.len(),
+        // The cached metadata is lost too. Any node but the first has had a peer.
+        None if identity.node != NodeId(1) => 2,
+        None => identity.complete.into(),
+    };
+    let token = token::load_for_start(&config.data, nodes).map_err(|e| StartError::File("the token", e))?;
     refuse_duplicate(identity, cached.as_ref(), &config, &keyring).await?;
     let opened =
         engines::open_or_replace(folder, &config, &budget.engine(), cached, &keyring, &token, stop.clone()).await?;
@@ -103,12 +112,15 @@ pub async fn run_with(
     let node = launch(opened, &services, &config, &identity, &keyring).await?;
     options.engine.iter().for_each(|engine| node.resources.insert(Arc::new(engine.clone())));
     budget.provide(&node.resources);
+    listeners.tls.iter().for_each(|tls| node.resources.insert(Arc::new(tls.certificate())));
     let scrubber = serve::scrubber(&node, &options);
     let gauges = serve::gauges(budget, &listeners, scrubber.as_ref());
     let observer = Observer::start_with(&node, &config.observe, budget.admission(), gauges);
-    let ingress = serve::ingress_state(&config, options, &node, observer, &services, &token);
+    let (ingress, readiness) = serve::ingress_state(&config, options, &node, observer, &services, &token);
     node.resources.insert(Arc::new(crate::ingress::gateway::of(&ingress)));
-    let served = serve::until_stopped(listeners, ingress, &node, &services, keyring, stop, ready).await;
+    address::publish(&config.data, config.listen);
+    let served = serve::until_stopped(listeners, (ingress, readiness), &node, &services, keyring, stop, ready).await;
+    address::withdraw(&config.data);
     drop(scrubber);
     close(node).await;
     // The directory stays locked until the engines are closed.

@@ -1,5 +1,6 @@
 //! The serving stage of a node: it builds the ingress, answers calls until shutdown, and then drains the listeners.
 
+use super::readiness::Readiness;
 use super::{Budget, Config, Listeners, Mode, OnReady, Options};
 use crate::accounts::{self, Access};
 use crate::assembly::Assembled;
@@ -49,7 +50,7 @@ pub fn gauges(budget: Budget, listeners: &Listeners, scrubber: Option<&Scrubber>
     gauges
 }
 
-/// Builds the state that both listeners share.
+/// Builds the state that both listeners share, and the readiness that it reports.
 pub fn ingress_state(
     config: &Config,
     options: Options,
@@ -57,7 +58,9 @@ pub fn ingress_state(
     observer: Arc<Observer>,
     services: &[Service],
     token: &str,
-) -> Arc<IngressState> {
+) -> (Arc<IngressState>, Arc<Readiness>) {
+    let delay = options.shutdown_delay.or((config.access == Mode::Dev).then_some(Duration::ZERO));
+    let readiness = Readiness::new(node.status.clone(), delay);
     let access = match config.access {
         Mode::Dev if !options.require_token => Access::dev(token, accounts::LOCAL),
         Mode::Dev | Mode::Token => Access::with_token(token, accounts::LOCAL),
@@ -72,7 +75,7 @@ pub fn ingress_state(
         backups: node.backups.clone(),
         services: services.iter().map(Service::name).collect(),
     });
-    Arc::new(IngressState {
+    let ingress = Arc::new(IngressState {
         identity: Identity { cluster: node.status.cluster, node: node.status.node },
         catalogue: Catalogue::new(services),
         access: access.with_registry(dispatch.clone(), node.status.clone()).with_allowed_origins(options.cors_origins),
@@ -80,21 +83,22 @@ pub fn ingress_state(
         calls,
         mcp: config.mcp.clone(),
         dispatch,
-        status: node.status.clone(),
-    })
+        status: readiness.clone(),
+    });
+    (ingress, readiness)
 }
 
 /// Answers calls until `stop`. When it returns, the listeners are closed and usage is reported.
 pub async fn until_stopped(
     listeners: Listeners,
-    ingress: Arc<IngressState>,
+    (ingress, readiness): (Arc<IngressState>, Arc<Readiness>),
     node: &Assembled,
     services: &[Service],
     keyring: Keyring,
     stop: shutdown::Stop,
     ready: OnReady,
 ) -> io::Result<()> {
-    let readiness = tokio::spawn(report_readiness(ingress.clone(), node.status.clone(), ready));
+    let reporting = tokio::spawn(report_readiness(ingress.clone(), node.status.clone(), ready));
     let trust = trust(keyring, &node.network);
     // The listeners have a signal of their own, because they stay open while leaderships are handed over.
     let (closer, closing) = shutdown::channel();
@@ -110,7 +114,7 @@ pub async fn until_stopped(
             closing.clone()
         ),
         rpc::serve_with(listeners.rpc, ingress.clone(), listeners.rpc_limits, Some(trust), closing.clone()),
-        hand_over(closer, stop, &node.member),
+        hand_over(closer, stop, &readiness, &node.member),
         ingress.access.meter.run(&*ingress.dispatch, closing),
     );
     ingress.access.meter.report(&*ingress.dispatch, None).await;
@@ -118,13 +122,15 @@ pub async fn until_stopped(
     if !node.network.drain(PEER_DRAIN).await {
         tracing::warn!("calls from other nodes did not finish within {} s", PEER_DRAIN.as_secs());
     }
-    readiness.abort();
+    reporting.abort();
     http_result.and(rpc_result)
 }
 
-/// After `stop`, transfers this node's leaderships while the listeners still serve, and then closes the listeners.
-async fn hand_over(listeners: shutdown::Stopper, mut stop: shutdown::Stop, member: &Member) {
+/// After `stop`, waits for load balancers and transfers this node's leaderships while the listeners still serve. It then
+/// closes the listeners.
+async fn hand_over(listeners: shutdown::Stopper, mut stop: shutdown::Stop, readiness: &Readiness, member: &Member) {
     stop.wait().await;
+    readiness.withdraw().await;
     listeners.leave();
     let since = std::time::Instant::now();
     let left = member.transfer_all_leaderships(HAND_OVER).await;
@@ -163,7 +169,7 @@ async fn report_readiness(ingress: Arc<IngressState>, status: Arc<NodeStatus>, r
     let started = std::time::Instant::now();
     let mut looks = tokio::time::interval(LOOK);
     let mut said = started;
-    while let Err(waits) = ingress.status.ready() {
+    while let Err(waits) = status.ready() {
         looks.tick().await;
         if said.elapsed() >= SAY {
             said = std::time::Instant::now();

@@ -5,6 +5,7 @@
 
 pub mod api;
 mod calls;
+mod certificates;
 mod fsyncs;
 mod logs;
 mod metrics;
@@ -18,6 +19,7 @@ pub use logs::{LEVELS, Logs};
 pub(crate) use metrics::NodeGauge;
 
 use crate::assembly::Assembled;
+use crate::ingress::http::tls::Certificate;
 use crate::limiter::{AdmissionLimiter, Bounds};
 use crate::status::NodeStatus;
 use actors::call::Call;
@@ -83,6 +85,7 @@ pub struct Observer {
     logs: Logs,
     exported: otlp::Counters,
     providers: Arc<sdk::provider::Providers>,
+    certificate: Option<Arc<Certificate>>,
     router: Router,
     status: Arc<NodeStatus>,
     started: Instant,
@@ -96,6 +99,8 @@ enum Question {
     Traces(TracesRequest),
     Logs(LogsRequest),
     Load,
+    /// The doctor's finding about the node's TLS certificate. An older node refuses this question.
+    Certificate,
     /// These entries carried traced commands: record the fsyncs that made them durable.
     Traced(Vec<fsyncs::Traced>),
 }
@@ -139,6 +144,7 @@ impl Observer {
             logs: settings.logs.clone(),
             exported,
             providers: node.resources.get_or_default(),
+            certificate: node.resources.get(),
             router: node.router.clone(),
             status,
             started: Instant::now(),
@@ -176,6 +182,7 @@ impl Observer {
             Question::Traces(asked) => json(&self.recent_calls(&asked)),
             Question::Logs(asked) => json(&self.logs.select(self.status.node, &asked)?),
             Question::Load => json(&[self.load()]),
+            Question::Certificate => json(&self.own_certificate().as_slice()),
             Question::Traced(entries) => {
                 self.fsyncs.expect(entries);
                 Bytes::new()

@@ -24,7 +24,7 @@ fn verdict(disk: &MemoryDisk, model: &Model) -> Verdict {
         }
         Err(error) => {
             assert!(error.damage().is_some(), "{error}");
-            assert!(error.to_string().contains(REPAIR_COMMAND), "{error}");
+            assert!(error.to_string().contains("must not vote again"), "{error}");
             Verdict::Damage
         }
     }
@@ -404,9 +404,7 @@ fn damage_names_what_is_whole_and_what_lies_behind() {
     let damage = error.damage().unwrap();
     assert_eq!(damage.place, PagePosition { segment: 1, page: 4 });
     let said = error.to_string();
-    for part in
-        ["segment 1, page 4", "checksum", "r4 up to @3", "seen behind it: r4 up to @6, r5 up to @1", REPAIR_COMMAND]
-    {
+    for part in ["segment 1, page 4", "checksum", "r4 up to @3", "seen behind it: r4 up to @6, r5 up to @1"] {
         assert!(said.contains(part), "{said}");
     }
 }

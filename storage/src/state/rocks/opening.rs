@@ -28,9 +28,7 @@ pub enum OpenError {
         "{folder} was last written by RocksDB {theirs}, this binary has {ours} and may misread it: start the newer binary again"
     )]
     Newer { folder: PathBuf, theirs: Version, ours: Version },
-    #[error(
-        "{folder} has lost its state: {missing}. Restore the folder's disk, or remove the node from the cluster and let it join again empty; nothing was changed"
-    )]
+    #[error("{folder} has lost its state: {missing}")]
     Lost { folder: PathBuf, missing: String },
     #[error("{folder} belongs to another program: {sign}. Point --data at a folder of its own; nothing was changed")]
     Foreign { folder: PathBuf, sign: String },

@@ -1,9 +1,11 @@
 //! TLS for the HTTP listener, with the operator's certificate.
 //!
 //! The certificate and key files are read again every second, so a renewal needs neither a restart nor a signal. Until
-//! the two new files match, the previous pair is served. A certificate that is about to expire is logged every hour.
+//! the two new files match, the previous pair is served. A certificate that is about to expire is logged every hour,
+//! and reported by `commons doctor`.
 
 use super::validity::Validity;
+use crate::admin::api::Finding;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,6 +13,8 @@ use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use tokio_rustls::rustls::{ServerConfig, crypto::ring};
+use wire::ids::NodeId;
+use wire::text_file;
 
 const READ_EVERY: Duration = Duration::from_secs(1);
 const CHECK_EVERY: Duration = Duration::from_hours(1);
@@ -25,6 +29,16 @@ pub struct Files {
 
 /// The latest pair that was good.
 pub struct Tls(watch::Receiver<Loaded>);
+
+/// The certificate in use, for `commons doctor`.
+pub(crate) struct Certificate(watch::Receiver<Loaded>);
+
+impl Certificate {
+    /// Returns what is wrong with the certificate of this node, if anything is.
+    pub fn finding(&self, node: NodeId) -> Option<Finding> {
+        self.0.borrow().validity?.finding(node)
+    }
+}
 
 struct Loaded {
     acceptor: TlsAcceptor,
@@ -53,6 +67,10 @@ impl Tls {
 
     pub(super) fn acceptor(&self) -> TlsAcceptor {
         self.0.borrow().acceptor.clone()
+    }
+
+    pub(crate) fn certificate(&self) -> Certificate {
+        Certificate(self.0.clone())
     }
 
     /// Returns a function that tells when the certificate in use expires, in seconds since 1970.
@@ -95,6 +113,7 @@ impl Files {
 
     fn parse(&self, contents: &Contents) -> Result<Loaded, String> {
         let [chain, key] = contents.as_ref().map_err(String::clone)?;
+        let (chain, key) = (&text_file::to_utf8(chain), &text_file::to_utf8(key));
         let (cert_file, key_file) = (self.cert.display(), self.key.display());
         let chain = CertificateDer::pem_slice_iter(chain).collect::<Result<Vec<_>, _>>().unwrap_or_default();
         if chain.is_empty() {

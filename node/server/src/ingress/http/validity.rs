@@ -1,7 +1,9 @@
-//! Reads when a certificate is valid, and logs a certificate that needs renewing.
+//! Reads when a certificate is valid, and reports a certificate that needs renewing.
 
+use crate::admin::api::Finding;
 use std::time::{SystemTime, UNIX_EPOCH};
 use wire::Rfc3339;
+use wire::ids::NodeId;
 use yasna::tags::TAG_UTCTIME;
 use yasna::{ASN1Result, BERReader, Tag};
 
@@ -37,14 +39,36 @@ impl Validity {
 
     /// Logs a warning or an error unless the certificate is valid and far from its end.
     pub fn log_problem(self) {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs().cast_signed();
-        let [from, until] = [self.not_before, self.not_after].map(|at| Rfc3339(at.saturating_mul(1_000_000_000)));
-        match self.state(now) {
+        let [from, until] = self.times();
+        match self.state(now_s()) {
             State::Valid => {}
             State::Early => tracing::warn!(%from, "the TLS certificate is not valid yet, so clients refuse it"),
             State::Expiring => tracing::warn!(%until, "the TLS certificate expires soon; renew the file of --tls-cert"),
             State::Expired => tracing::error!(%until, "the TLS certificate has expired; renew the file of --tls-cert"),
         }
+    }
+
+    /// Returns the same problem as a finding of `commons doctor` about `node`.
+    pub fn finding(self, node: NodeId) -> Option<Finding> {
+        let [from, until] = self.times();
+        let renew = "renew the files of --tls-cert and --tls-key on that node; it loads them without a restart";
+        let (severity, what, remedy) = match self.state(now_s()) {
+            State::Valid => return None,
+            State::Early => {
+                ("error", format!("is not valid before {from}"), "check that node's clock and its --tls-cert")
+            }
+            State::Expiring => ("warning", format!("expires at {until}"), renew),
+            State::Expired => ("error", format!("expired at {until}"), renew),
+        };
+        Some(Finding {
+            severity: severity.into(),
+            what: format!("the TLS certificate of {node} {what}"),
+            mend: remedy.into(),
+        })
+    }
+
+    fn times(self) -> [Rfc3339; 2] {
+        [self.not_before, self.not_after].map(|at| Rfc3339(at.saturating_mul(1_000_000_000)))
     }
 
     fn state(self, now: i64) -> State {
@@ -57,6 +81,10 @@ impl Validity {
             _ => State::Valid,
         }
     }
+}
+
+fn now_s() -> i64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs().cast_signed()
 }
 
 /// Returns the encoded elements of a sequence.
@@ -84,6 +112,15 @@ mod tests {
         let expected = Validity { not_before: 1_577_836_800, not_after: 2_840_140_800 };
         assert_eq!(Validity::of(certificate.der()), Some(expected));
         assert_eq!(Validity::of(&certificate.der()[..100]), None);
+    }
+
+    #[test]
+    fn the_doctor_warns_before_the_end_and_fails_outside_the_period() {
+        let severity = |days: [i64; 2]| {
+            let [not_before, not_after] = days.map(|day| now_s() + day * 86_400);
+            Validity { not_before, not_after }.finding(NodeId(2)).map(|found| found.severity).unwrap_or_default()
+        };
+        assert_eq!([[-30, 60], [-85, 5], [-91, -1], [1, 91]].map(severity), ["", "warning", "error", "error"]);
     }
 
     #[test]

@@ -1,0 +1,34 @@
+//! Tests how the command line finds a node and reads its credentials.
+
+use anyhow::{Context, Result, ensure};
+use std::fs;
+use tests::cli::commons;
+use tests::{Setup, Verb};
+
+#[tokio::test]
+async fn files_saved_on_windows_work_and_the_token_file_leads_to_its_node() -> Result<()> {
+    let mut node = Setup::new(Verb::Start)?.start().await?;
+    let [data, token, ca] = [node.data(), node.path("token"), node.setup.folder().join("ca.pem")];
+    let [data, token, ca] = [&data, &token, &ca].map(|path| path.display().to_string());
+    fs::write(&ca, commons(["secret", "ca", "--data", &data])?.out)?;
+    let secret = node.token().context("a token")?;
+    node.stop().await?;
+    for file in [token.clone().into(), ca.clone().into(), node.path("secret")] {
+        let text = format!("\u{feff}{}", fs::read_to_string(&file)?.replace('\n', "\r\n"));
+        fs::write(&file, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>())?;
+    }
+    node.restart().await?;
+    let (address, marked) = (node.listen().to_string(), format!("\u{feff}{secret}\r"));
+    for flags in [
+        &["--node", &address, "--token-file", &token, "--ca", &ca][..],
+        &["--node", &address, "--token", &marked],
+        &["--token-file", &token],
+    ] {
+        let ran = commons(["doctor"].iter().chain(flags).copied())?;
+        ensure!(ran.code == Some(0), "{flags:?}: {ran:?}");
+    }
+    node.stop().await?;
+    let ran = commons(["doctor", "--node", &address])?;
+    ensure!(ran.code == Some(2) && ran.err.contains("running there") && !ran.err.contains("commons dev"), "{ran:?}");
+    Ok(())
+}

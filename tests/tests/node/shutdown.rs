@@ -1,0 +1,28 @@
+//! Tests what a load balancer sees of a node that stops.
+
+use anyhow::{Result, ensure};
+use serde_json::json;
+use std::time::Duration;
+use tests::{Setup, Verb, wait};
+
+const SOON: Duration = Duration::from_secs(60);
+
+#[tokio::test]
+async fn a_polled_node_fails_its_health_check_and_goes_on_serving() -> Result<()> {
+    // An empty variable counts as unset, which undoes the harness's delay of zero.
+    let mut node = Setup::new(Verb::Start)?.env("COMMONS_SHUTDOWN_DELAY", "").start().await?;
+    let http = node.caller();
+    for _ in 0..2 {
+        wait::pass(Duration::from_secs(1)).await;
+        ensure!(http.get("/readyz").await?.code == 200);
+    }
+    node.signal("TERM")?;
+    let fails = || async { Ok((http.get("/readyz").await?.code == 503).then_some(())) };
+    wait::until("a failed health check", SOON, fails).await?;
+    wait::pass(Duration::from_secs(1)).await;
+    ensure!(node.caller().get("/readyz").await?.code == 503);
+    node.caller().call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "x"})).await?.done()?;
+    node.client().await?.call_json("wallet", "Balance", &json!({})).await?;
+    ensure!(node.ended(SOON).await?.code() == Some(0));
+    Ok(())
+}
