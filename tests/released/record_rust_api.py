@@ -4,13 +4,15 @@
     RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS='-Zunstable-options --output-format json' cargo doc --no-deps --lib --workspace
     record_rust_api.py TARGET/doc > tests/released/COMMIT/rust_api.rs
 
-The file imports every public path. For items without type parameters it also names every method, and matches every
-struct and enum exhaustively, so that a new field or variant fails too. It does not check signatures.
+The file imports every public path, including those that lead into other crates of the workspace.
+For items without type parameters it also names every method, and matches every struct and enum exhaustively, so that
+a new field or variant fails too. It does not check signatures.
 """
 
 import json
 import sys
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +28,8 @@ class Crate:
     def __init__(self, file: Path) -> None:
         self.json = json.loads(file.read_text())
         self.described: set[int] = set()
+        own = ((number, it) for number, it in self.json["paths"].items() if it["crate_id"] == 0)
+        self.by_path = {(it["kind"], *it["path"]): int(number) for number, it in own}
 
     def item(self, number: int | None) -> Item | None:
         return self.json["index"].get(str(number))
@@ -33,21 +37,28 @@ class Crate:
     def items(self, numbers: list[int | None]) -> list[Item]:
         return [item for item in map(self.item, numbers) if item]
 
+    def resolve(self, number: int | None) -> tuple["Crate", Item | None]:
+        """Finds the target of a `use`, which may be defined in another crate."""
+        summary = self.json["paths"].get(str(number))
+        if summary and summary["crate_id"] != 0 and (home := load(summary["path"][0])):
+            return home, home.item(home.by_path[(summary["kind"], *summary["path"])])
+        return self, self.item(number)
+
     def module(self, module: Item, path: str) -> Iterator[str]:
         for item in self.items(module["inner"]["module"]["items"]):
-            name, target = item["name"], item
+            name, home, target = item["name"], self, item
             if use := item["inner"].get("use"):
-                name, target = use["name"], self.item(use["id"])
+                name, (home, target) = use["name"], self.resolve(use["id"])
                 if use["is_glob"]:
                     if target and "module" in target["inner"]:
-                        yield from self.module(target, path)
+                        yield from home.module(target, path)
                     continue
             yield f"use ::{path}::{name} as _;"
             if target and "module" in target["inner"]:
-                yield from self.module(target, f"{path}::{name}")
-            elif target and target["id"] not in self.described:
-                self.described.add(target["id"])
-                yield from self.members(target, f"::{path}::{name}")
+                yield from home.module(target, f"{path}::{name}")
+            elif target and target["id"] not in home.described:
+                home.described.add(target["id"])
+                yield from home.members(target, f"::{path}::{name}")
 
     def members(self, item: Item, path: str) -> Iterator[str]:
         ((kind, inner),) = item["inner"].items()
@@ -79,6 +90,13 @@ class Crate:
         return "{ " + ", ".join([f"{name}: _" for name in names] + [".."] * is_open) + " }"
 
 
+@cache
+def load(name: str) -> Crate | None:
+    """Returns a crate of the workspace, or None for an outside crate."""
+    file = Path(sys.argv[1]) / f"{name}.json"
+    return Crate(file) if file.exists() else None
+
+
 def is_generic(inner: Item) -> bool:
     return any("lifetime" not in parameter["kind"] for parameter in inner.get("generics", {}).get("params", []))
 
@@ -87,7 +105,7 @@ def main() -> None:
     print(HEADER)
     print("#[rustfmt::skip]\nmod released {")
     for name in CRATES:
-        crate = Crate(Path(sys.argv[1]) / f"{name}.json")
+        crate = load(name) or sys.exit(f"{sys.argv[1]} has no {name}.json")
         print(*crate.module(crate.json["index"][str(crate.json["root"])], name), sep="\n")
     print("}")
 

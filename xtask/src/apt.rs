@@ -13,6 +13,8 @@ pub struct Package {
 
 pub const CXX: Package =
     Package { name: "g++", why: "links and compiles RocksDB", present: || on_path("g++") || is_set("CXX") };
+pub const CC: Package =
+    Package { name: "gcc", why: "compiles the libraries that tests preload into nodes", present: || on_path("cc") };
 pub const LIBCLANG: Package =
     Package { name: "libclang-dev", why: "reads RocksDB's header, so that Rust can call it", present: has_libclang };
 pub const CURL: Package = Package { name: "curl", why: "makes the README's HTTP calls", present: || on_path("curl") };

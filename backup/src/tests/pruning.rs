@@ -105,6 +105,16 @@ async fn whatever_happens_at_any_write_only_whole_backups_are_complete() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_interrupted_backup_counts_as_running_for_a_day() {
+    let (node, store) = (small(), Memory::default());
+    node.back_up(&Eventful::new(&store, 2, Event::Kill), "1").await.unwrap_err();
+    for (age_secs, is_running) in [(86_399, true), (86_401, false)] {
+        let pruned = prune(&store, &Options { now_ns: age_secs * 1_000_000_000, ..keep_one(false) }).await.unwrap();
+        assert_eq!((pruned.running == ["1"], pruned.removed == ["1"]), (is_running, !is_running));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn pruning_leaves_exactly_what_the_newest_backups_need() {
     let (node, store) = (small(), Memory::default());
     store.put("chunks/notes.txt", "not ours".into()).await.unwrap();

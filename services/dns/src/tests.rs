@@ -108,6 +108,20 @@ fn answers_are_cached_for_their_ttl() {
 }
 
 #[test]
+fn an_answer_is_cached_for_at_most_an_hour() {
+    let sandbox = Sandbox::new(service());
+    Scripted::provide(&sandbox, |_, action| match action {
+        Action::Datagram(query) => Reaction::Sends(answer(query, |reply| reply.answers[0].ttl = 86_400)),
+        _ => Reaction::Silence,
+    });
+    let first = query(&sandbox, "a.test", "MX").unwrap().updated;
+    for (seconds, is_cached) in [(3599, true), (1, false)] {
+        sandbox.advance(Duration::from_secs(seconds));
+        assert_eq!(query(&sandbox, "a.test", "MX").unwrap().updated == first, is_cached);
+    }
+}
+
+#[test]
 fn the_second_resolver_answers_when_the_first_does_not() {
     let faults: [fn(&[u8]) -> Reaction; 4] = [
         |_| Reaction::Silence,

@@ -64,7 +64,9 @@ fn srv_is_used_only_without_a_port_and_answers_are_reused() {
     for address in ["srv.test", " SRV.test\n", "srv.test:1", "plain.test"] {
         ping(&sandbox, address).unwrap();
     }
-    sandbox.advance(Duration::from_secs(10));
+    sandbox.advance(Duration::from_secs(9));
+    ping(&sandbox, "plain.test").unwrap();
+    sandbox.advance(Duration::from_secs(1));
     ping(&sandbox, "srv.test").unwrap();
     assert_eq!(*connections.lock().unwrap(), ["main.test:25000", "srv.test:1", "plain.test:25565", "main.test:25000"]);
 }

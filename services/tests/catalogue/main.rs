@@ -9,6 +9,7 @@ mod leniency;
 mod limits;
 mod original;
 mod pages;
+mod retention;
 mod schema;
 mod secrets;
 

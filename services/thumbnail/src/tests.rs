@@ -42,7 +42,9 @@ fn a_screenshot_is_reused_for_ten_minutes_within_an_account() {
     let first = sandbox.call(of("Example.com/#/page")).unwrap();
     assert_eq!(sandbox.call(of("https://example.com/#/page").width(800)).unwrap(), first);
     assert_ne!(sandbox.account("other").call(of("example.com/#/page")).unwrap().image_url, first.image_url);
-    sandbox.advance(Duration::from_secs(600));
+    sandbox.advance(Duration::from_secs(599));
+    assert_eq!(sandbox.call(of("example.com/#/page")).unwrap(), first);
+    sandbox.advance(Duration::from_secs(1));
     assert_ne!(sandbox.call(of("example.com/#/page")).unwrap().image_url, first.image_url);
     let shots = browser.0.lock().unwrap();
     let Shot { url, width, height, .. } = &shots[0];
@@ -53,8 +55,8 @@ fn a_screenshot_is_reused_for_ten_minutes_within_an_account() {
 fn a_screenshot_is_deleted_after_thirty_days() {
     let (sandbox, images, _) = sandbox();
     sandbox.call(of("example.com")).unwrap();
-    for (days, count) in [(29, 1), (1, 0)] {
-        images.advance(Duration::from_secs(days * 86_400));
+    for (seconds, count) in [(30 * 86_400 - 1, 1), (1, 0)] {
+        images.advance(Duration::from_secs(seconds));
         assert_eq!(images.call(service_image::ListRequest::default()).unwrap().images.len(), count);
     }
 }

@@ -25,7 +25,7 @@ const SIZE: Size = Size { nodes: 3, groups: 16 };
 const SOON: Duration = Duration::from_secs(120);
 /// Clients of each kind.
 const CLIENTS: usize = 3;
-/// Load before the first and behind the last.
+/// How long the load runs before the first upgrade and after the last.
 const CALM: Duration = Duration::from_secs(3);
 
 fn main() -> ExitCode {

@@ -4,11 +4,13 @@
 mod bits;
 mod clock;
 mod failing;
+mod fast_forward;
 mod network;
 mod space;
 
 pub use bits::{crc32, cut, flip, flip_in_largest_table, last_written_page, segments};
 pub use clock::Clock;
 pub use failing::{Call, Failing, Which};
+pub use fast_forward::FastForward;
 pub use network::{Cut, Network};
 pub use space::{Namespace, can_mount};

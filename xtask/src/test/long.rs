@@ -7,6 +7,9 @@ use crate::{drill, programs};
 use anyhow::Result;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+/// The module of the suite `full` that has a step of its own.
+const FORTY_DAYS: &str = "forty_days::";
+
 /// Compiles packages one at a time, because a workspace build unifies features and so hides missing ones.
 pub fn light_builds() -> Result<()> {
     let check = |selection: &[&str]| run_within(15, cargo::command(&["check", "--quiet"]).args(selection));
@@ -47,10 +50,16 @@ pub fn upgrade() -> Result<()> {
     run_within(15, &mut drill::command(&["upgrade".into()])?)
 }
 
+/// Runs a cluster through 40 days of shifted clock. It runs alone, because it compares CPU times.
+pub fn forty_days() -> Result<()> {
+    run_tests(&cargo::build(Profile::Dev, "commons")?, &["--test", "full", "--", "--nocapture", FORTY_DAYS])
+}
+
 /// Runs the black-box tests against the release binary, with those that only it can pass.
 pub fn release_tests() -> Result<()> {
     let targets = ["node", "cluster", "docs", "full"].map(|target| ["--test", target]);
-    run_tests(&cargo::build(Profile::Release, "commons")?, targets.as_flattened())
+    let selection = [targets.as_flattened(), &["--", "--skip", FORTY_DAYS]].concat();
+    run_tests(&cargo::build(Profile::Release, "commons")?, &selection)
 }
 
 pub fn chaos() -> Result<()> {

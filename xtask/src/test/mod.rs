@@ -57,6 +57,7 @@ const STEPS: &[Step] = &[
     ("fuzz", Level::Full, long::fuzz),
     ("fresh-seeds", Level::Full, long::fresh_seeds),
     ("upgrade", Level::Full, long::upgrade),
+    ("forty-days", Level::Full, long::forty_days),
     ("release-tests", Level::Full, long::release_tests),
     ("long-chaos", Level::Full, long::chaos),
 ];

@@ -91,11 +91,11 @@ pub fn run_tests(node: &Path, selection: &[&str]) -> Result<()> {
     run_within(55, &mut command)
 }
 
-/// Checks the binary against the recorded API, flags, data directories and export of every release.
+/// Checks the binary against the recorded API, flags, data directories, export and backup of every release.
 pub fn released() -> Result<()> {
-    apt::install(&[apt::PIP])?;
+    apt::install(&[apt::PIP, apt::CC])?;
     let node = cargo::build(Profile::Dev, "commons")?;
-    run_within(10, Command::new("python3").arg("tests/released/check.py").arg(node).current_dir(paths::root()))
+    run_within(20, Command::new("python3").arg("tests/released/check.py").arg(node).current_dir(paths::root()))
 }
 
 /// Runs seeds of the consensus world. The tests of `simulations` run seeds of the others.

@@ -1,0 +1,186 @@
+//! The rows whose limit a test of another crate checks on both sides.
+
+use super::{root, table};
+use std::path::Path;
+
+/// The three cells of a row, then the directory and the name of its test.
+pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
+    (
+        "every service",
+        "A request id that a caller, an end user, a function, a trigger or a schedule uses",
+        "24 hours",
+        "actors",
+        "p5_a_callers_id_is_good_for_24_hours",
+    ),
+    (
+        "every service",
+        "The request ids of an idle session of the Rust client",
+        "10 minutes",
+        "actors",
+        "p15_sessions_end_ten_minutes_after_their_last_call_in_bounded_portions",
+    ),
+    (
+        "every service",
+        "The request ids of a job's calls",
+        "7 days",
+        "actors",
+        "a_record_lasts_as_long_as_its_call_may_be_retried",
+    ),
+    (
+        "cluster",
+        "The old secret and CA certificate after a rotation, for 24 hours by default",
+        "`--window`",
+        "cluster",
+        "it_goes_on_when_all_follow_and_closes_with_its_window",
+    ),
+    (
+        "cluster",
+        "A node's trust in a token for stale reads, after it is cut off",
+        "1 minute",
+        "tests/tests/full",
+        "a_node_that_is_cut_off_trusts_a_token_for_a_minute",
+    ),
+    (
+        "cluster",
+        "An interrupted backup's protection from `prune`",
+        "1 day",
+        "backup",
+        "an_interrupted_backup_counts_as_running_for_a_day",
+    ),
+    (
+        "cluster",
+        "An erased large value in a blob file, until the file is due for rewriting",
+        "30 days",
+        "storage",
+        "a_little_garbage_is_collected_once_its_file_is_old",
+    ),
+    (
+        "account",
+        "A token. The console asks for 15 minutes",
+        "`ttl`",
+        "tests/tests/full",
+        "a_token_and_the_reply_that_contains_it_expire",
+    ),
+    (
+        "account",
+        "The stored reply that contains a new token",
+        "10 minutes",
+        "tests/tests/full",
+        "a_token_and_the_reply_that_contains_it_expire",
+    ),
+    (
+        "account",
+        "What a running call wrote after its account was deleted",
+        "75 seconds",
+        "node/server",
+        "a_deleted_account_is_erased_behind_its_last_call_until_that_succeeds",
+    ),
+    ("cache", "A value", "`ttl`", "services/cache", "expiry_is_exact_whether_or_not_swept"),
+    ("dns", "A cached record whose TTL is below an hour", "`TTL`", "services/dns", "answers_are_cached_for_their_ttl"),
+    ("dns", "Any other cached record", "1 hour", "services/dns", "an_answer_is_cached_for_at_most_an_hour"),
+    (
+        "event",
+        "A dead letter",
+        "30 days",
+        "services/event",
+        "retries_and_dead_letters_outlive_the_topics_retention_and_then_leave_nothing",
+    ),
+    ("event", "A replaced webhook secret", "24 hours", "services/event", "a_replaced_secret_signs_for_another_day"),
+    ("file", "An unfinished upload", "1 day", "services/file", "an_upload_that_nobody_ends_is_dropped"),
+    (
+        "minecraft",
+        "A cached reply",
+        "10 seconds",
+        "services/minecraft",
+        "srv_is_used_only_without_a_port_and_answers_are_reused",
+    ),
+    (
+        "notes",
+        "A change in the `Events` feed",
+        "10 minutes",
+        "services/notes",
+        "a_feed_begins_now_resumes_for_ten_minutes_and_never_skips_silently",
+    ),
+    (
+        "otp",
+        "An authenticator app that has not shown a code yet",
+        "1 hour",
+        "services/otp",
+        "an_app_that_shows_no_code_within_an_hour_is_forgotten",
+    ),
+    (
+        "secret",
+        "A secret",
+        "`ttl`",
+        "services/secret",
+        "it_is_gone_at_its_end_to_the_nanosecond_and_a_change_of_a_place_leaves_the_end",
+    ),
+    (
+        "space",
+        "A download link, by default",
+        "5 minutes",
+        "services/space",
+        "a_link_gives_the_bytes_that_were_signed_or_none",
+    ),
+    (
+        "thumbnail",
+        "The reuse of a screenshot",
+        "10 minutes",
+        "services/thumbnail",
+        "a_screenshot_is_reused_for_ten_minutes_within_an_account",
+    ),
+    ("thumbnail", "A screenshot", "30 days", "services/thumbnail", "a_screenshot_is_deleted_after_thirty_days"),
+    ("url", "A link", "`expiresAt`", "services/url", "a_link_ends_when_it_should_and_its_id_is_free_again"),
+    ("user", "A session", "7 days", "services/user", "a_session_lasts_seven_days_in_its_own_account"),
+    (
+        "user",
+        "An access token",
+        "15 minutes",
+        "services/user",
+        "a_token_lasts_fifteen_minutes_and_is_renewed_until_the_session_ends",
+    ),
+    (
+        "user",
+        "A verification link",
+        "24 hours",
+        "services/user",
+        "five_mails_an_hour_and_the_newest_five_links_for_a_day",
+    ),
+    (
+        "user",
+        "A magic link",
+        "15 minutes",
+        "services/user",
+        "a_magic_link_logs_in_once_within_fifteen_minutes_and_no_other_token_does",
+    ),
+    (
+        "user",
+        "An unfinished sign-in with an identity provider",
+        "10 minutes",
+        "services/user",
+        "only_the_browser_that_started_a_sign_in_can_finish_it_and_only_for_ten_minutes",
+    ),
+    ("wallet", "An `idempotency_key`", "7 days", "services/wallet", "keys_are_kept_for_seven_days_and_no_longer"),
+    ("wallet", "A hold", "`ttl`", "services/wallet", "a_hold_ends_to_the_nanosecond_swept_or_not"),
+];
+
+fn contains(path: &Path, text: &str) -> bool {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.flatten().any(|entry| contains(&entry.path(), text)),
+        Err(_) => std::fs::read_to_string(path).is_ok_and(|source| source.contains(text)),
+    }
+}
+
+#[test]
+fn the_named_tests_exist_and_their_rows_are_unchanged() {
+    let (table, mut wrong) = (table(), vec![]);
+    for (service, what, lasts, directory, test) in TESTS {
+        if table.get(&(service.to_string(), what.to_string())).is_none_or(|cell| cell != lasts) {
+            wrong.push(format!("{service}: {what}: {test} checks {lasts}, which the table does not state"));
+        }
+        if !contains(&root().join(directory), &format!("fn {test}(")) {
+            wrong.push(format!("{service}: {what}: {directory} has no test {test}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
