@@ -31,7 +31,7 @@ pub enum Fault {
     FlipBit,
     /// The write is silently dropped.
     LoseWrite,
-    /// The call works and takes so long: see [`super::MemoryDisk::take_delay`].
+    /// The call succeeds after this simulated delay. See [`super::MemoryDisk::take_delay`].
     Slow(Duration),
 }
 

@@ -6,7 +6,7 @@ use std::io;
 
 pub(super) const SECTOR: u64 = 512;
 pub(super) const PAGE: u64 = 4096;
-const SECTORS_A_PAGE: u64 = PAGE / SECTOR;
+const SECTORS_PER_PAGE: u64 = PAGE / SECTOR;
 
 type Sector = Box<[u8; SECTOR as usize]>;
 
@@ -14,7 +14,7 @@ type Sector = Box<[u8; SECTOR as usize]>;
 pub(super) struct Inode {
     durable: Vec<u8>,
     len: u64,
-    /// Written since the last sync: every version of each sector, newest last.
+    /// The sectors written since the last sync, each with all of its versions, newest last.
     dirty: BTreeMap<u64, Vec<Sector>>,
     /// Sectors that a failed sync dropped. They are readable, but no later sync makes them durable.
     forgotten: BTreeMap<u64, Sector>,
@@ -81,20 +81,20 @@ impl Inode {
         self.durable.resize(self.len as usize, 0);
         for (number, versions) in std::mem::take(&mut self.dirty) {
             if let Some(sector) = versions.last() {
-                self.settle(number, sector);
+                self.make_durable(number, sector);
                 self.forgotten.remove(&number);
             }
         }
     }
 
-    /// A sync that failed: each dirty page became durable or was forgotten, by seed.
+    /// Simulates a failed sync. The seed decides for each dirty page whether it becomes durable or is forgotten.
     pub(super) fn sync_fails(&mut self, rng: &mut Rng) {
         self.durable.resize(self.len as usize, 0);
-        let mut lands = BTreeMap::new();
+        let mut persisted = BTreeMap::new();
         for (number, mut versions) in std::mem::take(&mut self.dirty) {
             let Some(sector) = versions.pop() else { continue };
-            if *lands.entry(number / SECTORS_A_PAGE).or_insert_with(|| rng.chance(5_000)) {
-                self.settle(number, &sector);
+            if *persisted.entry(number / SECTORS_PER_PAGE).or_insert_with(|| rng.chance(5_000)) {
+                self.make_durable(number, &sector);
                 self.forgotten.remove(&number);
             } else {
                 self.forgotten.insert(number, sector);
@@ -118,7 +118,7 @@ impl Inode {
                 for (number, versions) in std::mem::take(&mut self.dirty) {
                     let pick = rng.below(versions.len() as u64 + 1) as usize;
                     if let Some(sector) = versions.get(pick) {
-                        self.settle(number, sector);
+                        self.make_durable(number, sector);
                     }
                 }
             }
@@ -128,12 +128,12 @@ impl Inode {
         self.len = self.durable.len() as u64;
     }
 
-    /// A crash that keeps exactly the unsynced pages the caller names.
+    /// Simulates a crash that keeps exactly the unsynced pages for which `keep` returns true.
     pub(super) fn crash_keeping(&mut self, grown: bool, keep: impl Fn(u64) -> bool) {
         self.keep_length(grown);
         for (number, versions) in std::mem::take(&mut self.dirty) {
-            if let Some(sector) = versions.last().filter(|_| keep(number / SECTORS_A_PAGE)) {
-                self.settle(number, sector);
+            if let Some(sector) = versions.last().filter(|_| keep(number / SECTORS_PER_PAGE)) {
+                self.make_durable(number, sector);
             }
         }
         self.forgotten.clear();
@@ -142,7 +142,7 @@ impl Inode {
 
     /// The unsynced pages, in order.
     pub(super) fn dirty_pages(&self) -> Vec<u64> {
-        let mut pages: Vec<u64> = self.dirty.keys().map(|number| number / SECTORS_A_PAGE).collect();
+        let mut pages: Vec<u64> = self.dirty.keys().map(|number| number / SECTORS_PER_PAGE).collect();
         pages.dedup();
         pages
     }
@@ -168,7 +168,7 @@ impl Inode {
         sector
     }
 
-    fn settle(&mut self, number: u64, sector: &Sector) {
+    fn make_durable(&mut self, number: u64, sector: &Sector) {
         let from = (number * SECTOR).min(self.durable.len() as u64) as usize;
         let to = ((number + 1) * SECTOR).min(self.durable.len() as u64) as usize;
         self.durable[from..to].copy_from_slice(&sector[..to - from]);

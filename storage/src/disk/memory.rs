@@ -12,13 +12,13 @@ use std::time::Duration;
 #[derive(Clone, Debug)]
 pub struct MemoryDisk {
     state: Arc<Mutex<State>>,
-    pub(super) life: u64,
+    pub(super) incarnation: u64,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct State {
     pub(super) rng: Rng,
-    pub(super) life: u64,
+    pub(super) incarnation: u64,
     pub(super) stopped: bool,
     pub(super) locked: bool,
     pub(super) inodes: BTreeMap<u64, Inode>,
@@ -34,18 +34,18 @@ pub(super) struct State {
     pub(super) delay: Duration,
 }
 
-/// What changed in the directory and is not durable yet.
+/// A change to the directory that is not durable yet.
 #[derive(Clone, Debug)]
 pub(super) struct NameChange {
-    pub(super) gone: Option<String>,
-    pub(super) there: Option<(String, u64)>,
+    pub(super) removed: Option<String>,
+    pub(super) added: Option<(String, u64)>,
 }
 
 impl MemoryDisk {
     pub fn new(seed: u64) -> MemoryDisk {
         let state = State {
             rng: Rng::new(seed),
-            life: 0,
+            incarnation: 0,
             stopped: false,
             locked: false,
             inodes: BTreeMap::new(),
@@ -60,14 +60,14 @@ impl MemoryDisk {
             dies_at: None,
             delay: Duration::ZERO,
         };
-        MemoryDisk { state: Arc::new(Mutex::new(state)), life: 0 }
+        MemoryDisk { state: Arc::new(Mutex::new(state)), incarnation: 0 }
     }
 
-    /// Another disk with the same bytes, to damage one and keep the other. Nobody holds its lock.
+    /// Returns an independent, unlocked disk with the same content, so that a test can damage one and keep the other.
     pub fn copy(&self) -> MemoryDisk {
         let mut state = self.lock_state().clone();
         state.locked = false;
-        MemoryDisk { life: state.life, state: Arc::new(Mutex::new(state)) }
+        MemoryDisk { incarnation: state.incarnation, state: Arc::new(Mutex::new(state)) }
     }
 
     /// Simulates a crash. `crash_mode` decides which unsynced data survives, and every earlier handle stops working.
@@ -77,7 +77,7 @@ impl MemoryDisk {
         for inode in state.inodes.values_mut() {
             inode.crash(crash_mode, &mut state.rng);
         }
-        // A killed process leaves names as unsynced as they were.
+        // Killing the process neither syncs nor loses the unsynced file names.
         if crash_mode != CrashMode::Kept {
             for change in std::mem::take(&mut state.unsynced) {
                 if crash_mode != CrashMode::Lost && state.rng.chance(5_000) {
@@ -86,7 +86,7 @@ impl MemoryDisk {
             }
             state.names = state.durable_names.clone();
         }
-        self.begin_again(guard)
+        self.restart(guard)
     }
 
     /// Simulates a crash in which an unsynced page survives only if `keep(file, page)` is true. All file names survive.
@@ -102,18 +102,18 @@ impl MemoryDisk {
             change.apply(&mut state.durable_names);
         }
         state.names = state.durable_names.clone();
-        self.begin_again(guard)
+        self.restart(guard)
     }
 
-    fn begin_again(&self, mut guard: MutexGuard<'_, State>) -> MemoryDisk {
+    fn restart(&self, mut guard: MutexGuard<'_, State>) -> MemoryDisk {
         let state = &mut *guard;
-        state.forget_nameless();
-        state.life += 1;
+        state.drop_unlinked_inodes();
+        state.incarnation += 1;
         state.locked = false;
         state.stopped = false;
         state.dies_at = None;
         state.rules.clear();
-        MemoryDisk { state: self.state.clone(), life: state.life }
+        MemoryDisk { state: self.state.clone(), incarnation: state.incarnation }
     }
 
     /// The unsynced pages of a file, in order.
@@ -122,7 +122,7 @@ impl MemoryDisk {
         state.names.get(name).and_then(|inode| state.inodes.get(inode)).map(Inode::dirty_pages).unwrap_or_default()
     }
 
-    /// Adds a fault that happens once. A crash clears what did not happen.
+    /// Adds a fault that happens once. A crash clears the faults that have not happened yet.
     pub fn plan(&self, rule: Rule) {
         self.lock_state().rules.push(rule);
     }
@@ -131,22 +131,23 @@ impl MemoryDisk {
         self.lock_state().fault_rates = fault_rates;
     }
 
-    /// How many bytes all files together may have.
+    /// Limits the total size of all files.
     pub fn set_capacity(&self, bytes: Option<u64>) {
         self.lock_state().capacity = bytes;
     }
 
-    /// Bytes of all files together.
+    /// Returns the total size of all files in bytes.
     pub fn used(&self) -> u64 {
         self.lock_state().used()
     }
 
-    /// How many calls the disk has had.
+    /// Returns the number of disk calls so far.
     pub fn calls(&self) -> u64 {
         self.lock_state().calls
     }
 
-    /// The machine stops at that call (counted as [`MemoryDisk::calls`] does), which may or may not have worked.
+    /// Stops the machine during the given call, as counted by [`MemoryDisk::calls`]. That call may or may not take
+    /// effect.
     pub fn die_at(&self, call: u64) {
         self.lock_state().dies_at = Some(call);
     }
@@ -181,15 +182,15 @@ impl MemoryDisk {
         self.damage(name, |bytes| bytes[(page * PAGE) as usize..((page + 1) * PAGE) as usize].fill(0));
     }
 
-    /// Deletes a file at rest, durably.
+    /// Durably deletes a stored file, as a failing medium would.
     pub fn lose_file(&self, name: &str) {
         let mut state = self.lock_state();
         state.names.remove(name);
         state.durable_names.remove(name);
-        state.forget_nameless();
+        state.drop_unlinked_inodes();
     }
 
-    /// The bytes a file has now.
+    /// Returns the current content of a file.
     pub fn bytes(&self, name: &str) -> Vec<u8> {
         let state = self.lock_state();
         let Some(inode) = state.names.get(name).and_then(|inode| state.inodes.get(inode)) else { return Vec::new() };
@@ -204,10 +205,10 @@ impl MemoryDisk {
 
 impl NameChange {
     pub(super) fn apply(&self, names: &mut BTreeMap<String, u64>) {
-        if let Some(gone) = &self.gone {
-            names.remove(gone);
+        if let Some(removed) = &self.removed {
+            names.remove(removed);
         }
-        if let Some((name, inode)) = &self.there {
+        if let Some((name, inode)) = &self.added {
             names.insert(name.clone(), *inode);
         }
     }
@@ -218,7 +219,7 @@ impl State {
         self.names.values().filter_map(|inode| self.inodes.get(inode)).map(Inode::len).sum()
     }
 
-    pub(super) fn due(&mut self, op: Op, name: &str) -> Option<Fault> {
+    pub(super) fn next_fault(&mut self, op: Op, name: &str) -> Option<Fault> {
         let fault_rates = self.fault_rates;
         for (at, rule) in self.rules.iter_mut().enumerate() {
             if rule.on == op && name.starts_with(rule.file) {
@@ -240,12 +241,12 @@ impl State {
         }
     }
 
-    pub(super) fn forget_nameless(&mut self) {
+    pub(super) fn drop_unlinked_inodes(&mut self) {
         let named: std::collections::BTreeSet<u64> = self
             .names
             .values()
             .chain(self.durable_names.values())
-            .chain(self.unsynced.iter().filter_map(|change| change.there.as_ref().map(|(_, inode)| inode)))
+            .chain(self.unsynced.iter().filter_map(|change| change.added.as_ref().map(|(_, inode)| inode)))
             .copied()
             .collect();
         self.inodes.retain(|inode, _| named.contains(inode));

@@ -20,18 +20,18 @@ struct LockGuard(MemoryDisk);
 impl Drop for LockGuard {
     fn drop(&mut self) {
         let mut state = self.0.lock_state();
-        if state.life == self.0.life {
+        if state.incarnation == self.0.incarnation {
             state.locked = false;
         }
     }
 }
 
 impl MemoryDisk {
-    /// One call begins: is the machine up, and does a fault wait for it?
+    /// Starts a disk call. Fails if the machine is down, and otherwise returns the fault that is due, if any.
     fn call(&self, op: Op, name: &str) -> io::Result<(MutexGuard<'_, State>, Option<Fault>)> {
         let mut guard = self.lock_state();
         let state = &mut *guard;
-        if state.stopped || state.life != self.life {
+        if state.stopped || state.incarnation != self.incarnation {
             return Err(io::Error::other("the machine has stopped"));
         }
         state.calls += 1;
@@ -39,7 +39,7 @@ impl MemoryDisk {
             state.stopped = true;
             return Ok((guard, Some(Fault::Die)));
         }
-        let mut fault = state.due(op, name);
+        let mut fault = state.next_fault(op, name);
         match fault {
             Some(Fault::Slow(time)) => {
                 state.delay += time;
@@ -51,7 +51,7 @@ impl MemoryDisk {
         Ok((guard, fault))
     }
 
-    /// A change of the directory; in force at once, durable with `sync_dir`.
+    /// Changes the directory. The change is visible at once and becomes durable with `sync_dir`.
     fn change(&self, op: Op, name: &str, change: impl FnOnce(&mut State) -> io::Result<NameChange>) -> io::Result<()> {
         let (mut state, fault) = self.call(op, name)?;
         match fault {
@@ -63,7 +63,7 @@ impl MemoryDisk {
         let change = change(&mut state)?;
         change.apply(&mut state.names);
         state.unsynced.push(change);
-        state.forget_nameless();
+        state.drop_unlinked_inodes();
         if state.stopped { Err(died()) } else { Ok(()) }
     }
 }
@@ -79,7 +79,7 @@ fn not_found() -> io::Error {
 impl Disk for MemoryDisk {
     fn list(&self) -> io::Result<Vec<String>> {
         let state = self.lock_state();
-        if state.stopped || state.life != self.life {
+        if state.stopped || state.incarnation != self.incarnation {
             return Err(died());
         }
         Ok(state.names.keys().cloned().collect())
@@ -98,7 +98,7 @@ impl Disk for MemoryDisk {
             let inode = state.next_inode;
             state.next_inode += 1;
             state.inodes.insert(inode, Inode::default());
-            Ok(NameChange { gone: None, there: Some((name.to_owned(), inode)) })
+            Ok(NameChange { removed: None, added: Some((name.to_owned(), inode)) })
         })?;
         self.open(name)
     }
@@ -106,14 +106,14 @@ impl Disk for MemoryDisk {
     fn remove(&self, name: &str) -> io::Result<()> {
         self.change(Op::Remove, name, |state| {
             state.names.get(name).ok_or_else(not_found)?;
-            Ok(NameChange { gone: Some(name.to_owned()), there: None })
+            Ok(NameChange { removed: Some(name.to_owned()), added: None })
         })
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         self.change(Op::Rename, from, |state| {
             let inode = *state.names.get(from).ok_or_else(not_found)?;
-            Ok(NameChange { gone: Some(from.to_owned()), there: Some((to.to_owned(), inode)) })
+            Ok(NameChange { removed: Some(from.to_owned()), added: Some((to.to_owned(), inode)) })
         })
     }
 
@@ -126,13 +126,13 @@ impl Disk for MemoryDisk {
         }
         state.durable_names = state.names.clone();
         state.unsynced.clear();
-        state.forget_nameless();
+        state.drop_unlinked_inodes();
         if state.stopped { Err(died()) } else { Ok(()) }
     }
 
     fn lock(&self) -> io::Result<Lock> {
         let mut state = self.lock_state();
-        if state.stopped || state.life != self.life {
+        if state.stopped || state.incarnation != self.incarnation {
             return Err(died());
         }
         if state.locked {
@@ -166,11 +166,11 @@ impl File for MemoryFile {
         let inode = state.inodes.get_mut(&self.inode).ok_or_else(not_found)?;
         let end = offset + bytes.len() as u64;
         let room = state.capacity.map_or(u64::MAX, |capacity| capacity.saturating_sub(used));
-        let too_much = end.saturating_sub(inode.len()).saturating_sub(room);
-        // As a real one: what fits is written, then it fails.
-        let fits = (bytes.len() as u64).saturating_sub(too_much) as usize;
+        let excess = end.saturating_sub(inode.len()).saturating_sub(room);
+        // Like a real disk, this one writes what fits and then fails.
+        let fits = (bytes.len() as u64).saturating_sub(excess) as usize;
         match fault {
-            None if too_much > 0 => {
+            None if excess > 0 => {
                 inode.write(&bytes[..fits], offset);
                 return Err(io::ErrorKind::StorageFull.into());
             }

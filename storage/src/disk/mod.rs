@@ -31,12 +31,12 @@ pub trait Disk: Send + Sync + fmt::Debug {
     fn list(&self) -> io::Result<Vec<String>>;
     /// Opens a file that exists, for reading and writing.
     fn open(&self, name: &str) -> io::Result<Box<dyn File>>;
-    /// Makes a file that does not exist yet; `AlreadyExists` if it does. The name lasts only after `sync_dir`.
+    /// Creates a file, or fails with `AlreadyExists`. The name is durable only after `sync_dir`.
     fn create(&self, name: &str) -> io::Result<Box<dyn File>>;
     fn remove(&self, name: &str) -> io::Result<()>;
     /// Renames a file, replacing `to` if it exists.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
-    /// Makes names (created, removed, renamed) durable.
+    /// Makes earlier creations, removals and renames durable.
     fn sync_dir(&self) -> io::Result<()>;
     /// Locks the directory against other processes until the guard is dropped. Fails with `WouldBlock` if it is already
     /// locked.
@@ -47,7 +47,7 @@ pub trait Disk: Send + Sync + fmt::Debug {
 pub trait File: Send + Sync + fmt::Debug {
     /// Fills the whole buffer or fails.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()>;
-    /// Writes all of it or fails, in which case any part may have been written.
+    /// Writes all bytes or fails. After a failure, any part of them may have been written.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
     fn set_len(&self, len: u64) -> io::Result<()>;
     /// Makes the data and the length durable. After an error it is unknown which parts are, because the kernel discards
@@ -59,7 +59,7 @@ pub trait File: Send + Sync + fmt::Debug {
         Ok(self.len()? == 0)
     }
 
-    /// Overwrites `from..to` with zeros: real blocks, so that a later write into them needs no new ones.
+    /// Overwrites `from..to` with zeros. This allocates real blocks, so that later writes to the range allocate none.
     fn zero(&self, from: u64, to: u64) -> io::Result<()> {
         static ZEROS: [u8; 256 << 10] = [0; 256 << 10];
         let mut at = from;

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 const LOCK: &str = "LOCK";
 
-/// A directory of the machine.
+/// A directory in the real file system.
 #[derive(Debug)]
 pub struct RealDisk {
     folder: PathBuf,
@@ -17,7 +17,7 @@ pub struct RealDisk {
 
 /// The alignment of address, offset and length that `O_DIRECT` requires on almost all disks.
 const BLOCK: usize = 4096;
-/// Zeroed with one write.
+/// The largest number of bytes that one write zeroes.
 const ZEROS_MAX: u64 = 1 << 20;
 
 #[derive(Debug)]
@@ -29,7 +29,7 @@ struct RealFile {
 }
 
 impl RealDisk {
-    /// Makes the directory if it is not there, durably.
+    /// Opens the directory, and durably creates it if it does not exist.
     pub fn open(folder: impl Into<PathBuf>) -> io::Result<RealDisk> {
         let folder = folder.into();
         if !folder.is_dir() {
@@ -115,7 +115,7 @@ impl File for RealFile {
         self.file.write_all_at(bytes, offset)
     }
 
-    /// In few writes, since each is waited for.
+    /// Uses few large writes, because each one blocks.
     fn zero(&self, from: u64, to: u64) -> io::Result<()> {
         let zeros = vec![0; to.saturating_sub(from).min(ZEROS_MAX) as usize];
         let mut steps = (from..to).step_by(ZEROS_MAX as usize);
@@ -139,7 +139,7 @@ impl File for RealFile {
 mod tests {
     use super::*;
 
-    /// A block written with `direct` as the way past the page cache, and what the file holds then.
+    /// Writes a block with the path `direct` in place of the `O_DIRECT` file, and returns the file's content.
     fn written(direct: &str) -> io::Result<Vec<u8>> {
         let memory = rustix::fs::memfd_create("log", rustix::fs::MemfdFlags::empty())?;
         let file = RealFile { file: memory.into(), direct: Some(fs::OpenOptions::new().write(true).open(direct)?) };
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_o_direct_does_not_take_goes_the_usual_way_and_one_that_fails_does_not() {
+    fn a_direct_write_falls_back_to_a_buffered_one_only_on_invalid_input() {
         // This file accepts only numbers, and rejects other data with the same error as a disk with larger blocks.
         assert_eq!(written("/proc/self/oom_score_adj").unwrap(), [b'x'; BLOCK]);
         assert_eq!(written("/dev/full").unwrap_err().kind(), io::ErrorKind::StorageFull);

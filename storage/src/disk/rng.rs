@@ -1,6 +1,6 @@
 //! The seeded random number generator of the in-memory disk.
 
-/// SplitMix64: small, fast, the same on every machine and in every version.
+/// The SplitMix64 generator. It is small and fast, and gives the same numbers on every machine and in every version.
 #[derive(Clone, Debug)]
 pub struct Rng(u64);
 
@@ -18,12 +18,12 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// Below `bound`, which must not be 0.
+    /// Returns a number below `bound`, which must not be 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         self.next() % bound
     }
 
-    /// True in `parts` of 10,000 cases.
+    /// Returns true with a probability of `parts` in 10,000.
     pub fn chance(&mut self, parts: u64) -> bool {
         self.below(10_000) < parts
     }

@@ -13,7 +13,7 @@ fn read(disk: &dyn Disk, name: &str) -> Vec<u8> {
     bytes
 }
 
-/// The same for both disks: what callers may build on.
+/// Checks the guarantees that callers may rely on. It runs against both disks.
 fn suite(disk: &dyn Disk) {
     assert!(disk.list().unwrap().is_empty());
     let file = write(disk, "a", b"hello");
@@ -45,14 +45,14 @@ fn suite(disk: &dyn Disk) {
 }
 
 #[test]
-fn both_disks_keep_the_same_promises() {
+fn both_disks_give_the_same_guarantees() {
     suite(&MemoryDisk::new(1));
     let temp = tempfile::tempdir().unwrap();
     suite(&RealDisk::open(temp.path().join("log")).unwrap());
 }
 
 #[test]
-fn a_crash_keeps_what_was_synced_and_nothing_else_for_sure() {
+fn only_synced_data_is_certain_to_survive_a_crash() {
     let old = vec![1u8; 4 * 4096];
     let new = vec![2u8; 4 * 4096];
     let mut seen = std::collections::BTreeSet::new();
@@ -87,7 +87,7 @@ fn a_kill_makes_nothing_durable() {
 }
 
 #[test]
-fn sectors_tear_within_a_page_and_in_any_version() {
+fn each_sector_of_a_torn_page_may_hold_any_written_version() {
     let mut kinds = std::collections::BTreeSet::new();
     for seed in 0..50 {
         let disk = MemoryDisk::new(seed);
@@ -102,9 +102,9 @@ fn sectors_tear_within_a_page_and_in_any_version() {
     assert_eq!(kinds.into_iter().collect::<Vec<_>>(), [1, 2, 3]);
 }
 
-/// What Linux does: the pages of a failed fsync are clean afterwards, readable, and not on disk.
+/// As on Linux, the pages of a failed fsync are clean and readable afterwards, but not on disk.
 #[test]
-fn a_failed_sync_forgets() {
+fn a_failed_sync_can_lose_pages_that_stay_readable() {
     let mut lost = 0;
     for seed in 0..40 {
         let disk = MemoryDisk::new(seed);
@@ -126,7 +126,7 @@ fn a_failed_sync_forgets() {
 }
 
 #[test]
-fn faults_strike_once_and_where_they_should() {
+fn a_planned_fault_hits_the_matching_call_once() {
     let disk = MemoryDisk::new(1);
     write(&disk, "x", &[0; 3 * 4096]);
     let file = write(&disk, "a", &[0; 3 * 4096]);
@@ -150,7 +150,7 @@ fn faults_strike_once_and_where_they_should() {
 }
 
 #[test]
-fn after_the_machine_stopped_old_handles_are_dead() {
+fn old_handles_fail_after_a_crash() {
     let disk = MemoryDisk::new(1);
     let file = write(&disk, "a", b"a");
     let held = disk.lock().unwrap();
@@ -165,7 +165,7 @@ fn after_the_machine_stopped_old_handles_are_dead() {
 }
 
 #[test]
-fn one_seed_is_one_history() {
+fn the_same_seed_gives_the_same_faults() {
     let run = |seed| {
         let disk = MemoryDisk::new(seed);
         disk.set_fault_rates(FaultRates {

@@ -10,7 +10,7 @@ pub struct LogBatch {
     pub appends: Vec<ReplicaAppend>,
 }
 
-/// What one replica adds to its log. Applied in the order of the fields.
+/// The changes to one replica's log. They are applied in the order of the fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicaAppend {
     pub replica: ReplicaId,
@@ -23,7 +23,7 @@ pub struct ReplicaAppend {
     /// Discards the entries up to and including this point. It becomes the log's start, whose term can still be looked
     /// up.
     pub purge: Option<Start>,
-    /// The replica is gone: forget all of it.
+    /// Discards the replica's whole log, because the replica was removed.
     pub destroy: bool,
 }
 
@@ -40,7 +40,7 @@ pub struct Entry {
     pub term: Term,
     pub kind: EntryKind,
     pub data: Bytes,
-    /// The consensus library's own context of a membership change; empty otherwise.
+    /// The consensus library's context for a membership change. It is empty for other entries.
     pub context: Bytes,
 }
 
@@ -58,7 +58,7 @@ pub enum EntryKind {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HardState {
     pub term: Term,
-    /// The replica voted for in `term`; 0 = none.
+    /// The replica that received the vote in `term`, or 0 if there was no vote.
     pub vote: ReplicaId,
     pub commit: Index,
 }

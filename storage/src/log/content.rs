@@ -12,7 +12,7 @@ pub(super) struct Content {
 }
 
 impl Content {
-    /// Entries that lie in segments that are gone.
+    /// Creates placeholders for entries whose segments were freed.
     pub(super) fn gone(first: u64, last: u64) -> Content {
         Content { first, entries: (first..=last).map(|_| None).collect() }
     }
@@ -21,7 +21,7 @@ impl Content {
         self.entries.iter().any(Option::is_none)
     }
 
-    /// The ledger has checked the append: indexes fit.
+    /// Applies an append. The ledger has already checked its indexes.
     pub(super) fn apply(&mut self, append: ReplicaAppend) {
         if self.first == 0 {
             self.first = 1;
@@ -49,7 +49,7 @@ impl Content {
         }
     }
 
-    /// All entries; the caller knows that there are no holes.
+    /// Returns all entries. The caller must have checked that there are no holes.
     pub(super) fn into_entries(self) -> Vec<Entry> {
         self.entries.into_iter().flatten().collect()
     }

@@ -3,21 +3,21 @@
 /// The log's counters. `batches / syncs` and `entries / syncs` show how well group commit works.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
-    /// Every fsync, housekeeping included.
+    /// The number of fsyncs, including those for housekeeping.
     pub syncs: u64,
-    /// Write groups written by appends: each is one write and one fsync.
+    /// The number of write groups that appends wrote. Each takes one write and one fsync.
     pub units: u64,
     /// [`super::LogBatch`]es made durable.
     pub batches: u64,
     pub entries: u64,
-    /// Bytes written into segments, page headers and the rest of last pages included, zeroing not.
+    /// The bytes written to segments, including page headers and padding, but excluding preallocation.
     pub bytes: u64,
-    /// Bytes of zeros written to make segments ready.
+    /// The bytes of zeros written to preallocate segments.
     pub zeroed: u64,
     pub segments_begun: u64,
-    /// Segments whose file was taken from a dead one.
+    /// The number of segments that reused the file of a freed segment.
     pub segments_recycled: u64,
     pub segments_removed: u64,
-    /// Live entries written again so that an old segment could go.
+    /// The number of live entries that were rewritten so that an old segment could be freed.
     pub entries_moved: u64,
 }

@@ -9,7 +9,7 @@ use super::page::{PAGE, PageState, classify};
 use super::segment;
 use crate::disk::Disk;
 
-/// True if the log was made now.
+/// Creates the log if it does not exist and the options allow it. Returns true if it was created.
 pub(super) fn ensure(disk: &dyn Disk, options: &Options) -> Result<bool, OpenError> {
     let names = list(disk)?;
     if names.iter().any(|name| name == manifest::NAME) {
@@ -30,8 +30,8 @@ pub(super) fn ensure(disk: &dyn Disk, options: &Options) -> Result<bool, OpenErr
     };
     for name in &names {
         let Some(number) = segment::number(name) else { continue };
-        // A log being made has nothing but zeros before it has a manifest.
-        if holds_something(disk, &manifest, number)? {
+        // While a log is being created, its segments hold only zeros until the manifest exists.
+        if has_written_pages(disk, &manifest, number)? {
             let place = PagePosition { segment: number, page: 0 };
             return Err(OpenError::MissingFile(damage(place, DamageKind::Manifest("it is missing".to_owned()))));
         }
@@ -55,7 +55,7 @@ pub(super) fn ensure(disk: &dyn Disk, options: &Options) -> Result<bool, OpenErr
 }
 
 /// Returns whether a file holds any page that creating it would not have written.
-pub(super) fn holds_something(disk: &dyn Disk, manifest: &Manifest, number: u64) -> Result<bool, OpenError> {
+pub(super) fn has_written_pages(disk: &dyn Disk, manifest: &Manifest, number: u64) -> Result<bool, OpenError> {
     let Some(loaded) = segment::load(disk, number, manifest.segment_pages)? else { return Ok(false) };
     let mut pages = loaded.bytes.chunks_exact(PAGE).zip(0..);
     Ok(pages.any(|(page, at)| classify(page, manifest.log, number, at) != PageState::Old))

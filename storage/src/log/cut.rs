@@ -20,7 +20,7 @@ pub(super) fn cut(disk: &dyn Disk, manifest: &mut ManifestFile, mark: CutRecord)
     finish(disk, manifest)
 }
 
-/// Carries out the cut that the manifest has pending, if any; doing it twice does no harm.
+/// Carries out the manifest's pending cut, if there is one. This is idempotent.
 pub(super) fn finish(disk: &dyn Disk, manifest: &mut ManifestFile) -> Result<(), OpenError> {
     let Some(place) = manifest.now.pending else { return Ok(()) };
     let failed = || io_error("cut the log");

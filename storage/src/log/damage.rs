@@ -10,9 +10,10 @@ use wire::ids::{Index, ReplicaId};
 pub enum DamageKind {
     /// A page that is neither new nor old.
     Page(&'static str),
-    /// A page that does not belong to the write group due there, or comes after a hole in acknowledged write groups.
+    /// A page that is not part of the write group expected at its position, or that follows a gap in the acknowledged
+    /// write groups.
     Order(&'static str),
-    /// A write group that is not whole, with pages of later write groups after it: it was acknowledged.
+    /// An incomplete write group that is followed by pages of later ones, which proves that it was acknowledged.
     Hole,
     /// A segment that is not the last one has no end marker.
     NoEndMarker,
@@ -23,18 +24,18 @@ pub enum DamageKind {
     },
     /// The manifest is unreadable, or older than the segments.
     Manifest(String),
-    /// The checksums hold, but what is written breaks the log's rules.
+    /// The checksums are valid, but the content breaks the log's rules.
     Contradiction(String),
 }
 
-/// One finding, and its consequences.
+/// One instance of damage, and the entries that it affects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
     pub place: PagePosition,
     pub found: DamageKind,
-    /// Up to where each replica's log is whole before the damage.
+    /// The last index of each replica's log that is intact before the damage.
     pub whole: BTreeMap<ReplicaId, Index>,
-    /// Up to where each replica has entries after it, as far as they can still be read. Cut with the damage.
+    /// The last index of each replica that is still readable after the damage. A repair discards these entries too.
     pub behind: BTreeMap<ReplicaId, Index>,
 }
 
@@ -71,7 +72,7 @@ impl fmt::Display for Damage {
 }
 
 fn list(f: &mut fmt::Formatter<'_>, ends: &BTreeMap<ReplicaId, Index>) -> fmt::Result {
-    // A node may have a thousand replicas; the struct has them all.
+    // A node may have a thousand replicas. The message lists only the first few, and the struct has all of them.
     const SHOWN: usize = 12;
     for (at, (replica, index)) in ends.iter().take(SHOWN).enumerate() {
         write!(f, "{}{replica} up to {index}", if at == 0 { "" } else { ", " })?;

@@ -8,14 +8,14 @@ use super::batch::{Entry, HardState, ReplicaAppend, Start};
 use std::collections::BTreeMap;
 use wire::ids::{Index, ReplicaId};
 
-/// Entries of one term, up to the next run's first.
+/// Consecutive entries of one term. A run ends where the next one begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Run {
     pub first: u64,
     pub term: u64,
 }
 
-/// Neighbouring entries in one segment. Segment 0 = in one that is gone (only while a recovery replays).
+/// Consecutive entries in one segment. Segment 0 stands for a freed segment, and occurs only during replay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Extent {
     pub first: u64,
@@ -23,7 +23,7 @@ pub(super) struct Extent {
     pub segment: u64,
 }
 
-/// The segment number of entries whose segment is gone.
+/// The segment number of entries whose segment was freed.
 pub(super) const GONE: u64 = 0;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl ReplicaLog {
         ReplicaLog { start, hard, last, runs, extents }
     }
 
-    /// Whether a checkpoint says the same as this.
+    /// Returns whether a checkpoint describes the same log.
     pub(super) fn agrees(&self, checkpoint_log: &ReplicaLog) -> bool {
         (self.start, self.hard, self.last, &self.runs)
             == (checkpoint_log.start, checkpoint_log.hard, checkpoint_log.last, &checkpoint_log.runs)
@@ -70,7 +70,7 @@ impl ReplicaLog {
         &self.extents
     }
 
-    /// The term at an index the log can answer for: the start's, or a live entry's.
+    /// Returns the term of the log's start or of a live entry, and `None` for any other index.
     pub(super) fn term_at(&self, index: u64) -> Option<u64> {
         if index == self.start.index.0 {
             return Some(self.start.term.0);
@@ -90,7 +90,7 @@ impl ReplicaLog {
             self.runs.clear();
             self.extents.clear();
         }
-        self.take(&append.entries, segment)?;
+        self.append_entries(&append.entries, segment)?;
         if let Some(hard) = append.hard_state {
             let old = self.hard;
             if hard.term < old.term {
@@ -107,7 +107,7 @@ impl ReplicaLog {
         Ok(())
     }
 
-    fn take(&mut self, entries: &[Entry], segment: u64) -> Result<(), String> {
+    fn append_entries(&mut self, entries: &[Entry], segment: u64) -> Result<(), String> {
         let Some(first) = entries.first().map(|entry| entry.index.0) else { return Ok(()) };
         if first <= self.start.index.0 {
             return Err(format!("entries from @{first} on, but the log starts behind {}", self.start.index));
@@ -115,7 +115,7 @@ impl ReplicaLog {
         if first > self.last + 1 {
             return Err(format!("entries from @{first} on, but the log ends at @{}", self.last));
         }
-        self.cut(first);
+        self.truncate_from(first);
         let mut term = self.term_at(self.last).unwrap_or_default();
         for (entry, index) in entries.iter().zip(first..) {
             if entry.index.0 != index {
@@ -137,7 +137,7 @@ impl ReplicaLog {
         Ok(())
     }
 
-    fn cut(&mut self, first: u64) {
+    fn truncate_from(&mut self, first: u64) {
         self.last = first - 1;
         self.runs.retain(|run| run.first < first);
         self.extents.retain(|extent| extent.first < first);
@@ -173,7 +173,7 @@ impl ReplicaLog {
         Ok(())
     }
 
-    /// Entries written once more, unchanged, into `segment`, so that their old one can go.
+    /// Records that entries were rewritten unchanged into `segment`, so that their old segment can be freed.
     pub(super) fn moved(&mut self, entries: &[Entry], segment: u64) -> Result<(), String> {
         for entry in entries {
             let index = entry.index.0;
@@ -199,17 +199,17 @@ impl ReplicaLog {
     }
 }
 
-/// All replicas of the node.
+/// The logs of all of the node's replicas.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ledger {
     pub replicas: BTreeMap<ReplicaId, ReplicaLog>,
 }
 
-/// Changes that take effect once they are durable. `None` = destroyed.
+/// Changes that take effect once they are durable. `None` means that the replica is destroyed.
 pub(super) type Staged = BTreeMap<ReplicaId, Option<ReplicaLog>>;
 
 impl Ledger {
-    /// What the appends would make of the replicas they touch; nothing has changed yet.
+    /// Computes the state of the affected replicas after the appends, without changing the ledger.
     pub(super) fn stage<'a>(
         &self,
         appends: impl Iterator<Item = &'a ReplicaAppend>,
@@ -237,17 +237,17 @@ impl Ledger {
         }
     }
 
-    /// The oldest segment that holds an entry somebody may still need.
+    /// Returns the oldest segment that holds a live entry.
     pub(super) fn oldest_live(&self) -> Option<u64> {
         self.replicas.values().flat_map(|log| log.extents()).map(|extent| extent.segment).min()
     }
 
-    /// How many live entries there are.
+    /// Returns the number of live entries.
     pub(super) fn live(&self) -> u64 {
         self.replicas.values().map(|log| log.last - log.start.index.0).sum()
     }
 
-    /// How many live entries a segment holds.
+    /// Returns the number of live entries in a segment.
     pub(super) fn live_in(&self, segment: u64) -> u64 {
         let extents = self.replicas.values().flat_map(|log| log.extents());
         extents.filter(|extent| extent.segment == segment).map(|extent| extent.last - extent.first + 1).sum()

@@ -34,12 +34,12 @@ impl fmt::Display for PagePosition {
     }
 }
 
-/// Why something was cut.
+/// The reason for a cut.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CutReason {
-    /// The last write group was not whole: it was never acknowledged.
+    /// The last write group was incomplete, so it was never acknowledged.
     Torn,
-    /// An operator cut at damage: acknowledged entries may be lost.
+    /// An operator cut the log at its damage. Acknowledged entries may be lost.
     Repaired,
 }
 
@@ -63,16 +63,17 @@ pub(super) struct Manifest {
     /// Number of the first write group of segment `first`.
     pub first_write_group: u64,
     pub last: u64,
-    /// A cut that was decided and may not be finished: everything from here on goes, before anything is read.
+    /// The position of a cut that was recorded but may be unfinished. Everything from there on is discarded before the
+    /// log is read.
     pub pending: Option<PagePosition>,
-    /// The newest cuts; `cuts` counts all of them.
+    /// The records of the newest cuts. `cuts` is the total number of cuts.
     pub marks: Vec<CutRecord>,
     pub cuts: u64,
 }
 
-/// What one page of the file says.
+/// The result of decoding one page of the file.
 enum ManifestPage {
-    Says(Box<Manifest>),
+    Valid(Box<Manifest>),
     Newer(u16),
     Bad,
 }
@@ -135,7 +136,7 @@ impl Manifest {
             marks.push(CutRecord { why, place: place(at + 1), write_group: number(at + 13) });
         }
         let pending = place(90);
-        ManifestPage::Says(Box::new(Manifest {
+        ManifestPage::Valid(Box::new(Manifest {
             cluster: ClusterId(array(page, 14)),
             generation: number(30),
             node: NodeId(number(38)),
@@ -159,14 +160,14 @@ impl Manifest {
     }
 }
 
-/// The file, and what it says now.
+/// The open file and its current content.
 #[derive(Debug)]
 pub(super) struct ManifestFile {
     file: Box<dyn File>,
     pub now: Manifest,
-    /// The page that is the safer one to overwrite first: the bad or the older one.
-    weaker: u64,
-    /// Changes written, for the counters.
+    /// The page to overwrite first, which is the invalid or the older one.
+    overwrite_first: u64,
+    /// The number of fsyncs of this file, for the counters.
     pub syncs: u64,
 }
 
@@ -174,7 +175,7 @@ pub(super) struct ManifestFile {
 pub(super) struct BadManifest(pub String);
 
 impl ManifestFile {
-    /// Makes the file, whole under its name or not at all.
+    /// Creates the file atomically: it appears under its name complete or not at all.
     pub(super) fn create(disk: &dyn Disk, manifest: Manifest) -> Result<(), OpenError> {
         if disk.list().map_err(io_error("list the log's folder"))?.iter().any(|name| name == DRAFT) {
             disk.remove(DRAFT).map_err(io_error("remove an unfinished manifest"))?;
@@ -200,26 +201,26 @@ impl ManifestFile {
         }
         let mut pages = vec![0; 2 * PAGE];
         file.read_at(&mut pages, 0).map_err(failed())?;
-        let (now, weaker) = match (Manifest::decode(&pages[..PAGE]), Manifest::decode(&pages[PAGE..])) {
+        let (now, overwrite_first) = match (Manifest::decode(&pages[..PAGE]), Manifest::decode(&pages[PAGE..])) {
             (ManifestPage::Newer(found), _) | (_, ManifestPage::Newer(found)) => {
                 return Err(OpenError::NewerFormat { found, known: FORMAT });
             }
-            (ManifestPage::Says(a), ManifestPage::Says(b)) if a.generation >= b.generation => (a, 1),
-            (ManifestPage::Says(_), ManifestPage::Says(b)) => (b, 0),
-            (ManifestPage::Says(a), ManifestPage::Bad) => (a, 1),
-            (ManifestPage::Bad, ManifestPage::Says(b)) => (b, 0),
+            (ManifestPage::Valid(a), ManifestPage::Valid(b)) if a.generation >= b.generation => (a, 1),
+            (ManifestPage::Valid(_), ManifestPage::Valid(b)) => (b, 0),
+            (ManifestPage::Valid(a), ManifestPage::Bad) => (a, 1),
+            (ManifestPage::Bad, ManifestPage::Valid(b)) => (b, 0),
             (ManifestPage::Bad, ManifestPage::Bad) => {
                 return Ok(Err(BadManifest("neither of its two pages is whole".to_owned())));
             }
         };
-        Ok(Ok(ManifestFile { file, now: *now, weaker, syncs: 0 }))
+        Ok(Ok(ManifestFile { file, now: *now, overwrite_first, syncs: 0 }))
     }
 
-    /// Writes what `now` says, durably, to both pages, one after the other.
+    /// Durably writes the current content to both pages, one after the other.
     pub(super) fn write(&mut self) -> std::io::Result<()> {
         self.now.generation += 1;
         let page = self.now.encode();
-        for slot in [self.weaker, 1 - self.weaker] {
+        for slot in [self.overwrite_first, 1 - self.overwrite_first] {
             self.file.write_at(&page, slot * PAGE as u64)?;
             self.file.sync()?;
             self.syncs += 1;

@@ -3,7 +3,7 @@
 
 use super::batch::{Entry, HardState, Start};
 use super::counters::Counters;
-use super::create::{ensure, holds_something};
+use super::create::{ensure, has_written_pages};
 use super::cut;
 use super::damage::{Damage, DamageKind};
 use super::error::{OpenError, io_error};
@@ -26,33 +26,33 @@ use wire::ids::ReplicaId;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recovered {
     pub replicas: BTreeMap<ReplicaId, RecoveredReplica>,
-    /// A tail that was never acknowledged was cut just now. Nothing is lost; worth a line in the node's log.
+    /// The unacknowledged tail that was cut off while opening, if any. Nothing is lost, but the node should log it.
     pub torn: Option<CutRecord>,
-    /// Every cut this log has seen, oldest first (the newest 32). One that is [`CutReason::Repaired`] may have lost
-    /// acknowledged entries and votes.
+    /// The log's newest 32 cuts, oldest first. A [`CutReason::Repaired`] cut may have lost acknowledged entries and
+    /// votes.
     pub marks: Vec<CutRecord>,
-    /// The log was made just now.
+    /// Whether this call created the log.
     pub created: bool,
 }
 
-/// One replica's log, all of it.
+/// The complete log of one replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecoveredReplica {
     pub start: Start,
-    /// From `start.index + 1` on, dense; terms do not fall.
+    /// The entries from `start.index + 1` on, with consecutive indexes and non-decreasing terms.
     pub entries: Vec<Entry>,
     pub hard_state: HardState,
 }
 
 impl Log {
-    /// Opens the log, or makes it if the options say so. After damage nothing is written.
+    /// Opens the log, or creates it if the options allow that. If it finds damage, it writes nothing.
     pub fn open(disk: Arc<dyn Disk>, options: &Options) -> Result<(Log, Recovered), OpenError> {
         let lock = take_lock(&*disk)?;
         let created = ensure(&*disk, options)?;
         let mut manifest = read_manifest(&*disk, options)?;
         cut::finish(&*disk, &mut manifest)?;
-        let mut replayed = survey(&*disk, &manifest)?;
-        refuse_holes(&replayed, &manifest)?;
+        let mut replayed = replay_and_check(&*disk, &manifest)?;
+        reject_holes(&replayed, &manifest)?;
         let torn = cut_torn(&*disk, &mut manifest, &mut replayed)?;
         let contents = std::mem::take(&mut replayed.contents);
         let log = Log::start(disk, lock, options, manifest, replayed)?;
@@ -65,7 +65,7 @@ impl Log {
         Ok((log, recovered))
     }
 
-    /// From what was read to a log that can be appended to.
+    /// Builds a log that is ready for appends from the result of a replay.
     pub(super) fn start(
         disk: Arc<dyn Disk>,
         lock: Lock,
@@ -75,8 +75,8 @@ impl Log {
     ) -> Result<Log, OpenError> {
         let Replay { ledger, segments, next_write_group, end, tail, .. } = replayed;
         let Some(tail) = tail else { return Err(missing(manifest.now.last).into()) };
-        settle(&*disk, &mut manifest, &tail)?;
-        let spares = tidy(&*disk, options, &manifest)?;
+        sync_recovered_data(&*disk, &mut manifest, &tail)?;
+        let spares = remove_leftovers(&*disk, options, &manifest)?;
         let (page, sealed) = match end {
             Some(End::Open { page } | End::Torn { page }) => (page, false),
             Some(End::Closed) | None => (manifest.now.segment_pages, true),
@@ -110,7 +110,7 @@ pub(super) fn take_lock(disk: &dyn Disk) -> Result<Lock, OpenError> {
     })
 }
 
-/// The manifest of the log these options are about.
+/// Reads the manifest and checks that the log belongs to the cluster and node in `options`.
 pub(super) fn read_manifest(disk: &dyn Disk, options: &Options) -> Result<ManifestFile, OpenError> {
     let file = ManifestFile::open(disk)?.map_err(|bad| {
         let found = DamageKind::Manifest(bad.0);
@@ -127,13 +127,13 @@ pub(super) fn read_manifest(disk: &dyn Disk, options: &Options) -> Result<Manife
 }
 
 /// Replays the log, and checks for segments that are missing from the manifest.
-pub(super) fn survey(disk: &dyn Disk, manifest: &ManifestFile) -> Result<Replay, replay::ReplayError> {
+pub(super) fn replay_and_check(disk: &dyn Disk, manifest: &ManifestFile) -> Result<Replay, replay::ReplayError> {
     let replayed = replay(disk, &manifest.now)?;
     for name in list(disk)? {
         // A segment file gets its name before the manifest lists it, and is written only afterwards. Until then it is
         // all zeros.
         if let Some(number) = segment::number(&name).filter(|&number| number > manifest.now.last)
-            && holds_something(disk, &manifest.now, number)?
+            && has_written_pages(disk, &manifest.now, number)?
         {
             let found = DamageKind::Manifest(format!("it ends at segment {}, but there are more", manifest.now.last));
             let mut damage = damage(PagePosition { segment: number, page: 0 }, found);
@@ -144,15 +144,15 @@ pub(super) fn survey(disk: &dyn Disk, manifest: &ManifestFile) -> Result<Replay,
     Ok(replayed)
 }
 
-fn refuse_holes(replayed: &Replay, manifest: &ManifestFile) -> Result<(), OpenError> {
-    let holed = replayed.with_holes();
-    if holed.is_empty() {
+fn reject_holes(replayed: &Replay, manifest: &ManifestFile) -> Result<(), OpenError> {
+    let incomplete = replayed.with_holes();
+    if incomplete.is_empty() {
         return Ok(());
     }
-    let names: Vec<String> = holed.iter().take(12).map(ReplicaId::to_string).collect();
+    let names: Vec<String> = incomplete.iter().take(12).map(ReplicaId::to_string).collect();
     let what = format!("entries of {} lie in no segment", names.join(", "));
     let mut damage = damage(PagePosition { segment: manifest.now.first, page: 0 }, DamageKind::Contradiction(what));
-    damage.whole = replayed.ends().into_iter().filter(|(replica, _)| !holed.contains(replica)).collect();
+    damage.whole = replayed.ends().into_iter().filter(|(replica, _)| !incomplete.contains(replica)).collect();
     Err(OpenError::Damaged(damage))
 }
 
@@ -173,7 +173,7 @@ fn cut_torn(
 /// Rewrites and syncs the data that may exist only in the page cache, before anything is built on it. Such data was
 /// written just before a kill, or was dropped by a failed fsync, which leaves pages readable and clean although they
 /// are not on disk. Only the last write group, the manifest and file names can be in that state.
-fn settle(disk: &dyn Disk, manifest: &mut ManifestFile, tail: &replay::Tail) -> Result<(), OpenError> {
+fn sync_recovered_data(disk: &dyn Disk, manifest: &mut ManifestFile, tail: &replay::Tail) -> Result<(), OpenError> {
     let failed = || io_error("make what was read durable");
     if let Some((page, _, bytes)) = &tail.last_write_group {
         tail.file.write_at(bytes, u64::from(*page) * PAGE as u64).map_err(failed())?;
@@ -183,8 +183,8 @@ fn settle(disk: &dyn Disk, manifest: &mut ManifestFile, tail: &replay::Tail) -> 
     disk.sync_dir().map_err(failed())
 }
 
-/// Removes what a crash left over, and counts the spares.
-fn tidy(disk: &dyn Disk, options: &Options, manifest: &ManifestFile) -> Result<SpareSegments, OpenError> {
+/// Removes the files that a crash left over, and collects the spare segments.
+fn remove_leftovers(disk: &dyn Disk, options: &Options, manifest: &ManifestFile) -> Result<SpareSegments, OpenError> {
     let failed = || io_error("remove left-over files");
     let mut spares = SpareSegments::new(options.spares_max);
     for name in list(disk)? {

@@ -15,7 +15,7 @@ pub struct Options {
 }
 
 impl Options {
-    /// The log of a node that has one already: it is an error if there is none.
+    /// Returns the options for a node's existing log. Opening fails if there is no log.
     pub fn new(cluster: ClusterId, node: NodeId) -> Options {
         Options { cluster, node, create: None, segment_pages: 4096, segments_max: 8, spares_max: 4 }
     }
@@ -33,13 +33,13 @@ impl Options {
         Options { segment_pages: pages, ..self }
     }
 
-    /// Above so many segments, if most entries in them are dead, the live ones of the oldest are moved so that it can
-    /// go.
+    /// Sets the number of segments above which the log compacts. If most entries are dead, it then moves the live
+    /// entries out of the oldest segment and frees it.
     pub fn segments_max(self, segments: u64) -> Options {
         Options { segments_max: segments.max(2), ..self }
     }
 
-    /// How many dead segments are kept to be written again; more are removed.
+    /// Sets how many files of freed segments are kept for reuse. Any more are deleted.
     pub fn spares_max(self, spares: usize) -> Options {
         Options { spares_max: spares, ..self }
     }

@@ -3,7 +3,7 @@
 /// Every page has this size on disk, its header included.
 pub(super) const PAGE: usize = 4096;
 pub(super) const HEADER: usize = 40;
-/// Bytes of a write group that fit on one page.
+/// The number of payload bytes that fit on one page.
 pub(super) const PAYLOAD_MAX: usize = PAGE - HEADER;
 
 static ZERO: [u8; PAGE] = [0; PAGE];
@@ -11,13 +11,14 @@ static ZERO: [u8; PAGE] = [0; PAGE];
 /// The purpose of a write group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WriteGroupKind {
-    /// What callers appended, or entries moved out of an old segment.
+    /// Entries that callers appended, or that were moved out of an old segment.
     Batch,
-    /// First in every segment: where each replica's log stood when the segment began.
+    /// The first write group of every segment. It records the state of each replica's log when the segment began.
     Checkpoint,
-    /// Empty: written when idle, so that the loss of the batch before it shows.
+    /// An empty write group that is written when the log is idle, so that the loss of the batch before it can be
+    /// detected.
     Idle,
-    /// Last in every segment but the newest.
+    /// The last write group of every segment except the newest.
     EndMarker,
 }
 
@@ -25,14 +26,14 @@ pub(super) enum WriteGroupKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
     pub kind: WriteGroupKind,
-    /// Random, made with the log: pages of another log never count.
+    /// A random id that is chosen when the log is created, so that pages of another log are never accepted.
     pub log: u64,
     pub segment: u64,
-    /// Write groups are numbered through all segments, without a hole.
+    /// The write group's number. The numbers continue through all segments without a gap.
     pub write_group: u64,
     /// The page's number in its segment, which reveals a misdirected write.
     pub place: u32,
-    /// This is page `part` of `parts`, from 1.
+    /// This is page `part` of the write group's `parts` pages, counted from 1.
     pub part: u16,
     pub parts: u16,
     /// Payload bytes on this page.
@@ -42,16 +43,16 @@ pub(super) struct Header {
 /// The state of a page, given the position that it was read from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PageState {
-    /// Written for this place in this segment.
+    /// The page was written for this position in this segment.
     New(Header),
     /// The page has not been written for this segment. It is zero, or a valid page of an earlier segment in a recycled
     /// file.
     Old,
-    /// Neither: bytes that nobody wrote here.
+    /// The page is neither new nor old, so the log did not write these bytes here.
     Neither(&'static str),
 }
 
-/// Writes header and checksum into a page whose payload is in place.
+/// Writes the header and the checksum into a page that already holds its payload.
 pub(super) fn stamp(page: &mut [u8], header: &Header) {
     page[4] = match header.kind {
         WriteGroupKind::Batch => 1,
@@ -114,7 +115,7 @@ pub(super) fn classify(page: &[u8], log: u64, segment: u64, place: u32) -> PageS
     PageState::New(header)
 }
 
-/// `N` bytes at `at`, which the caller knows to be there.
+/// Returns the `N` bytes at offset `at`. The caller must ensure that they exist.
 pub(super) fn array<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
     let mut array = [0; N];
     array.copy_from_slice(&bytes[at..at + N]);
@@ -162,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn every_single_bit_counts() {
+    fn any_flipped_bit_invalidates_a_page() {
         let whole = page(HEADER);
         for bit in 0..PAGE * 8 {
             let mut flipped = whole.clone();

@@ -2,20 +2,20 @@
 
 use super::page::{HEADER, Header, PAGE, PAYLOAD_MAX, WriteGroupKind, stamp};
 
-/// The pages of one write group. Reused from write group to write group.
+/// The pages of one write group. The buffer is reused for each write group.
 #[derive(Debug, Default)]
 pub(super) struct PageBuffer {
     bytes: Vec<u8>,
 }
 
-/// Where a write group goes.
+/// The position and identity of a write group.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Address {
     pub kind: WriteGroupKind,
     pub log: u64,
     pub segment: u64,
     pub write_group: u64,
-    /// Its first page.
+    /// The number of its first page in the segment.
     pub place: u32,
 }
 
@@ -28,7 +28,7 @@ impl PageBuffer {
         while !bytes.is_empty() {
             let used = self.bytes.len() % PAGE;
             if used == 0 {
-                // The header's place; stamped when the number of pages is known.
+                // Reserve space for the header. It is filled in when the number of pages is known.
                 self.bytes.extend_from_slice(&[0; HEADER]);
                 continue;
             }
@@ -38,12 +38,12 @@ impl PageBuffer {
         }
     }
 
-    /// A write group has at least one page.
+    /// Returns the number of pages, which is at least one.
     pub(super) fn pages(&self) -> usize {
         self.bytes.len().div_ceil(PAGE).max(1)
     }
 
-    /// The pages, ready to be written at `address`.
+    /// Fills in the page headers and returns the pages, ready to be written at `address`.
     pub(super) fn finish(&mut self, address: Address) -> &[u8] {
         let pages = self.pages();
         let last = (self.bytes.len() - (pages - 1) * PAGE).saturating_sub(HEADER);
@@ -64,7 +64,7 @@ impl PageBuffer {
         &self.bytes
     }
 
-    /// What was put, if it fits on one page.
+    /// Returns the payload, which must fit on one page.
     #[cfg(test)]
     pub(super) fn written(&self) -> &[u8] {
         &self.bytes[HEADER..]

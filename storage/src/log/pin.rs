@@ -14,14 +14,16 @@ use super::writer::Log;
 use std::collections::BTreeMap;
 use wire::ids::{Index, ReplicaId};
 
-/// Moved in write groups of at most so many bytes, so that the buffer stays small.
+/// The size limit of a write group of moved entries, which keeps the buffer small.
 const MOVE_BYTES_MAX: usize = 1 << 20;
 
 impl Log {
-    /// Called when a segment has just begun: if there are too many and most of what they hold is dead, empties the
-    /// oldest and lets it go, and with it the dead ones after. At most one segment is moved for each that begins; so
-    /// the log stays bounded by what is live, however live the oldest one is.
-    pub(super) fn shed_oldest(&mut self) -> Result<(), LogError> {
+    /// Compacts the oldest segment. It is called when a new segment has just begun.
+    ///
+    /// If there are too many segments and most of their entries are dead, this moves the live entries out of the oldest
+    /// one and frees it, together with the dead segments after it. At most one segment is moved for each new one. The
+    /// log's size therefore stays bounded by its live entries, however many of them the oldest segment holds.
+    pub(super) fn compact_oldest_segment(&mut self) -> Result<(), LogError> {
         let oldest = self.manifest.now.first;
         if self.manifest.now.last - oldest < self.segments_max {
             return Ok(());
@@ -38,7 +40,8 @@ impl Log {
         self.free_dead_segments()
     }
 
-    /// Writes entries (dense, one replica's) again; false if the segment is too full to go on: the rest waits.
+    /// Rewrites consecutive entries of one replica at the tail. Returns false if the current segment is too full, in
+    /// which case the rest is moved later.
     fn move_entries(&mut self, replica: ReplicaId, entries: &[Entry]) -> Result<bool, LogError> {
         let mut rest = entries;
         while !rest.is_empty() {
@@ -68,7 +71,7 @@ impl Log {
         Ok(true)
     }
 
-    /// The live entries of a segment, read back from disk, in runs without holes.
+    /// Reads the live entries of a segment back from disk, grouped into runs of consecutive indexes.
     fn live_entries(&mut self, number: u64) -> Result<Vec<(ReplicaId, Vec<Entry>)>, LogError> {
         let damage = |page, found| {
             let place = PagePosition { segment: number, page };
@@ -80,10 +83,10 @@ impl Log {
             Err(OpenError::Io { doing, source }) => return self.fatal(doing, Err(source)),
             Err(_) => return self.damaged(damage(0, DamageKind::Missing)),
         };
-        let frame = SegmentInfo { log: self.manifest.now.log, segment: number, newest: false };
+        let info = SegmentInfo { log: self.manifest.now.log, segment: number, newest: false };
         let mut found: BTreeMap<(ReplicaId, Index), Entry> = BTreeMap::new();
         let ledger = &self.ledger;
-        let read = scan(&loaded.bytes, frame, self.segments[&number].first_write_group, |write_group| {
+        let read = scan(&loaded.bytes, info, self.segments[&number].first_write_group, |write_group| {
             if write_group.kind != WriteGroupKind::Batch {
                 return Ok(());
             }
@@ -99,7 +102,7 @@ impl Log {
                         |extent: &Extent| extent.segment == number && (extent.first..=extent.last).contains(&index);
                     log.extents().iter().any(here)
                 };
-                // Of an index written twice into one segment the later one is the live one.
+                // If an index was written twice in one segment, the later entry is the live one.
                 let live = entries.into_iter().filter(|entry| lives(entry.index.0));
                 found.extend(live.map(|entry| ((replica, entry.index), entry)));
             }

@@ -9,20 +9,21 @@ use crate::disk::File;
 use std::collections::VecDeque;
 use std::io;
 
-/// Zeroed and synced in one go: short enough not to hold up an append for long.
+/// The bytes that are zeroed and synced in one step. This is small enough not to delay an append for long.
 const STEP: u64 = 1 << 20;
 
-/// A file that becomes a segment.
+/// A file that is being prepared as the next segment.
 #[derive(Debug)]
 pub(super) struct SpareSegment {
     pub name: String,
     pub file: Box<dyn File>,
     pub recycled: bool,
-    /// Zero and durable up to here. Kept in memory alone: after a restart every spare is zeroed from its beginning.
+    /// The offset up to which the file is durably zeroed. It is kept only in memory, so after a restart every spare is
+    /// zeroed again from its beginning.
     zeroed: u64,
 }
 
-/// Files of dead segments, as they were, and at most one being made ready.
+/// The unchanged files of freed segments, and at most one file that is being prepared.
 #[derive(Debug, Default)]
 pub(super) struct SpareSegments {
     pub used: VecDeque<String>,
@@ -49,8 +50,8 @@ impl Log {
         if self.spares.blocked || self.spares.ready.as_ref().is_some_and(|spare| spare.zeroed >= due) {
             return Ok(());
         }
-        match self.step() {
-            // Not needed yet: the append goes on, and the next segment asks again.
+        match self.zero_next_part() {
+            // The spare is not needed yet, so the append continues. Starting the next segment tries again.
             Err(LogError::Full { .. }) if !self.is_dead() => {
                 self.spares.blocked = true;
                 Ok(())
@@ -63,7 +64,7 @@ impl Log {
     pub(super) fn take_spare(&mut self) -> Result<SpareSegment, LogError> {
         self.spares.blocked = false;
         loop {
-            if self.step()?
+            if self.zero_next_part()?
                 && let Some(spare) = self.spares.ready.take()
             {
                 return Ok(spare);
@@ -71,8 +72,8 @@ impl Log {
         }
     }
 
-    /// Zeroes one step more; true once all is zero.
-    fn step(&mut self) -> Result<bool, LogError> {
+    /// Zeroes the next part of the spare. Returns true once all of it is zero.
+    fn zero_next_part(&mut self) -> Result<bool, LogError> {
         let doing = "make the next segment";
         let len = self.segment_len();
         if self.spares.ready.is_none() {
@@ -96,7 +97,8 @@ impl Log {
     fn open_spare(&mut self) -> io::Result<SpareSegment> {
         if let Some(name) = self.spares.used.pop_front() {
             let file = self.disk.open(&name)?;
-            // A spare that a crash cut off while it grew, or that is too long, gets the right length by zeroing.
+            // Zeroing also restores the length of a spare that a crash left too short. A file that is too long is
+            // zeroed up to the segment length.
             return Ok(SpareSegment { name, file, recycled: true, zeroed: 0 });
         }
         let name = segment::spare_name(self.manifest.now.last + 1);
@@ -104,7 +106,8 @@ impl Log {
         Ok(SpareSegment { name, file, recycled: false, zeroed: 0 })
     }
 
-    /// A full disk is no failure as long as nothing of the log itself was being written: the half-made spare goes.
+    /// Handles the result of preparing a spare. A full disk is not fatal here, because the log itself was not being
+    /// written: the partly prepared spare is deleted. Any other error is fatal.
     fn allowing_full<T>(&mut self, doing: &'static str, result: io::Result<T>) -> Result<T, LogError> {
         match result {
             Err(source) if is_full(&source) => {
@@ -118,7 +121,8 @@ impl Log {
         }
     }
 
-    /// The file of a segment that is no longer named anywhere: kept for later, or removed.
+    /// Keeps the file of a segment that the manifest no longer lists as a spare, or deletes it if there are enough
+    /// spares.
     pub(super) fn retire(&mut self, number: u64) -> Result<(), LogError> {
         let (name, spare) = (segment::name(number), segment::spare_name(number));
         // A spare that was prepared for this number but not used still has this name. Renaming over it would count it

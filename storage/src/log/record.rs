@@ -8,7 +8,8 @@ use super::varint::{Cursor, Malformed, put};
 use bytes::Bytes;
 use wire::ids::{Index, ReplicaId, Term};
 
-/// First byte of every write group's payload. A change of any record is a new number and keeps the old one readable.
+/// The first byte of every write group's payload. Changing any record needs a new version, and the old one must stay
+/// readable.
 pub(super) const VERSION: u8 = 1;
 
 const APPEND: u8 = 1;
@@ -26,13 +27,13 @@ const WITH_CONTEXT: u8 = 0x80;
 #[derive(Debug)]
 pub(super) enum Record {
     Append(ReplicaAppend),
-    /// Part of a checkpoint: how a replica's log stood when the segment began.
+    /// Part of a checkpoint: the state of a replica's log when the segment began.
     Replica(ReplicaId, ReplicaLog),
-    /// Live entries of an old segment, written again so that it can go. They cut nothing.
+    /// Live entries of an old segment, rewritten so that it can be freed. Unlike an append, they truncate nothing.
     Moved(ReplicaId, Vec<Entry>),
 }
 
-/// Why a write group whose checksums hold cannot be read.
+/// The reason why a write group with valid checksums cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unreadable {
     Newer(u8),
@@ -66,7 +67,7 @@ pub(super) fn put_append(out: &mut PageBuffer, append: &ReplicaAppend) {
         put_entries(out, &append.entries);
     }
     if let Some(hard) = append.hard_state {
-        put_hard(out, hard);
+        put_hard_state(out, hard);
     }
     if let Some(start) = append.purge {
         put_start(out, start);
@@ -77,7 +78,7 @@ pub(super) fn put_replica(out: &mut PageBuffer, replica: ReplicaId, log: &Replic
     out.put(&[REPLICA]);
     put(out, replica.0);
     put_start(out, log.start);
-    put_hard(out, log.hard);
+    put_hard_state(out, log.hard);
     put(out, log.last().0);
     put(out, log.runs().len() as u64);
     for run in log.runs() {
@@ -86,7 +87,7 @@ pub(super) fn put_replica(out: &mut PageBuffer, replica: ReplicaId, log: &Replic
     }
 }
 
-/// `entries` have dense indexes and terms that do not fall.
+/// `entries` must have consecutive indexes and non-decreasing terms.
 pub(super) fn put_moved(out: &mut PageBuffer, replica: ReplicaId, entries: &[Entry]) {
     out.put(&[MOVED]);
     put(out, replica.0);
@@ -98,7 +99,7 @@ fn put_start(out: &mut PageBuffer, start: Start) {
     put(out, start.term.0);
 }
 
-fn put_hard(out: &mut PageBuffer, hard: HardState) {
+fn put_hard_state(out: &mut PageBuffer, hard: HardState) {
     put(out, hard.term.0);
     put(out, hard.vote.0);
     put(out, hard.commit.0);
@@ -161,7 +162,7 @@ fn read_append(cursor: &mut Cursor) -> Result<ReplicaAppend, Malformed> {
         replica: ReplicaId(cursor.number()?),
         reset: has(RESET).then(|| read_start(cursor)).transpose()?,
         entries: if has(ENTRIES) { read_entries(cursor)? } else { Vec::new() },
-        hard_state: has(HARD).then(|| read_hard(cursor)).transpose()?,
+        hard_state: has(HARD).then(|| read_hard_state(cursor)).transpose()?,
         purge: has(PURGE).then(|| read_start(cursor)).transpose()?,
         destroy: has(DESTROY),
     })
@@ -170,7 +171,7 @@ fn read_append(cursor: &mut Cursor) -> Result<ReplicaAppend, Malformed> {
 fn read_replica(cursor: &mut Cursor) -> Result<Record, Malformed> {
     let replica = ReplicaId(cursor.number()?);
     let start = read_start(cursor)?;
-    let hard = read_hard(cursor)?;
+    let hard = read_hard_state(cursor)?;
     let last = cursor.number()?;
     let mut runs = Vec::new();
     for _ in 0..cursor.number()? {
@@ -186,7 +187,7 @@ fn read_start(cursor: &mut Cursor) -> Result<Start, Malformed> {
     Ok(Start { index: Index(cursor.number()?), term: Term(cursor.number()?) })
 }
 
-fn read_hard(cursor: &mut Cursor) -> Result<HardState, Malformed> {
+fn read_hard_state(cursor: &mut Cursor) -> Result<HardState, Malformed> {
     Ok(HardState { term: Term(cursor.number()?), vote: ReplicaId(cursor.number()?), commit: Index(cursor.number()?) })
 }
 
@@ -230,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn an_append_comes_back() {
+    fn an_append_survives_encoding_and_decoding() {
         let point = |index, term| Start { index: Index(index), term: Term(term) };
         let append = ReplicaAppend {
             replica: ReplicaId(300),
@@ -252,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_version_is_named() {
+    fn a_newer_record_version_is_reported() {
         assert!(matches!(read(&[VERSION + 1, 9, 9]), Err(Unreadable::Newer(2))));
     }
 }

@@ -6,7 +6,7 @@ use super::cut;
 use super::damage::Damage;
 use super::error::OpenError;
 use super::manifest::{CutReason, CutRecord, PagePosition};
-use super::open::{read_manifest, survey, take_lock};
+use super::open::{read_manifest, replay_and_check, take_lock};
 use super::options::Options;
 use super::replay::ReplayError;
 use super::scan::End;
@@ -19,14 +19,15 @@ use wire::ids::{Index, ReplicaId};
 /// What a repair did.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Repaired {
-    /// Each damage that was cut away, with what it may have taken. Empty: there was nothing to repair.
+    /// The damage that was cut away, with the entries that may be lost. It is empty if there was nothing to repair.
     pub damages: Vec<Damage>,
-    /// The cuts, as they are written in the log for good.
+    /// The cuts, as they are permanently recorded in the manifest.
     pub marks: Vec<CutRecord>,
-    /// Replicas of which even entries before the damage could not be kept, and where they start again, empty. Their
-    /// commit mark is taken back to there: the consensus core refuses a log that ends before its commit.
+    /// The replicas that also lost their entries before the damage, each with the point at which its empty log
+    /// restarts. The commit index is lowered to that point, because the consensus core rejects a log that ends before
+    /// its commit index.
     pub emptied: BTreeMap<ReplicaId, Start>,
-    /// Up to where each replica's log goes now.
+    /// The last index of each replica's log after the repair.
     pub kept: BTreeMap<ReplicaId, Index>,
 }
 
@@ -34,18 +35,19 @@ pub struct Repaired {
 const CUTS_MAX: usize = 4;
 
 impl Log {
-    /// Cuts the log at its damage. That it does is durable before it is done, and stays: see
+    /// Cuts the log at its damage. Each cut is durably recorded before it is made, and the record is kept: see
     /// [`super::Recovered::marks`].
     ///
-    /// Acknowledged entries, votes and commit marks after the damage are lost. Only for a node that is a cluster of its
-    /// own: with others alive its replicas are replaced instead, for they may have voted in what is cut.
+    /// Acknowledged entries, votes and commit indexes after the damage are lost. Use this only for a single-node
+    /// cluster. If other nodes are alive, this node's replicas are replaced instead, because they may have voted in the
+    /// part that is cut.
     pub fn repair(disk: Arc<dyn Disk>, options: &Options) -> Result<Repaired, OpenError> {
         let lock = take_lock(&*disk)?;
         let mut manifest = read_manifest(&*disk, options)?;
         cut::finish(&*disk, &mut manifest)?;
         let mut repaired = Repaired::default();
         let mut replayed = loop {
-            match survey(&*disk, &manifest) {
+            match replay_and_check(&*disk, &manifest) {
                 Ok(replayed) => break replayed,
                 Err(ReplayError::Damage { damage, write_group }) if repaired.damages.len() < CUTS_MAX => {
                     let mark = CutRecord { why: CutReason::Repaired, place: damage.place, write_group };
@@ -53,11 +55,11 @@ impl Log {
                     repaired.damages.push(*damage);
                     repaired.marks.push(mark);
                 }
-                Err(trouble) => return Err(trouble.into()),
+                Err(error) => return Err(error.into()),
             }
         };
-        let holed = replayed.with_holes();
-        if repaired.damages.is_empty() && holed.is_empty() {
+        let incomplete = replayed.with_holes();
+        if repaired.damages.is_empty() && incomplete.is_empty() {
             repaired.kept = replayed.ends();
             return Ok(repaired);
         }
@@ -73,7 +75,7 @@ impl Log {
         let mut log = Log::start(disk, lock, options, manifest, replayed)?;
         // The record that purged their older entries was cut away, so their remaining entries have a gap before them.
         let mut batch = LogBatch::default();
-        for replica in holed {
+        for replica in incomplete {
             let Some(known) = log.ledger.replicas.get(&replica) else { continue };
             let (start, hard) = (known.start, known.hard);
             repaired.emptied.insert(replica, start);

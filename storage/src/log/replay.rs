@@ -18,11 +18,11 @@ use wire::ids::{Index, ReplicaId};
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Segment {
     pub first_write_group: u64,
-    /// Entries written into it, dead ones too.
+    /// The number of entries written to the segment, including dead ones.
     pub entries: u64,
 }
 
-/// What the segments say.
+/// The state that a replay rebuilds from the segments.
 #[derive(Debug, Default)]
 pub(super) struct Replay {
     pub ledger: Ledger,
@@ -37,7 +37,7 @@ pub(super) struct Replay {
 #[derive(Debug)]
 pub(super) struct Tail {
     pub file: Box<dyn File>,
-    /// Its last whole write group, as read: where it begins, and its bytes.
+    /// The first page, the kind and the bytes of the segment's last complete write group.
     pub last_write_group: Option<(u32, WriteGroupKind, Vec<u8>)>,
 }
 
@@ -54,8 +54,8 @@ impl From<OpenError> for ReplayError {
 }
 
 impl From<ReplayError> for OpenError {
-    fn from(trouble: ReplayError) -> Self {
-        match trouble {
+    fn from(error: ReplayError) -> Self {
+        match error {
             ReplayError::Open(error) => error,
             ReplayError::Damage { damage, .. } => match damage.found {
                 DamageKind::Missing => OpenError::MissingFile(damage),
@@ -66,16 +66,16 @@ impl From<ReplayError> for OpenError {
     }
 }
 
-/// Reads every segment the manifest names. Writes nothing.
+/// Reads every segment that the manifest lists. It writes nothing.
 pub(super) fn replay(disk: &dyn Disk, manifest: &Manifest) -> Result<Replay, ReplayError> {
     let mut replay = Replay { next_write_group: manifest.first_write_group, ..Replay::default() };
     for number in manifest.first..=manifest.last {
-        let mut frame = SegmentInfo { log: manifest.log, segment: number, newest: number == manifest.last };
+        let mut info = SegmentInfo { log: manifest.log, segment: number, newest: number == manifest.last };
         let stop = match segment::load(disk, number, manifest.segment_pages)? {
             Some(Loaded { file, bytes, short }) => {
-                // A file cut short is whole only if its end marker is still there.
-                frame.newest &= short.is_none();
-                match (replay.segment(frame, &bytes, number == manifest.first), short) {
+                // A truncated file is accepted only if it still has its end marker.
+                info.newest &= short.is_none();
+                match (replay.segment(info, &bytes, number == manifest.first), short) {
                     (Ok((end, last)), _) => {
                         if number == manifest.last {
                             replay.end = Some(end);
@@ -95,7 +95,7 @@ pub(super) fn replay(disk: &dyn Disk, manifest: &Manifest) -> Result<Replay, Rep
             ScanError::Newer(version) => OpenError::NewerFormat { found: version.into(), known: FORMAT }.into(),
             ScanError::Damage { page, write_group, found } => {
                 let place = PagePosition { segment: number, page };
-                let behind = behind(disk, manifest, place);
+                let behind = readable_after(disk, manifest, place);
                 ReplayError::Damage {
                     damage: Box::new(Damage { place, found, whole: replay.ends(), behind }),
                     write_group,
@@ -106,14 +106,14 @@ pub(super) fn replay(disk: &dyn Disk, manifest: &Manifest) -> Result<Replay, Rep
     Ok(replay)
 }
 
-/// How far entries can be read from `place` on.
-fn behind(disk: &dyn Disk, manifest: &Manifest, place: PagePosition) -> BTreeMap<ReplicaId, Index> {
+/// Returns the last index of each replica that is still readable from `place` on.
+fn readable_after(disk: &dyn Disk, manifest: &Manifest, place: PagePosition) -> BTreeMap<ReplicaId, Index> {
     let mut seen = BTreeMap::new();
     for number in place.segment..=manifest.last {
-        let frame = SegmentInfo { log: manifest.log, segment: number, newest: false };
+        let info = SegmentInfo { log: manifest.log, segment: number, newest: false };
         let from = if number == place.segment { place.page } else { 0 };
         if let Ok(Some(loaded)) = segment::load(disk, number, manifest.segment_pages) {
-            salvage(&loaded.bytes, frame, from, |payload| {
+            salvage(&loaded.bytes, info, from, |payload| {
                 for record in record::read(payload).unwrap_or_default() {
                     if let Record::Append(ReplicaAppend { replica, entries, .. }) | Record::Moved(replica, entries) =
                         record
@@ -129,7 +129,7 @@ fn behind(disk: &dyn Disk, manifest: &Manifest, place: PagePosition) -> BTreeMap
     seen
 }
 
-/// Where a write group lies, how many pages it has, what it is.
+/// The first page, the number of pages and the kind of the last complete write group.
 type Last = Option<(u32, u32, WriteGroupKind)>;
 
 impl Tail {
@@ -143,31 +143,32 @@ impl Tail {
 }
 
 impl Replay {
-    /// Up to where each replica's log goes.
+    /// Returns the last index of each replica's log.
     pub(super) fn ends(&self) -> BTreeMap<ReplicaId, Index> {
         self.ledger.replicas.iter().map(|(replica, log)| (*replica, log.last())).collect()
     }
 
-    /// Replicas that lack an entry: it lay in a segment that is gone, and nothing moved, purged or cut it.
+    /// Returns the replicas that lack an entry, because its segment was freed and no record moved, purged or truncated
+    /// it.
     pub(super) fn with_holes(&self) -> Vec<ReplicaId> {
-        let holed = self.contents.iter().filter(|(_, content)| content.has_holes());
-        holed.map(|(replica, _)| *replica).collect()
+        let incomplete = self.contents.iter().filter(|(_, content)| content.has_holes());
+        incomplete.map(|(replica, _)| *replica).collect()
     }
 
-    fn segment(&mut self, frame: SegmentInfo, bytes: &[u8], oldest: bool) -> Result<(End, Last), ScanError> {
+    fn segment(&mut self, info: SegmentInfo, bytes: &[u8], oldest: bool) -> Result<(End, Last), ScanError> {
         let mut last = None;
-        self.segments.insert(frame.segment, Segment { first_write_group: self.next_write_group, entries: 0 });
+        self.segments.insert(info.segment, Segment { first_write_group: self.next_write_group, entries: 0 });
         let first_write_group = self.next_write_group;
-        let (end, next) = scan(bytes, frame, first_write_group, |write_group| {
-            self.write_group(frame.segment, write_group, oldest).map_err(|refused| match refused {
+        let (end, next) = scan(bytes, info, first_write_group, |write_group| {
+            self.write_group(info.segment, write_group, oldest).map_err(|refused| match refused {
                 RecordError::Newer(version) => ScanError::Newer(version),
-                RecordError::Because(what) => ScanError::Damage {
+                RecordError::Contradiction(what) => ScanError::Damage {
                     page: write_group.page,
                     write_group: write_group.number,
                     found: DamageKind::Contradiction(what),
                 },
             })?;
-            // Whatever stops the reading later, all before it is whole.
+            // If the scan fails later, everything up to here is still intact.
             self.next_write_group = write_group.number + 1;
             last = Some((write_group.page, write_group.pages, write_group.kind));
             Ok(())
@@ -185,7 +186,9 @@ impl Replay {
             WriteGroupKind::Checkpoint => self.checkpoint(write_group.payload, oldest),
             WriteGroupKind::Batch => {
                 let records = record::read(write_group.payload)?;
-                records.into_iter().try_for_each(|record| self.record(record, segment).map_err(RecordError::Because))
+                records
+                    .into_iter()
+                    .try_for_each(|record| self.record(record, segment).map_err(RecordError::Contradiction))
             }
         }
     }
@@ -250,12 +253,12 @@ impl Replay {
 
 enum RecordError {
     Newer(u8),
-    Because(String),
+    Contradiction(String),
 }
 
 impl From<String> for RecordError {
     fn from(what: String) -> Self {
-        RecordError::Because(what)
+        RecordError::Contradiction(what)
     }
 }
 
@@ -263,7 +266,7 @@ impl From<Unreadable> for RecordError {
     fn from(unreadable: Unreadable) -> Self {
         match unreadable {
             Unreadable::Newer(version) => RecordError::Newer(version),
-            Unreadable::Malformed(malformed) => RecordError::Because(malformed.to_string()),
+            Unreadable::Malformed(malformed) => RecordError::Contradiction(malformed.to_string()),
         }
     }
 }

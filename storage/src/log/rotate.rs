@@ -8,8 +8,8 @@ use super::segment;
 use super::writer::{Log, Tail, WriteTarget};
 
 impl Log {
-    /// Sees to it that `pages` can be written after the tail, and one more for the end marker. May begin a new segment:
-    /// then what was in [`Log::buffer`] is gone, so callers keep theirs apart.
+    /// Ensures that `pages` pages and an end marker fit after the tail. This may start a new segment, which overwrites
+    /// [`Log::buffer`], so callers must keep their encoded data elsewhere.
     pub(super) fn make_room(&mut self, pages: usize) -> Result<WriteTarget, LogError> {
         let all = self.manifest.now.segment_pages as usize;
         if !self.tail.sealed && self.tail.page as usize + pages < all {
@@ -22,9 +22,9 @@ impl Log {
             return Err(LogError::TooLarge { bytes: pages * PAYLOAD_MAX, max });
         }
         self.begin_segment()?;
-        self.shed_oldest()?;
+        self.compact_oldest_segment()?;
         let same = self.tail.page as usize + pages < all;
-        // Moving entries may have filled the new segment; then there is one more, which moves nothing.
+        // Moving entries may have filled the new segment. In that case start another one, without moving entries.
         if !same {
             self.begin_segment()?;
         }
@@ -54,7 +54,8 @@ impl Log {
         self.begin_with_checkpoint()
     }
 
-    /// The first write group of every segment: so none depends on the ones before it for more than live entries.
+    /// Writes the checkpoint that starts every segment. With it, a segment depends on earlier ones only for live
+    /// entries.
     pub(super) fn begin_with_checkpoint(&mut self) -> Result<(), LogError> {
         self.segments.insert(self.manifest.now.last, Segment { first_write_group: self.next_write_group, entries: 0 });
         self.put_checkpoint();
@@ -68,7 +69,7 @@ impl Log {
         }
     }
 
-    /// Lets go of the oldest segments in which nothing is live.
+    /// Frees the oldest segments, up to the first one that holds a live entry.
     pub(super) fn free_dead_segments(&mut self) -> Result<(), LogError> {
         let last = self.manifest.now.last;
         let keep = self.ledger.oldest_live().unwrap_or(last).min(last);

@@ -4,16 +4,16 @@
 use super::damage::DamageKind;
 use super::page::{HEADER, Header, PAGE, PageState, WriteGroupKind, classify};
 
-/// What is known of a segment before it is read.
+/// What is known about a segment before it is read.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SegmentInfo {
     pub log: u64,
     pub segment: u64,
-    /// Only the newest segment may end without an end marker, or torn.
+    /// Only the newest segment may lack an end marker or end in a torn write.
     pub newest: bool,
 }
 
-/// A whole write group.
+/// A complete write group.
 #[derive(Debug)]
 pub(super) struct WriteGroup<'a> {
     pub kind: WriteGroupKind,
@@ -23,7 +23,7 @@ pub(super) struct WriteGroup<'a> {
     pub payload: &'a [u8],
 }
 
-/// How a segment ends, if nothing is wrong.
+/// How an undamaged segment ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
     Closed,
@@ -31,44 +31,44 @@ pub(super) enum End {
     Open {
         page: u32,
     },
-    /// From this page on lie parts of a write group that was never acknowledged.
+    /// Parts of a write group that was never acknowledged begin at this page.
     Torn {
         page: u32,
     },
 }
 
-/// Why the reading stopped.
+/// Why a scan failed.
 #[derive(Debug)]
 pub(super) enum ScanError {
     Damage { page: u32, write_group: u64, found: DamageKind },
     Newer(u8),
 }
 
-/// Reads the write groups of a segment, `write_group` being the number of its first, and tells how it ends and which
-/// write group comes next.
+/// Calls `each` for every complete write group of a segment. `write_group` is the number of the first one. Returns how
+/// the segment ends and the number of the next write group.
 pub(super) fn scan(
     bytes: &[u8],
-    frame: SegmentInfo,
+    info: SegmentInfo,
     mut write_group: u64,
     mut each: impl FnMut(&WriteGroup) -> Result<(), ScanError>,
 ) -> Result<(End, u64), ScanError> {
     let pages = (bytes.len() / PAGE) as u32;
     let mut payload = Vec::new();
     let mut page = 0;
-    while let Some(head) = whole(bytes, frame, page, write_group) {
-        gather(bytes, page, &head, &mut payload);
+    while let Some(head) = complete_write_group(bytes, info, page, write_group) {
+        collect_payload(bytes, page, &head, &mut payload);
         let parts = u32::from(head.parts);
         each(&WriteGroup { kind: head.kind, number: write_group, page, pages: parts, payload: &payload })?;
         write_group += 1;
         page += parts;
         if head.kind == WriteGroupKind::EndMarker {
-            // Nothing after an end marker is ever read: what lies there is of no write group.
+            // The pages after an end marker belong to no write group and are never read.
             return Ok((End::Closed, write_group));
         }
     }
     let damage = |page, found| Err(ScanError::Damage { page, write_group, found });
-    if !frame.newest {
-        return match judged(bytes, frame, page.min(pages.saturating_sub(1))) {
+    if !info.newest {
+        return match classify_page(bytes, info, page.min(pages.saturating_sub(1))) {
             PageState::Neither(why) => damage(page, DamageKind::Page(why)),
             _ => damage(page, DamageKind::NoEndMarker),
         };
@@ -77,13 +77,13 @@ pub(super) fn scan(
     // sync. So every new page from here on must be part of it, at the right position. Any other page proves that the
     // write group was acknowledged, or is foreign.
     if page == pages {
-        // The writer keeps a page for the end marker, always.
+        // The writer always reserves a page for the end marker.
         return damage(page, DamageKind::NoEndMarker);
     }
     let mut parts_seen = None;
     let mut seen = 0;
     for at in page..pages {
-        match judged(bytes, frame, at) {
+        match classify_page(bytes, info, at) {
             PageState::Old => {}
             PageState::Neither(why) => return damage(at, DamageKind::Page(why)),
             PageState::New(header) if header.write_group > write_group => return damage(page, DamageKind::Hole),
@@ -105,19 +105,19 @@ pub(super) fn scan(
     }
 }
 
-/// Whole write groups that can still be read from `page` on, whatever else lies there. For telling what a cut would
-/// lose.
-pub(super) fn salvage(bytes: &[u8], frame: SegmentInfo, mut page: u32, mut each: impl FnMut(&[u8])) {
+/// Calls `each` for every complete write group from `page` on, and skips all other pages. It is used to report what a
+/// cut would lose.
+pub(super) fn salvage(bytes: &[u8], info: SegmentInfo, mut page: u32, mut each: impl FnMut(&[u8])) {
     let pages = (bytes.len() / PAGE) as u32;
     let mut payload = Vec::new();
     while page < pages {
-        let number = match judged(bytes, frame, page) {
+        let number = match classify_page(bytes, info, page) {
             PageState::New(header) => header.write_group,
             _ => 0,
         };
-        match whole(bytes, frame, page, number) {
+        match complete_write_group(bytes, info, page, number) {
             Some(head) => {
-                gather(bytes, page, &head, &mut payload);
+                collect_payload(bytes, page, &head, &mut payload);
                 each(&payload);
                 page += u32::from(head.parts);
             }
@@ -126,19 +126,19 @@ pub(super) fn salvage(bytes: &[u8], frame: SegmentInfo, mut page: u32, mut each:
     }
 }
 
-/// The header of the write group that begins on `page`, if all of it is there.
-fn whole(bytes: &[u8], frame: SegmentInfo, page: u32, write_group: u64) -> Option<Header> {
+/// Returns the header of the write group that begins on `page`, if the write group is complete.
+fn complete_write_group(bytes: &[u8], info: SegmentInfo, page: u32, write_group: u64) -> Option<Header> {
     let pages = (bytes.len() / PAGE) as u32;
     if page >= pages {
         return None;
     }
-    let PageState::New(head) = judged(bytes, frame, page) else { return None };
+    let PageState::New(head) = classify_page(bytes, info, page) else { return None };
     if head.write_group != write_group || head.part != 1 || u32::from(head.parts) > pages - page {
         return None;
     }
     for part in 2..=head.parts {
         let at = page + u32::from(part) - 1;
-        match judged(bytes, frame, at) {
+        match classify_page(bytes, info, at) {
             PageState::New(next)
                 if (next.write_group, next.part, next.parts, next.kind)
                     == (write_group, part, head.parts, head.kind) => {}
@@ -148,7 +148,7 @@ fn whole(bytes: &[u8], frame: SegmentInfo, page: u32, write_group: u64) -> Optio
     Some(head)
 }
 
-fn gather(bytes: &[u8], page: u32, head: &Header, payload: &mut Vec<u8>) {
+fn collect_payload(bytes: &[u8], page: u32, head: &Header, payload: &mut Vec<u8>) {
     payload.clear();
     let first = page as usize * PAGE;
     for page in bytes[first..].chunks_exact(PAGE).take(usize::from(head.parts)) {
@@ -157,9 +157,9 @@ fn gather(bytes: &[u8], page: u32, head: &Header, payload: &mut Vec<u8>) {
     }
 }
 
-fn judged(bytes: &[u8], frame: SegmentInfo, page: u32) -> PageState {
+fn classify_page(bytes: &[u8], info: SegmentInfo, page: u32) -> PageState {
     let at = page as usize * PAGE;
-    classify(&bytes[at..at + PAGE], frame.log, frame.segment, page)
+    classify(&bytes[at..at + PAGE], info.log, info.segment, page)
 }
 
 #[cfg(test)]
@@ -169,7 +169,7 @@ mod tests {
 
     const FRAME: SegmentInfo = SegmentInfo { log: 5, segment: 7, newest: true };
 
-    /// A page of `(write_group, part, parts)` at its place; `None` = never written.
+    /// The `(write_group, part, parts)` of a correctly placed page, or `None` for a page that was never written.
     type Written = Option<(u64, u16, u16)>;
 
     fn segment(pages: &[Written]) -> Vec<u8> {
@@ -203,7 +203,7 @@ mod tests {
     const A: Written = Some((30, 1, 1));
 
     #[test]
-    fn torn_is_only_what_one_unfinished_unit_explains() {
+    fn one_incomplete_last_write_group_counts_as_torn() {
         assert_eq!(end(&[]), Ok(End::Open { page: 0 }));
         assert_eq!(end(&[A]), Ok(End::Open { page: 1 }));
         assert_eq!(end(&[A, Some((31, 1, 2)), Some((31, 2, 2))]), Ok(End::Open { page: 3 }));
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn all_else_is_damage() {
+    fn misplaced_pages_count_as_damage() {
         let order = |pages: &[Written]| matches!(end(pages), Err(DamageKind::Order(_)));
         assert!(order(&[A, Some((30, 1, 2))]), "of a unit that was before");
         assert!(order(&[A, None, Some((30, 1, 1))]), "the same, behind a hole");
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_that_is_not_the_newest_ends_in_a_seal() {
+    fn an_older_segment_without_an_end_marker_is_damaged() {
         let older = SegmentInfo { newest: false, ..FRAME };
         for pages in [&[A][..], &[A, Some((31, 1, 2))]] {
             let stop = scan(&segment(pages), older, 30, |_| Ok(())).unwrap_err();

@@ -18,7 +18,7 @@ pub(super) fn number(name: &str) -> Option<u64> {
     name.strip_suffix(SUFFIX)?.parse().ok()
 }
 
-/// A dead segment's file, kept to be written again. Whatever it holds, it is zeroed before that.
+/// Returns the file name of a spare segment. Its content does not matter, because it is zeroed before use.
 pub(super) fn spare_name(segment: u64) -> String {
     format!("{SPARE}{segment:016}")
 }
@@ -31,11 +31,11 @@ pub(super) fn is_spare(name: &str) -> bool {
 pub(super) struct Loaded {
     pub file: Box<dyn File>,
     pub bytes: Vec<u8>,
-    /// The file is too short; the bytes it lacks are zero here.
+    /// Set if the file is too short. The missing bytes are zero in `bytes`.
     pub short: Option<DamageKind>,
 }
 
-/// Opens a segment and reads all of it; `None` if there is no such file.
+/// Opens a segment and reads all of it. Returns `None` if the file does not exist.
 pub(super) fn load(disk: &dyn Disk, segment: u64, pages: u32) -> Result<Option<Loaded>, OpenError> {
     let failed = || io_error("read a segment");
     let file = match disk.open(&name(segment)) {

@@ -22,7 +22,7 @@ pub(super) fn put(out: &mut PageBuffer, mut number: u64) {
     out.put(&bytes[..len]);
 }
 
-/// What is left to read.
+/// The bytes that have not been read yet.
 pub(super) struct Cursor<'a>(pub &'a [u8]);
 
 impl<'a> Cursor<'a> {
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_come_back() {
+    fn varints_survive_encoding_and_decoding() {
         for number in [0, 1, 127, 128, 300, u64::from(u32::MAX), u64::MAX - 1, u64::MAX] {
             let mut out = PageBuffer::default();
             put(&mut out, number);

@@ -16,7 +16,8 @@ use std::io;
 use std::sync::Arc;
 use wire::ids::{Index, ReplicaId};
 
-/// The log of a node, open for appending. One owner, one thread; no call returns before its work is durable.
+/// A node's log, open for appending. It has one owner and is used from one thread. No call returns before its work is
+/// durable.
 #[derive(Debug)]
 pub struct Log {
     pub(super) disk: Arc<dyn Disk>,
@@ -44,14 +45,14 @@ pub(super) struct Tail {
 }
 
 impl Log {
-    /// Makes one batch durable: one write, one fsync. On an error the caller must not go on, except after
-    /// [`LogError::Full`] while the log [is not dead](Log::is_dead), when nothing was written.
+    /// Makes one batch durable with one write and one fsync. After an error the caller must stop. The exception is
+    /// [`LogError::Full`] while the log [is not dead](Log::is_dead), because then nothing was written.
     pub fn append(&mut self, batch: &LogBatch) -> Result<(), LogError> {
         self.append_all(std::slice::from_ref(batch))
     }
 
-    /// Makes a whole drained queue durable with one write and one fsync: all of it or nothing, as long as it fits into
-    /// [`Log::batch_bytes_max`]; beyond that, in several steps in order, each batch whole in one of them.
+    /// Makes several batches durable. If together they fit into [`Log::batch_bytes_max`], they are written atomically
+    /// with one write and one fsync. Otherwise they are written in order in several steps, and no batch is split.
     pub fn append_all(&mut self, batches: &[LogBatch]) -> Result<(), LogError> {
         self.alive()?;
         self.prepare_spare()?;
@@ -64,9 +65,9 @@ impl Log {
                 bytes += batch.appends.iter().map(record::upper_bound).sum::<usize>();
                 bytes <= max
             });
-            // One that may be too large goes alone; whether it is, shows when it is encoded.
+            // A batch that may be too large is written alone. Its real size is known only after it is encoded.
             let (write_group, later) = rest.split_at(fits.count().max(1));
-            let done = self.append_unit(write_group);
+            let done = self.append_batches(write_group);
             if written && done.is_err() {
                 // Part of the call is durable, so the caller must not treat the error as if nothing was written.
                 self.dead.get_or_insert("finish a call of several steps");
@@ -78,7 +79,7 @@ impl Log {
         Ok(())
     }
 
-    fn append_unit(&mut self, batches: &[LogBatch]) -> Result<(), LogError> {
+    fn append_batches(&mut self, batches: &[LogBatch]) -> Result<(), LogError> {
         let appends = || batches.iter().flat_map(|batch| &batch.appends);
         if appends().next().is_none() {
             return Ok(());
@@ -99,7 +100,7 @@ impl Log {
         self.counters.entries += entries;
         self.counters.units += 1;
         self.counters.batches += batches.len() as u64;
-        if appends().any(frees) {
+        if appends().any(may_free_segment) {
             self.free_dead_segments()?;
         }
         Ok(())
@@ -120,10 +121,10 @@ impl Log {
         self.append_write_group(WriteGroupKind::Idle)
     }
 
-    /// A batch may take so many bytes (its entries' data and context, and up to 32 bytes for each): what one segment
-    /// holds beside its checkpoint and its end marker.
+    /// Returns the size limit of a batch, which is what one segment holds besides its checkpoint and its end marker. A
+    /// batch's size is its entries' data and context, plus up to 32 bytes for each entry.
     pub fn batch_bytes_max(&self) -> usize {
-        // The checkpoint at its largest expected: 64 bytes a replica, and a page.
+        // The largest expected checkpoint takes 64 bytes for each replica, plus one page.
         let checkpoint = self.ledger.replicas.len() * 64 / PAYLOAD_MAX + 1;
         (self.manifest.now.segment_pages as usize).saturating_sub(checkpoint + 1) * PAYLOAD_MAX
     }
@@ -132,22 +133,23 @@ impl Log {
         Counters { syncs: self.counters.syncs + self.manifest.syncs, ..self.counters }
     }
 
-    /// After a failed write or fsync: every later call is an error, the process must end and open the log again.
+    /// Returns whether a write or an fsync has failed. Every later call then fails, so the process must restart and
+    /// open the log again.
     pub fn is_dead(&self) -> bool {
         self.dead.is_some()
     }
 
-    /// Every cut this log has seen, oldest first (the newest 32).
+    /// Returns the log's newest 32 cuts, oldest first.
     pub fn marks(&self) -> &[CutRecord] {
         &self.manifest.now.marks
     }
 
-    /// Up to where a replica's log goes, if it has one.
+    /// Returns the last index of a replica's log, if it has a log.
     pub fn last(&self, replica: ReplicaId) -> Option<Index> {
         self.ledger.replicas.get(&replica).map(ReplicaLog::last)
     }
 
-    /// The first and the last segment there is.
+    /// Returns the numbers of the segments in use.
     pub fn segments(&self) -> std::ops::RangeInclusive<u64> {
         self.manifest.now.first..=self.manifest.now.last
     }
@@ -159,7 +161,7 @@ impl Log {
         }
     }
 
-    /// For errors after which nobody knows what is on disk.
+    /// Marks the log as dead if `result` is an error. Use it for errors that leave the state of the disk unknown.
     pub(super) fn fatal<T>(&mut self, doing: &'static str, result: io::Result<T>) -> Result<T, LogError> {
         result.map_err(|source| {
             self.dead = Some(doing);
@@ -167,7 +169,7 @@ impl Log {
         })
     }
 
-    /// Writes the write group in the buffer after the tail, durably. There is room: [`Log::make_room`].
+    /// Durably writes the buffer as a write group after the tail. The caller must have called [`Log::make_room`].
     pub(super) fn append_write_group(&mut self, kind: WriteGroupKind) -> Result<(), LogError> {
         let address = Address {
             kind,
@@ -196,15 +198,15 @@ impl Log {
     }
 }
 
-/// Whether the next write group goes where the last one did.
+/// Whether the next write group goes to the same segment as the last one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WriteTarget {
     InSameSegment,
     InNewSegment,
 }
 
-/// Whether an append may have left a segment with nothing live.
-fn frees(append: &ReplicaAppend) -> bool {
+/// Returns whether an append may have left a segment without live entries.
+fn may_free_segment(append: &ReplicaAppend) -> bool {
     append.purge.is_some() || append.reset.is_some() || append.destroy
 }
 

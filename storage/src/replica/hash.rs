@@ -6,9 +6,9 @@ use std::ops::ControlFlow;
 use wire::ids::{Index, Term};
 use xxhash_rust::xxh3::Xxh3;
 
-/// What all replicas of a group must agree on at one index.
+/// A summary of the state that all replicas of a group must agree on at one index.
 ///
-/// The membership is left out: it is agreed on as well, but its encoding keeps no order.
+/// It leaves out the membership. The replicas agree on that too, but its encoding has no fixed order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StateHash {
     pub index: Index,
@@ -33,7 +33,7 @@ pub(super) fn of(rows: &Rows<'_>) -> Result<StateHash, Error> {
     Ok(StateHash { index: state.applied, term: state.applied_term, rows: running.rows, hash: running.hash() })
 }
 
-/// The hash of rows seen so far, in their order.
+/// An incremental, order-dependent hash of rows.
 #[derive(Default)]
 pub struct RowHasher {
     hash: Xxh3,

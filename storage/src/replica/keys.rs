@@ -7,7 +7,7 @@ use wire::ids::ReplicaId;
 
 const STATE: u8 = 1;
 const ROWS: u8 = 2;
-/// Tag, replica, generation.
+/// The length of a row key's prefix: the tag, the replica id and the generation.
 pub const ROWS_PREFIX: usize = 1 + 8 + 4;
 
 /// The key of a replica's state row.
@@ -23,12 +23,12 @@ pub fn replica_of_state(key: &[u8]) -> Option<ReplicaId> {
     Some(ReplicaId(u64::from_be_bytes(id.try_into().ok()?)))
 }
 
-/// Holds every replica's state row.
+/// Returns the range that holds every replica's state row.
 pub fn states() -> Range<[u8; 1]> {
     [STATE]..[STATE + 1]
 }
 
-/// What every row key of this generation begins with.
+/// Returns the prefix of every row key of this generation.
 pub fn rows_prefix(replica: ReplicaId, generation: Generation) -> [u8; ROWS_PREFIX] {
     let mut prefix = [ROWS; ROWS_PREFIX];
     prefix[1..9].copy_from_slice(&replica.0.to_be_bytes());
@@ -36,30 +36,30 @@ pub fn rows_prefix(replica: ReplicaId, generation: Generation) -> [u8; ROWS_PREF
     prefix
 }
 
-/// Holds exactly the rows of one generation.
+/// Returns the range that holds exactly the rows of one generation.
 pub fn rows(replica: ReplicaId, generation: Generation) -> Range<Bytes> {
     let prefix = rows_prefix(replica, generation);
     Bytes::copy_from_slice(&prefix)..end_of(&prefix)
 }
 
-/// Holds exactly the rows of all generations below this one.
+/// Returns the range that holds exactly the rows of all generations before this one.
 pub fn rows_before(replica: ReplicaId, generation: Generation) -> Range<Bytes> {
     let (from, to) = (rows_prefix(replica, Generation(0)), rows_prefix(replica, generation));
     Bytes::copy_from_slice(&from)..Bytes::copy_from_slice(&to)
 }
 
-/// Holds exactly the rows of all generations above this one.
+/// Returns the range that holds exactly the rows of all generations after this one.
 pub fn rows_after(replica: ReplicaId, generation: Generation) -> Range<Bytes> {
     rows(replica, generation).end..all_rows(replica).end
 }
 
-/// Holds exactly the rows of one replica, whatever their generation.
+/// Returns the range that holds exactly the rows of one replica, in all generations.
 pub fn all_rows(replica: ReplicaId) -> Range<Bytes> {
     let prefix = rows_prefix(replica, Generation(0));
     Bytes::copy_from_slice(&prefix)..end_of(&prefix[..9])
 }
 
-/// A row's place in the engine.
+/// Returns a row's full key in the engine.
 pub fn row(prefix: &[u8; ROWS_PREFIX], key: &[u8]) -> Bytes {
     let mut absolute = BytesMut::with_capacity(ROWS_PREFIX + key.len());
     absolute.put_slice(prefix);

@@ -24,12 +24,12 @@ pub fn live(state: &ReplicaState) -> Bytes {
     row.freeze()
 }
 
-/// The state row of a replica that was here and never comes back.
+/// The state row of a replica that was permanently destroyed.
 pub fn destroyed() -> Bytes {
     Bytes::from_static(&[VERSION, DESTROYED])
 }
 
-/// The state in a row; `None` for a destroyed replica.
+/// Decodes a state row. Returns `None` for a destroyed replica.
 pub fn state(replica: ReplicaId, row: Bytes) -> Result<Option<ReplicaState>, Error> {
     let mut reader = Reader::new(row, || format!("the state row of replica {replica}"), VERSION)?;
     match reader.u8()? {
@@ -44,14 +44,14 @@ pub fn state(replica: ReplicaId, row: Bytes) -> Result<Option<ReplicaState>, Err
     }
 }
 
-/// Takes a layout apart, field by field; running out of bytes is an error, never a panic.
+/// Reads a binary layout field by field. Running out of bytes is an error, never a panic.
 pub struct Reader<W> {
     bytes: Bytes,
     what: W,
 }
 
 impl<W: Fn() -> String> Reader<W> {
-    /// Reads the version byte first; `what` names the thing in errors.
+    /// Creates a reader and checks the version byte. `what` describes the data in error messages.
     pub fn new(bytes: Bytes, what: W, known: u8) -> Result<Reader<W>, Error> {
         let mut reader = Reader { bytes, what };
         match reader.u8()? {

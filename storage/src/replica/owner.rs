@@ -37,7 +37,8 @@ pub fn claim(engine: &dyn Engine, cluster: ClusterId, node: NodeId, new: bool) -
             value.put_u64(node.0);
             let put = Op::Put { key: Bytes::from_static(KEY), value: value.freeze() };
             engine.write(Batch { ops: vec![put] }).map_err(Error::from)?;
-            // A node that joins has nothing else to write for a while, and its directory is complete from now on.
+            // Flush now, because a joining node has nothing else to write for a while, and its directory counts as
+            // complete from here on.
             Ok(engine.flush().map_err(Error::from)?)
         }
     }
@@ -58,7 +59,7 @@ mod tests {
     use crate::state::Memory;
 
     #[test]
-    fn a_state_has_one_owner_for_good() {
+    fn the_owner_of_a_state_never_changes() {
         let (own, other) = (ClusterId([7; 16]), ClusterId([8; 16]));
         let engine = Memory::new();
         assert_eq!(claim(&engine, own, NodeId(1), false), Err(OwnerError::Nobodys));

@@ -12,17 +12,17 @@ use wire::ids::{Index, ReplicaId, Term};
 pub struct Applied {
     pub index: Index,
     pub term: Term,
-    /// The membership after `index`, if anything up to it changed it.
+    /// The membership after `index`, if any of the applied entries changed it.
     pub conf_state: Option<Bytes>,
 }
 
-/// Gathers entries of any number of replicas over one engine; nothing is visible before [`Round::write`].
+/// Collects the applied entries of any number of replicas in one engine. Nothing is visible before [`Round::write`].
 ///
-/// One round at a time: whoever applies for a node owns all of its replicas' writes.
+/// There must be only one round at a time, because the node's applier owns the writes of all its replicas.
 #[derive(Default)]
 pub struct Round {
     ops: Vec<Op>,
-    /// In replica order, so that equal rounds are equal batches.
+    /// The state of each replica after the round. It is sorted by replica, so that equal rounds give equal batches.
     ends: BTreeMap<ReplicaId, (ReplicaStore, ReplicaState)>,
 }
 
@@ -31,12 +31,12 @@ impl Round {
         Round::default()
     }
 
-    /// Nothing to write yet.
+    /// Returns whether there is nothing to write yet.
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()
     }
 
-    /// Bytes of keys and values gathered, for a bound on the round.
+    /// Returns the size of the collected keys and values, so that the caller can limit a round.
     pub fn bytes(&self) -> usize {
         let size = |op: &Op| match op {
             Op::Put { key, value } => key.len() + value.len(),
@@ -46,11 +46,11 @@ impl Round {
         self.ops.iter().map(size).sum()
     }
 
-    /// Adds what the entries up to `applied` do to the replica's rows. Keys are the replica's own row keys.
+    /// Adds the row changes of the entries up to `applied`. The keys are the replica's own row keys.
     ///
     /// # Panics
-    /// If the replica is already there, was destroyed, or lies in another engine than the others: the applier's own
-    /// order is broken, and what it would write cannot be trusted.
+    /// If the replica has already applied that index, was destroyed, or is in another engine than the round's other
+    /// replicas. The applier's ordering is then broken, and its writes cannot be trusted.
     pub fn apply(&mut self, store: &ReplicaStore, applied: Applied, ops: impl IntoIterator<Item = Op>) {
         if let Some((first, _)) = self.ends.values().next() {
             assert!(Arc::ptr_eq(first.engine(), store.engine()), "a round is one batch of one engine");
@@ -74,10 +74,10 @@ impl Round {
         }));
     }
 
-    /// Writes rows and state rows in one batch, visible at once, durable with a later flush.
+    /// Writes the rows and state rows in one batch, which is visible at once and durable after a later flush.
     ///
-    /// After an error nothing of the round is applied and every replica is where it was: unless the error is fatal, the
-    /// same entries may be applied again.
+    /// After an error, nothing of the round is applied and every replica keeps its previous state. Unless the error is
+    /// fatal, the same entries may be applied again.
     pub fn write(self) -> Result<(), state::Error> {
         let Some((store, _)) = self.ends.values().next() else { return Ok(()) };
         let engine = store.engine().clone();

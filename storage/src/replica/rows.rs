@@ -7,7 +7,7 @@ use bytes::Bytes;
 use std::ops::{ControlFlow, Range};
 use wire::ids::ReplicaId;
 
-/// A [`View`] whose keys are the replica's own row keys, with the state those rows are in.
+/// A [`View`] whose keys are the replica's own row keys, together with the replica's state in that view.
 pub struct Rows<'a> {
     view: &'a dyn View,
     prefix: [u8; ROWS_PREFIX],
@@ -26,7 +26,7 @@ impl<'a> Rows<'a> {
         self.replica
     }
 
-    /// How far these rows are.
+    /// Returns the applied position, membership and generation of these rows.
     pub fn state(&self) -> &ReplicaState {
         &self.state
     }
@@ -42,7 +42,7 @@ impl<'a> Rows<'a> {
         snapshot::write(self, chunk_bytes, from, send)
     }
 
-    /// Hands `row` every row in key order until it breaks off.
+    /// Calls `row` for every row in key order, until it returns `Break`.
     pub fn visit_all(&self, row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>) -> Result<(), state::Error> {
         let all = keys::rows(self.replica, self.state.generation);
         self.visit_absolute(&all.start..&all.end, Order::Ascending, row)

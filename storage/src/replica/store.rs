@@ -9,9 +9,9 @@ use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use wire::ids::ReplicaId;
 
-/// A replica's rows and state over the node's engine. Clones are the same replica.
+/// A handle to a replica's rows and state in the node's engine. Clones refer to the same replica.
 ///
-/// Reads need no lock and go on while anything is written. Writes have one owner, the node's applier.
+/// Reads need no lock and continue during writes. Only the node's applier writes.
 #[derive(Clone)]
 pub struct ReplicaStore {
     shared: Arc<Shared>,
@@ -22,17 +22,17 @@ struct Shared {
     replica: ReplicaId,
     /// A copy of the state row for the applier. Readers take the state from their own view.
     state: Mutex<ReplicaState>,
-    /// Held while stagings write, flip or end, so that none writes into a generation that is over.
+    /// Held while a staging is written, installed or dropped, so that none writes into a superseded generation.
     stagings: Mutex<Stagings>,
 }
 
 struct Stagings {
-    /// The newest generation any staging was given; never less than the current one.
+    /// The newest generation that was assigned to a staging. It is never less than the current one.
     newest: Generation,
     destroyed: bool,
 }
 
-/// The live replicas in this engine, in order of their ids, destroyed ones left out.
+/// Returns the replicas in this engine in order of their ids, without the destroyed ones.
 pub fn replicas(engine: &dyn Engine) -> Result<Vec<(ReplicaId, ReplicaState)>, Error> {
     read(engine, |view| {
         let mut found = Vec::new();
@@ -47,9 +47,10 @@ pub fn replicas(engine: &dyn Engine) -> Result<Vec<(ReplicaId, ReplicaState)>, E
     })
 }
 
-/// Flushes the engine and returns states that are certainly on disk: how far each replica's log may be purged (P18).
+/// Flushes the engine and returns replica states that are certainly on disk. Each replica's log may be purged up to its
+/// state (P18).
 ///
-/// They are those of the moment *before* the flush; what is applied while it runs may or may not be in it.
+/// The states are read *before* the flush, because entries that are applied during it may or may not be flushed.
 pub fn flush(engine: &dyn Engine) -> Result<Vec<(ReplicaId, ReplicaState)>, Error> {
     let states = replicas(engine)?;
     engine.flush()?;
@@ -57,12 +58,12 @@ pub fn flush(engine: &dyn Engine) -> Result<Vec<(ReplicaId, ReplicaState)>, Erro
 }
 
 impl ReplicaStore {
-    /// Makes a replica that has never been anywhere, without rows, where `state` says. On disk when this returns.
+    /// Creates a new replica with the given state and no rows. It is durable when this returns.
     pub fn bootstrap(engine: Arc<dyn Engine>, replica: ReplicaId, state: ReplicaState) -> Result<ReplicaStore, Error> {
         if read(&*engine, |view| Ok(view.get(&keys::state(replica))?))?.is_some() {
             return Err(Error::Used(replica));
         }
-        // Rows without a state row cannot be; should a bug leave some, they are not this replica's.
+        // There should be no rows without a state row. If a bug left some, they do not belong to this replica.
         let all = keys::all_rows(replica);
         engine.write(Batch {
             ops: vec![Op::DeleteRange { from: all.start, to: all.end }, put_state(replica, layout::live(&state))],
@@ -71,16 +72,18 @@ impl ReplicaStore {
         Ok(ReplicaStore::new(engine, replica, state))
     }
 
-    /// The replica as the last run left it, its leftovers swept; `None` if it never was here or was destroyed.
+    /// Opens an existing replica and deletes its unfinished stagings. Returns `None` if the replica never existed on
+    /// this node or was destroyed.
     pub fn open(engine: Arc<dyn Engine>, replica: ReplicaId) -> Result<Option<ReplicaStore>, Error> {
         let row = read(&*engine, |view| Ok(view.get(&keys::state(replica))?))?;
         let Some(state) = row.map(|row| layout::state(replica, row)).transpose()?.flatten() else { return Ok(None) };
         let store = ReplicaStore::new(engine, replica, state);
-        store.sweep()?;
+        store.delete_other_generations()?;
         Ok(Some(store))
     }
 
-    /// Was this id here and destroyed? Tells a destroyed replica from one whose state is lost.
+    /// Returns whether the replica was destroyed on this node. This distinguishes it from a replica whose state is
+    /// lost.
     pub fn is_destroyed(engine: &dyn Engine, replica: ReplicaId) -> Result<bool, Error> {
         let row = read(engine, |view| Ok(view.get(&keys::state(replica))?))?;
         Ok(row.map(|row| layout::state(replica, row)).transpose()?.is_some_and(|state| state.is_none()))
@@ -113,7 +116,7 @@ impl ReplicaStore {
         read(&*self.shared.engine, |view| read_view(&Rows::new(view, self.shared.replica)?))
     }
 
-    /// Rows and position, in one number: equal on every replica at the same index.
+    /// Returns a hash of the rows, with the applied position. It is equal on every replica at the same index.
     pub fn hash(&self) -> Result<StateHash, Error> {
         self.view(hash::of)
     }
@@ -125,35 +128,36 @@ impl ReplicaStore {
         self.view(|rows| snapshot::write(rows, chunk_bytes, 0, send))
     }
 
-    /// About what its rows take, as [`Engine::bytes_in`] has it.
+    /// Returns the approximate size of the replica's rows, as [`Engine::bytes_in`] estimates it.
     pub fn bytes(&self) -> u64 {
         let rows = keys::rows(self.replica(), self.state().generation);
         self.shared.engine.bytes_in(&rows.start..&rows.end)
     }
 
-    /// Begins to install a snapshot: into a generation of its own, while this one goes on answering and applying.
+    /// Starts receiving a snapshot into a new generation. The current generation continues to serve reads and apply
+    /// entries.
     pub fn stage(&self) -> Result<Staging, Error> {
         let mut stagings = self.stagings()?;
         stagings.newest.0 = stagings.newest.0.checked_add(1).expect("less than four billion snapshots of one replica");
         Ok(Staging::new(self.clone(), stagings.newest))
     }
 
-    /// Writes rows of a staging, unless its generation is over.
+    /// Writes rows of a staging, unless its generation has been superseded.
     pub(super) fn write_staged(&self, generation: Generation, ops: Vec<Op>) -> Result<(), Error> {
         let _held = self.stagings()?;
-        self.ahead(generation)?;
+        self.require_newer(generation)?;
         Ok(self.shared.engine.write(Batch { ops })?)
     }
 
-    /// Deletes the rows of a staging that is not wanted any more.
+    /// Deletes the rows of an abandoned staging.
     pub(super) fn drop_staged(&self, generation: Generation) -> Result<(), Error> {
         let _held = self.stagings()?;
-        self.ahead(generation)?;
+        self.require_newer(generation)?;
         let rows = keys::rows(self.replica(), generation);
         Ok(self.shared.engine.write(Batch { ops: vec![Op::DeleteRange { from: rows.start, to: rows.end }] })?)
     }
 
-    /// Gives up a snapshot that was staged whole.
+    /// Discards a completely staged snapshot.
     pub fn abandon(&self, staged: Staged) -> Result<(), Error> {
         assert_eq!(staged.replica(), self.replica(), "staged by this replica");
         self.drop_staged(staged.state().generation)
@@ -168,7 +172,7 @@ impl ReplicaStore {
         assert_eq!(staged.replica(), self.replica(), "staged by this replica");
         let state = staged.state();
         let held = self.stagings()?;
-        self.ahead(state.generation)?;
+        self.require_newer(state.generation)?;
         let current = self.state();
         if state.applied <= current.applied {
             return Err(Error::Behind { snapshot: state.applied, applied: current.applied });
@@ -183,8 +187,8 @@ impl ReplicaStore {
         Ok(state)
     }
 
-    /// Forgets the replica for good: its rows go, its id stays taken. On disk when this returns; other handles are
-    /// dead.
+    /// Permanently destroys the replica. Its rows are deleted, and its id stays reserved. This is durable when it
+    /// returns, and other handles stop working.
     pub fn destroy(self) -> Result<(), Error> {
         let mut stagings = self.stagings()?;
         let all = keys::all_rows(self.replica());
@@ -205,19 +209,19 @@ impl ReplicaStore {
         if stagings.destroyed { Err(Error::Gone(self.replica())) } else { Ok(stagings) }
     }
 
-    /// A staging's generation is over once a newer one is the replica's state.
-    fn ahead(&self, staged: Generation) -> Result<(), Error> {
+    /// Fails unless the staged generation is newer than the current one.
+    fn require_newer(&self, staged: Generation) -> Result<(), Error> {
         let current = self.state().generation;
         if staged > current { Ok(()) } else { Err(Error::Superseded { staged, current }) }
     }
 
-    /// Deletes what a crash left of generations that are not the current one: stagings that did not end.
-    fn sweep(&self) -> Result<(), Error> {
+    /// Deletes the rows of all generations but the current one. A crash leaves such rows when it interrupts a staging.
+    fn delete_other_generations(&self) -> Result<(), Error> {
         let generation = self.state().generation;
         let others = [keys::rows_before(self.replica(), generation), keys::rows_after(self.replica(), generation)];
         let mut ops = Vec::new();
         for range in others {
-            // Looked for first: a range delete costs every later read a little.
+            // Check for rows first, because a range delete makes every later read a little slower.
             let first =
                 read(self.engine().as_ref(), |view| Ok(view.scan(&range.start..&range.end, Order::Ascending, 1)?))?;
             if !first.is_empty() {
@@ -244,7 +248,7 @@ fn put_state(replica: ReplicaId, row: Bytes) -> Op {
     Op::Put { key: Bytes::copy_from_slice(&keys::state(replica)), value: row }
 }
 
-/// The answer of `read_view` on one view of the engine.
+/// Runs `read_view` on one view of the engine and returns its result.
 fn read<T>(engine: &dyn Engine, read_view: impl FnOnce(&dyn View) -> Result<T, Error>) -> Result<T, Error> {
     let (mut read_view, mut answer) = (Some(read_view), None);
     engine.view(&mut |view| answer = read_view.take().map(|read_view| read_view(view)));

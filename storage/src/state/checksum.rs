@@ -22,7 +22,7 @@ pub fn append_with_checksum(key: &[u8], value: &[u8], stored: &mut Vec<u8>) {
     stored.extend_from_slice(&sum(key, value).to_be_bytes());
 }
 
-/// The value that was stored under `key`.
+/// Verifies the checksum and returns the value that was stored under `key`.
 pub fn open(key: &[u8], mut stored: Bytes) -> Result<Bytes, Error> {
     let damaged = || Error::Damaged { key: key.escape_ascii().to_string() };
     let len = stored.len().checked_sub(LEN).ok_or_else(damaged)?;
@@ -35,14 +35,14 @@ pub fn open(key: &[u8], mut stored: Bytes) -> Result<Bytes, Error> {
 
 fn sum(key: &[u8], value: &[u8]) -> u32 {
     let mut sum = crc32fast::Hasher::new();
-    // The length keeps (key, value) apart from the same bytes split elsewhere.
+    // The key's length distinguishes this key and value from the same bytes split at another point.
     sum.update(&(key.len() as u64).to_be_bytes());
     sum.update(key);
     sum.update(value);
     sum.finalize()
 }
 
-/// A view of stored rows, read as the values they were made from.
+/// A view that verifies and strips the checksum of each stored row.
 pub struct Checked<V>(pub V);
 
 impl<V: View> View for Checked<V> {

@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// With more batches than this unflushed, the oldest reach the disk by themselves, as RocksDB's full memtables do.
+/// With more unflushed batches than this, the oldest become durable without a flush, as RocksDB's full memtables do.
 const UNFLUSHED_MAX: usize = 4096;
 
 /// A state engine in memory. Views are O(1).
@@ -26,9 +26,9 @@ pub struct Memory {
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// What a crash leaves at least.
+    /// The rows that survive any crash.
     flushed: Rows,
-    /// What each batch since made of it: a crash may leave any of these instead.
+    /// The rows after each unflushed batch. A crash may leave any of these versions instead.
     since: VecDeque<Rows>,
     faults: Vec<(u64, Fault)>,
     full: bool,
@@ -41,9 +41,9 @@ struct Inner {
 pub enum Fault {
     /// The write fails, nothing of it is applied, and the engine is dead from then on.
     Write,
-    /// The flush fails, and the engine is dead from then on; what is on disk stays a prefix.
+    /// The flush fails, and the engine is dead from then on. The durable rows remain a prefix of the batches.
     Flush,
-    /// From that write or flush on all of them find the disk full, until [`Memory::free`].
+    /// This and all later writes and flushes fail with a full disk, until [`Memory::free`] is called.
     Full,
 }
 
@@ -52,12 +52,12 @@ impl Memory {
         Memory::default()
     }
 
-    /// The engine as a restart finds it if the crash comes now and takes all it may: only what was flushed is there.
+    /// Returns the engine as a restart finds it after the worst possible crash, which keeps only the flushed batches.
     pub fn crash(&self) -> Memory {
         self.crash_keeping(0)
     }
 
-    /// The same after a kinder crash, which kept the first `batches` unflushed batches as well.
+    /// Works like [`Memory::crash`], but also keeps the first `batches` unflushed batches.
     pub fn crash_keeping(&self, batches: usize) -> Memory {
         let inner = self.inner();
         let rows = match batches.min(inner.since.len()) {
@@ -67,18 +67,19 @@ impl Memory {
         Memory { inner: Mutex::new(Inner { flushed: rows.clone(), ..Inner::default() }) }
     }
 
-    /// A crash that keeps what `choice`, any number from a seed, says: all prefixes are equally likely.
+    /// Simulates a crash in which `choice`, any random number, selects the batches that survive. All prefixes are
+    /// equally likely.
     pub fn crash_by(&self, choice: u64) -> Memory {
         let prefixes = self.unflushed() as u64 + 1;
         self.crash_keeping((choice % prefixes) as usize)
     }
 
-    /// How many batches a crash may take.
+    /// Returns the number of batches that a crash may lose.
     pub fn unflushed(&self) -> usize {
         self.inner().since.len()
     }
 
-    /// Lets `after` more writes or flushes (whichever the fault is about) pass, then strikes.
+    /// Injects a fault after `after` more operations of the kind that it affects (writes, flushes or both).
     pub fn inject(&self, fault: Fault, after: u64) {
         self.inner().faults.push((after, fault));
     }
@@ -88,29 +89,29 @@ impl Memory {
         self.inner().full = false;
     }
 
-    /// Flips a bit of a stored row, on disk and in memory: row and bit are taken from `choice`, any number from a seed.
-    /// Returns the row's key; `None` if there is no row.
+    /// Flips a bit of a stored row, both on disk and in memory. `choice`, any random number, selects the row and the
+    /// bit. Returns the row's key, or `None` if there are no rows.
     pub fn flip(&self, choice: u64) -> Option<bytes::Bytes> {
         let mut inner = self.inner();
-        let key = inner.now().nth_key(choice & 0xffff_ffff)?;
+        let key = inner.current().nth_key(choice & 0xffff_ffff)?;
         inner.flip(&key, choice >> 32);
         Some(key)
     }
 
-    /// Flips a bit of the row under `key`; false if there is none.
+    /// Flips a bit of the row under `key`. Returns false if there is no such row.
     pub fn flip_row(&self, key: &[u8], bit: u64) -> bool {
         self.inner().flip(key, bit)
     }
 
-    /// From now on `key` reads what is stored under `other`; false unless both are there.
+    /// Makes reads of `key` return what is stored under `other`. Returns false unless both rows exist.
     pub fn misdirect(&self, key: &[u8], other: &[u8]) -> bool {
         let mut inner = self.inner();
-        let Some(wrong) = inner.now().get(other) else { return false };
+        let Some(wrong) = inner.current().get(other) else { return false };
         inner.damage(key, &|_| wrong.clone())
     }
 
     fn inner(&self) -> MutexGuard<'_, Inner> {
-        // Every change is made on a copy and put in place whole, so a panic elsewhere leaves nothing half done.
+        // Every change is made on a copy that then replaces the original, so a panic leaves nothing half done.
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -118,8 +119,8 @@ impl Memory {
 impl Engine for Memory {
     fn write(&self, batch: Batch) -> Result<(), Error> {
         let mut inner = self.inner();
-        inner.ready(Fault::Write)?;
-        let mut rows = inner.now().clone();
+        inner.check_faults(Fault::Write)?;
+        let mut rows = inner.current().clone();
         for op in batch.ops {
             match op {
                 Op::Put { key, value } => rows.put(key.clone(), checksum::with_checksum(&key, &value)),
@@ -137,13 +138,13 @@ impl Engine for Memory {
     }
 
     fn view(&self, read: &mut dyn FnMut(&dyn View)) {
-        let rows = self.inner().now().clone();
+        let rows = self.inner().current().clone();
         read(&Checked(rows));
     }
 
     fn flush(&self) -> Result<(), Error> {
         let mut inner = self.inner();
-        inner.ready(Fault::Flush)?;
+        inner.check_faults(Fault::Flush)?;
         if let Some(rows) = inner.since.pop_back() {
             inner.flushed = rows;
             inner.since.clear();
@@ -153,27 +154,27 @@ impl Engine for Memory {
 
     fn stats(&self) -> Stats {
         let inner = self.inner();
-        let (rows, live_bytes) = inner.now().size();
+        let (rows, live_bytes) = inner.current().size();
         let unflushed_bytes = live_bytes.saturating_sub(inner.flushed.size().1);
         Stats { rows, live_bytes, unflushed_bytes, ..Stats::default() }
     }
 
     fn bytes_in(&self, range: Range<&[u8]>) -> u64 {
-        self.inner().now().bytes_in(range)
+        self.inner().current().bytes_in(range)
     }
 }
 
 impl Inner {
-    fn now(&self) -> &Rows {
+    fn current(&self) -> &Rows {
         self.since.back().unwrap_or(&self.flushed)
     }
 
-    /// Whether the disk takes one more operation of this kind.
-    fn ready(&mut self, kind: Fault) -> Result<(), Error> {
+    /// Counts one operation of this kind, and fails if the engine is dead, the disk is full or a fault is due.
+    fn check_faults(&mut self, kind: Fault) -> Result<(), Error> {
         if let Some(error) = &self.dead {
             return Err(error.clone());
         }
-        let mut struck = false;
+        let mut is_hit = false;
         self.faults.retain_mut(|(after, fault)| {
             let concerned = *fault == kind || *fault == Fault::Full;
             match (concerned, *after) {
@@ -183,7 +184,7 @@ impl Inner {
                     false
                 }
                 (true, 0) => {
-                    struck = true;
+                    is_hit = true;
                     false
                 }
                 (true, _) => {
@@ -192,7 +193,7 @@ impl Inner {
                 }
             }
         });
-        if struck {
+        if is_hit {
             let error = Error::Io(format!("injected: the {kind:?} failed"));
             self.dead = Some(error.clone());
             return Err(error);

@@ -19,7 +19,7 @@ mod suite;
 
 pub use memory::{Fault, Memory};
 
-/// Called with each damage that a read meets, from the thread that reads.
+/// A callback that is called, on the reading thread, whenever a read finds damage.
 pub type OnDamage = Box<dyn Fn(&Error) + Send + Sync>;
 
 use bytes::Bytes;
@@ -27,14 +27,14 @@ use std::ops::{ControlFlow, Range};
 
 /// An ordered key-value engine.
 ///
-/// A write is visible at once and atomic, but durable only after a later [`Engine::flush`]: the Raft log in front of it
-/// replays what a crash took (P18). What a crash leaves is always a prefix of the batches written, and at least those
-/// before the last flush.
+/// A write is atomic and visible at once, but durable only after a later [`Engine::flush`]. The Raft log replays what a
+/// crash loses (P18). A crash always leaves a prefix of the written batches, which includes all those before the last
+/// flush.
 pub trait Engine: Send + Sync + 'static {
-    /// Applies the whole batch, in order, or nothing of it.
+    /// Applies the batch atomically, with its operations in order.
     fn write(&self, batch: Batch) -> Result<(), Error>;
 
-    /// Runs `read` on one consistent view: nothing written while it runs is seen (P4).
+    /// Runs `read` on one consistent view, which does not show writes that happen while it runs (P4).
     fn view(&self, read: &mut dyn FnMut(&dyn View));
 
     /// Returns once everything written before the call is on disk.
@@ -49,7 +49,7 @@ pub trait Engine: Send + Sync + 'static {
     /// Returns statistics for admission control and `/status`. It is cheap enough to call several times a second.
     fn stats(&self) -> Stats;
 
-    /// About how many bytes the rows of a range take, without looking at them: what is in no file yet may be left out.
+    /// Estimates the size of the rows in a range without reading them. Rows that are not in a file yet may be left out.
     /// Large values may be counted as if they were spread evenly over all keys.
     fn bytes_in(&self, range: Range<&[u8]>) -> u64;
 
@@ -80,7 +80,7 @@ pub trait Engine: Send + Sync + 'static {
 pub trait View: Sync {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error>;
 
-    /// Up to `limit` rows of `range` in `order`; an empty or inverted range holds none.
+    /// Returns up to `limit` rows of `range` in `order`. An empty or inverted range has no rows.
     fn scan(&self, range: Range<&[u8]>, order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
         let mut rows = Vec::new();
         if limit > 0 {
@@ -108,7 +108,7 @@ pub enum Order {
     Descending,
 }
 
-/// Operations applied in order, together.
+/// Operations that are applied atomically and in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Batch {
     pub ops: Vec<Op>,
@@ -123,42 +123,42 @@ pub enum Op {
     Delete {
         key: Bytes,
     },
-    /// From `from` up to but without `to`; nothing if that is empty or inverted.
+    /// Deletes the keys in `from..to`. An empty or inverted range deletes nothing.
     DeleteRange {
         from: Bytes,
         to: Bytes,
     },
 }
 
-/// Estimates; the memory engine's are exact.
+/// An engine's statistics. They are estimates, except in the memory engine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stats {
     pub rows: u64,
-    /// Bytes on disk (in memory: of keys and values).
+    /// The size on disk. For the memory engine, the size of all keys and values.
     pub live_bytes: u64,
-    /// Written, not yet in files.
+    /// The bytes that were written but are not in files yet.
     pub unflushed_bytes: u64,
-    /// Memory held for reading: block cache and tables' own indexes.
+    /// The memory used for reads, by the block cache and the tables' indexes.
     pub cache_bytes: u64,
     /// Level-0 files that await compaction. A read must search each of them.
     pub level0_files: u64,
     /// Bytes that compaction still has to rewrite.
     pub compaction_backlog_bytes: u64,
-    /// Bytes a second that writes are slowed down to; `None` at full speed.
+    /// The rate in bytes per second to which writes are throttled, or `None` at full speed.
     pub write_rate_limit: Option<u64>,
-    /// Writes wait until compaction has caught up: admission should have refused work long before.
+    /// Whether writes are blocked until compaction catches up. Admission control should reject work long before that.
     pub writes_stopped: bool,
-    /// Snapshots held open (views that run).
+    /// The number of open snapshots, which is the number of views in use.
     pub views: u64,
 }
 
-/// Why the engine could not do it. Every variant but a full disk means: stop the node, do not retry (P18).
+/// An error of the engine. After any error except a full disk, the node must stop instead of retrying (P18).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// One row is not what was written under its key.
+    /// A row differs from what was written under its key.
     #[error("row {key} is damaged: its checksum does not match")]
     Damaged { key: String },
-    /// The engine's own files are damaged: which rows that takes is unknown.
+    /// The engine's own files are damaged, and it is unknown which rows are affected.
     #[error("the state engine's files are damaged ({0})")]
     Corrupt(String),
     /// Nothing of the batch was applied. A retry succeeds within half a minute of disk space being freed.
@@ -169,12 +169,13 @@ pub enum Error {
 }
 
 impl Error {
-    /// The node must end: what is on disk or in memory can no longer be trusted.
+    /// Returns whether the node must stop, because its data on disk or in memory can no longer be trusted.
     pub fn is_fatal(&self) -> bool {
         !matches!(self, Error::Full(_))
     }
 
-    /// Its replicas must never vote again (P17); an I/O error alone says nothing about what is on disk.
+    /// Returns whether data is damaged, in which case the node's replicas must never vote again (P17). An I/O error
+    /// alone says nothing about the data on disk.
     pub fn is_damage(&self) -> bool {
         matches!(self, Error::Damaged { .. } | Error::Corrupt(_))
     }

@@ -4,7 +4,7 @@ use crate::log::*;
 use wire::ids::{ClusterId, NodeId, ReplicaId};
 
 #[test]
-fn what_was_appended_is_there_after_a_crash() {
+fn appended_batches_survive_a_crash() {
     let disk = MemoryDisk::new(1);
     let (mut log, recovered) = open(&disk).unwrap();
     assert!(recovered.created && recovered.replicas.is_empty());
@@ -27,7 +27,7 @@ fn what_was_appended_is_there_after_a_crash() {
 }
 
 #[test]
-fn a_drained_queue_is_one_sync() {
+fn queued_batches_share_one_sync() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     log.append(&add(1, 1, 1, 1, 10)).unwrap();
@@ -41,7 +41,7 @@ fn a_drained_queue_is_one_sync() {
 }
 
 #[test]
-fn what_breaks_a_rule_is_refused_and_leaves_nothing() {
+fn an_invalid_append_is_rejected_and_writes_nothing() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     let begin = ReplicaAppend { reset: Some(at(10, 3)), entries: entries(11, 14, 3, 10), ..of(1) };
@@ -71,7 +71,7 @@ fn what_breaks_a_rule_is_refused_and_leaves_nothing() {
 }
 
 #[test]
-fn a_folder_that_is_not_ours_is_refused_by_name() {
+fn a_missing_locked_or_foreign_log_fails_with_a_specific_error() {
     let disk = MemoryDisk::new(1);
     let open = |options: Options| Log::open(std::sync::Arc::new(disk.clone()), &options).map(|_| ()).unwrap_err();
     assert!(matches!(open(Options::new(CLUSTER, NODE)), OpenError::NoLog));
@@ -90,7 +90,7 @@ fn a_batch_larger_than_a_segment_is_refused() {
     let error = log.append(&add(1, 1, 1, 1, max + 4096)).unwrap_err();
     assert!(matches!(error, LogError::TooLarge { .. }), "{error}");
     log.append(&add(1, 1, 1, 1, max - 200)).unwrap();
-    // More than one segment in one call: several steps, each batch whole.
+    // A call that exceeds one segment is written in several steps, and no batch is split.
     let queue: Vec<LogBatch> = (2..9).map(|index| add(1, index, index, 1, max / 2)).collect();
     log.append_all(&queue).unwrap();
     drop(log);

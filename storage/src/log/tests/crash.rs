@@ -5,8 +5,9 @@ use super::model::*;
 use crate::disk::{CrashMode, FaultRates, MemoryDisk, Rng};
 use crate::log::*;
 
-/// Lives of one node on one disk. `None` = the disk tore a page in the middle, which reads as damage.
-fn lives(seed: u64, fates: &[CrashMode], fault_rates: FaultRates) -> Option<u64> {
+/// Runs one node through a series of crashes on one disk, and returns the number of acknowledged appends. Returns
+/// `None` if the disk tore a page in the middle, which the log reports as damage.
+fn run_with_crashes(seed: u64, crash_modes: &[CrashMode], fault_rates: FaultRates) -> Option<u64> {
     let mut rng = Rng::new(seed);
     let mut disk = MemoryDisk::new(seed ^ 0xd15c);
     // The log may hold the acknowledged batches, with or without the one in flight.
@@ -17,14 +18,14 @@ fn lives(seed: u64, fates: &[CrashMode], fault_rates: FaultRates) -> Option<u64>
             disk.die_at(disk.calls() + 1 + rng.below(60));
         }
         disk.set_fault_rates(if life < 10 { fault_rates } else { FaultRates::default() });
-        let crash_mode = fates[rng.below(fates.len() as u64) as usize];
+        let crash_mode = crash_modes[rng.below(crash_modes.len() as u64) as usize];
         let (mut log, recovered) = match open(&disk) {
             Ok(opened) => opened,
             Err(OpenError::Io { .. }) => {
                 disk = disk.crash(crash_mode);
                 continue;
             }
-            Err(OpenError::Damaged(_)) if fates.contains(&CrashMode::Sectors) => return None,
+            Err(OpenError::Damaged(_)) if crash_modes.contains(&CrashMode::Sectors) => return None,
             Err(error) => panic!("seed {seed}, life {life}: {error}"),
         };
         let found = Model { replicas: recovered.replicas };
@@ -67,9 +68,11 @@ fn lives(seed: u64, fates: &[CrashMode], fault_rates: FaultRates) -> Option<u64>
 }
 
 #[test]
-fn acked_is_kept_and_unacked_is_whole_or_absent() {
+fn acked_batches_survive_and_unacked_ones_are_atomic() {
     let acked: u64 = (0..400)
-        .filter_map(|seed| lives(seed, &[CrashMode::Kept, CrashMode::Lost, CrashMode::Pages], FaultRates::default()))
+        .filter_map(|seed| {
+            run_with_crashes(seed, &[CrashMode::Kept, CrashMode::Lost, CrashMode::Pages], FaultRates::default())
+        })
         .sum();
     assert!(acked > 20_000, "only {acked} appends: the test tests little");
 }
@@ -78,13 +81,14 @@ fn acked_is_kept_and_unacked_is_whole_or_absent() {
 fn a_disk_whose_writes_and_syncs_fail_loses_nothing_acked() {
     let fault_rates = FaultRates { write_fails: 40, sync_fails: 80, ..FaultRates::default() };
     for seed in 1_000..1_300 {
-        lives(seed, &[CrashMode::Kept, CrashMode::Kept, CrashMode::Lost, CrashMode::Pages], fault_rates);
+        run_with_crashes(seed, &[CrashMode::Kept, CrashMode::Kept, CrashMode::Lost, CrashMode::Pages], fault_rates);
     }
 }
 
 #[test]
-fn a_disk_that_tears_sectors_is_told_or_harmless() {
-    let whole =
-        (2_000..2_300).filter(|&seed| lives(seed, &[CrashMode::Sectors], FaultRates::default()).is_some()).count();
+fn torn_sectors_are_reported_as_damage_or_are_harmless() {
+    let whole = (2_000..2_300)
+        .filter(|&seed| run_with_crashes(seed, &[CrashMode::Sectors], FaultRates::default()).is_some())
+        .count();
     assert!(whole > 20, "only {whole} seeds ended without a torn page");
 }

@@ -6,11 +6,11 @@ use crate::disk::{CrashMode, MemoryDisk};
 use crate::log::*;
 use std::sync::Arc;
 
-const FATES: [CrashMode; 3] = [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages];
+const CRASH_MODES: [CrashMode; 3] = [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages];
 
-/// Runs `act` on copies of `image`, the machine stopping at each call of the disk in turn, and hands what is left to
+/// Runs `act` on copies of `image`, stopping the machine at each disk call in turn, and passes each crashed disk to
 /// `then`.
-fn stopped_everywhere(image: &MemoryDisk, act: impl Fn(&MemoryDisk), then: impl Fn(&MemoryDisk, u64)) {
+fn crash_at_every_call(image: &MemoryDisk, act: impl Fn(&MemoryDisk), then: impl Fn(&MemoryDisk, u64)) {
     let calls = {
         let disk = image.copy();
         let before = disk.calls();
@@ -19,7 +19,7 @@ fn stopped_everywhere(image: &MemoryDisk, act: impl Fn(&MemoryDisk), then: impl 
     };
     assert!(calls > 5);
     for stop in 1..=calls {
-        for crash_mode in FATES {
+        for crash_mode in CRASH_MODES {
             let disk = image.copy();
             disk.die_at(disk.calls() + stop);
             act(&disk);
@@ -28,15 +28,15 @@ fn stopped_everywhere(image: &MemoryDisk, act: impl Fn(&MemoryDisk), then: impl 
     }
 }
 
-/// Mutant: in `cut::cut`, call `finish`'s zeroing before the first `manifest.write()`. Then the crash between the two
-/// leaves a clean log without a mark, and the assertion on `marks` here fails.
+/// This test fails if `cut::cut` zeroes the tail before its first `manifest.write()`. A crash between the two would
+/// leave a clean log without a record of the cut, and the assertion on `marks` detects that.
 #[test]
-fn that_a_torn_tail_was_cut_is_never_forgotten() {
+fn the_cut_of_a_torn_tail_is_recorded_despite_any_crash() {
     let aged = aged(11, 150);
-    let (before, after, pages) = aged.one_more(&add(77, 1, 4, 1, 2500));
+    let (before, after, pages) = aged.append_one_more(&add(77, 1, 4, 1, 2500));
     let newest = segment(*aged.segments.end());
     put_page(&before, &newest, pages[1], &page_of(&after, &newest, pages[1]));
-    stopped_everywhere(
+    crash_at_every_call(
         &before,
         |disk| drop(open(disk)),
         |disk, stop| {
@@ -48,11 +48,11 @@ fn that_a_torn_tail_was_cut_is_never_forgotten() {
     );
 }
 
-/// A process killed while it makes the log leaves files that look made and are not durable: the next start makes them
-/// so.
+/// A process that is killed while it creates the log leaves files that look complete but are not durable. The next
+/// start must sync them.
 #[test]
-fn a_log_being_made_is_stopped_anywhere() {
-    stopped_everywhere(
+fn log_creation_survives_a_crash_at_any_call() {
+    crash_at_every_call(
         &MemoryDisk::new(1),
         |disk| drop(open(disk)),
         |disk, stop| {
@@ -69,7 +69,8 @@ fn repair(disk: &MemoryDisk) -> Result<Repaired, OpenError> {
     Log::repair(Arc::new(disk.clone()), &options())
 }
 
-/// After a repair the log is one that was, at some time; replicas whose older entries were gone by then begin empty.
+/// Checks that a repaired log equals one of its earlier states. Replicas whose older entries had been freed restart
+/// empty.
 fn check_repaired(aged: &AgedLog, disk: &MemoryDisk, repaired: Option<&Repaired>) {
     let (mut log, recovered) = open(disk).unwrap();
     assert!(recovered.marks.iter().any(|mark| mark.why == CutReason::Repaired), "what was cut is remembered");
@@ -93,7 +94,7 @@ fn check_repaired(aged: &AgedLog, disk: &MemoryDisk, repaired: Option<&Repaired>
             .map(|(replica, log)| (*replica, log.entries.last().map_or(log.start.index, |entry| entry.index)));
         assert_eq!(repaired.kept, ends.collect());
     }
-    // And it goes on.
+    // The repaired log accepts further appends.
     let mut model = found;
     let mut rng = crate::disk::Rng::new(5);
     for _ in 0..60 {
@@ -121,7 +122,7 @@ const CORRUPTIONS: [(&str, Corruption); 8] = [
 ];
 
 #[test]
-fn repair_cuts_at_the_damage_and_says_so() {
+fn repair_cuts_at_the_damage_and_reports_the_cut() {
     for (what, harm) in CORRUPTIONS {
         for seed in 30..36 {
             let aged = aged(seed, 150);
@@ -138,19 +139,19 @@ fn repair_cuts_at_the_damage_and_says_so() {
 }
 
 #[test]
-fn a_repair_that_is_stopped_anywhere_never_looks_like_a_clean_log() {
+fn an_interrupted_repair_never_looks_like_a_clean_log() {
     for (what, harm) in CORRUPTIONS {
         let aged = aged(31, 150);
         let image = aged.disk.copy();
         harm(&aged, &image);
-        stopped_everywhere(
+        crash_at_every_call(
             &image,
             |disk| drop(repair(disk)),
             |disk, stop| {
                 let decided = !ManifestFile::open(disk).unwrap().is_ok_and(|file| file.now.marks.is_empty());
                 if let Err(error) = open(disk) {
                     assert!(error.damage().is_some(), "{what}, stopped at call {stop}: {error}");
-                    // A cut that was decided is finished by the next start, unless it leaves replicas to be emptied.
+                    // The next start finishes a recorded cut, unless the cut leaves replicas that must be emptied.
                     let emptying = error.to_string().contains("lie in no segment");
                     assert!(!decided || emptying, "{what}, stopped at call {stop}: {error}");
                     repair(disk).unwrap();
@@ -162,7 +163,7 @@ fn a_repair_that_is_stopped_anywhere_never_looks_like_a_clean_log() {
 }
 
 #[test]
-fn nothing_to_repair_changes_nothing() {
+fn repairing_an_intact_log_changes_nothing() {
     let aged = aged(12, 80);
     let disk = aged.disk.copy();
     let repaired = repair(&disk).unwrap();

@@ -7,7 +7,7 @@ use crate::log::*;
 
 const SEED: u64 = 11;
 
-/// What a log says when it is opened.
+/// The result of opening a log.
 #[derive(Debug, PartialEq)]
 enum Verdict {
     Clean,
@@ -15,7 +15,7 @@ enum Verdict {
     Damage,
 }
 
-/// The verdict, and that the log holds just what was acknowledged unless it is damage.
+/// Opens the log and returns the verdict. Unless the log is damaged, it must hold exactly what was acknowledged.
 fn verdict(disk: &MemoryDisk, model: &Model) -> Verdict {
     match open(disk) {
         Ok((_, recovered)) => {
@@ -51,14 +51,15 @@ fn bit(page: u64) -> u64 {
 }
 
 #[test]
-fn killed_and_undamaged() {
+fn an_undamaged_log_opens_clean_after_a_kill() {
     check(Verdict::Clean, |aged, _| assert!(aged.segments.clone().count() >= 3, "{:?}", aged.segments));
 }
 
-/// A batch of three pages after the aged log, with the pages the test picks missing.
+/// Appends a batch of three pages to the aged log, without the pages that `missing` selects, and checks that it counts
+/// as torn.
 fn torn(missing: impl Fn(usize) -> bool) {
     let aged = aged(SEED, 150);
-    let (before, after, pages) = aged.one_more(&add(77, 1, 4, 1, 2500));
+    let (before, after, pages) = aged.append_one_more(&add(77, 1, 4, 1, 2500));
     assert_eq!(pages.len(), 3);
     for (at, &page) in pages.iter().enumerate().filter(|(at, _)| !missing(*at)) {
         assert!(at < 3);
@@ -70,21 +71,21 @@ fn torn(missing: impl Fn(usize) -> bool) {
 }
 
 #[test]
-fn torn_last_page_missing() {
+fn a_batch_without_its_last_page_is_torn() {
     torn(|at| at == 2);
 }
 
 #[test]
-fn torn_first_page_missing() {
+fn a_batch_without_its_first_page_is_torn() {
     torn(|at| at == 0);
 }
 
-/// 20 subsets in the spike; here all of four pages.
+/// Tries every subset of a batch's four pages.
 #[test]
-fn every_subset_of_the_last_batchs_pages_is_judged_right() {
+fn every_subset_of_the_last_batchs_pages_is_classified_correctly() {
     let aged = aged(SEED, 150);
     let work = add(77, 1, 5, 1, 2900);
-    let (before, after, pages) = aged.one_more(&work);
+    let (before, after, pages) = aged.append_one_more(&work);
     assert_eq!(pages.len(), 4);
     for subset in 0..1u32 << pages.len() {
         let disk = before.copy();
@@ -102,7 +103,7 @@ fn every_subset_of_the_last_batchs_pages_is_judged_right() {
 }
 
 #[test]
-fn file_cut_mid_record() {
+fn a_file_truncated_inside_a_record_is_damage() {
     check(Verdict::Damage, |aged, disk| {
         let used = used_pages(disk, &newest(aged)) as usize;
         disk.damage(&newest(aged), |bytes| bytes.truncate(used * 4096 - 1000));
@@ -110,7 +111,7 @@ fn file_cut_mid_record() {
 }
 
 #[test]
-fn one_bit_of_the_last_acked_record() {
+fn a_flipped_bit_in_the_last_acked_record_is_damage() {
     check(Verdict::Damage, |aged, disk| {
         let used = used_pages(disk, &newest(aged));
         disk.flip_bit(&newest(aged), bit(used - 1));
@@ -118,12 +119,12 @@ fn one_bit_of_the_last_acked_record() {
 }
 
 #[test]
-fn one_bit_of_an_old_file() {
+fn a_flipped_bit_in_an_old_segment_is_damage() {
     check(Verdict::Damage, |aged, disk| disk.flip_bit(&oldest(aged), bit(7)));
 }
 
 #[test]
-fn one_bit_of_the_tail_file_with_good_batches_behind() {
+fn a_flipped_bit_before_valid_batches_in_the_newest_segment_is_damage() {
     check(Verdict::Damage, |aged, disk| {
         assert!(used_pages(disk, &newest(aged)) > 3);
         disk.flip_bit(&newest(aged), bit(1));
@@ -131,17 +132,17 @@ fn one_bit_of_the_tail_file_with_good_batches_behind() {
 }
 
 #[test]
-fn zeroed_page_of_an_old_file() {
+fn a_zeroed_page_in_an_old_segment_is_damage() {
     check(Verdict::Damage, |aged, disk| disk.zero_page(&oldest(aged), 7));
 }
 
 #[test]
-fn zeroed_page_of_the_tail_file() {
+fn a_zeroed_page_in_the_newest_segment_is_damage() {
     check(Verdict::Damage, |aged, disk| disk.zero_page(&newest(aged), 1));
 }
 
 #[test]
-fn old_file_cut_short() {
+fn a_truncated_old_segment_is_damage() {
     check(Verdict::Damage, |aged, disk| {
         disk.damage(&oldest(aged), |bytes| bytes.truncate(20_000));
         let error = open(disk).unwrap_err();
@@ -151,7 +152,7 @@ fn old_file_cut_short() {
 }
 
 #[test]
-fn middle_file_deleted() {
+fn a_missing_middle_segment_is_damage() {
     check(Verdict::Damage, |aged, disk| {
         disk.lose_file(&segment(aged.segments.start() + 1));
         assert!(matches!(open(disk), Err(OpenError::MissingFile(_))));
@@ -159,17 +160,17 @@ fn middle_file_deleted() {
 }
 
 #[test]
-fn last_file_deleted() {
+fn a_missing_last_segment_is_damage() {
     check(Verdict::Damage, |aged, disk| disk.lose_file(&newest(aged)));
 }
 
 #[test]
-fn manifest_deleted() {
+fn a_missing_manifest_is_damage() {
     check(Verdict::Damage, |_, disk| disk.lose_file("MANIFEST"));
 }
 
-/// Puts pages of an older segment after the tail, as if the recycled file had never been zeroed. `from` = how many
-/// places after the tail's end they begin.
+/// Puts pages of an older segment after the tail, as if the recycled file had never been zeroed. They begin `from`
+/// pages after the tail's end.
 fn recycle(aged: &AgedLog, disk: &MemoryDisk, from: u64) {
     for page in used_pages(disk, &newest(aged)) + from..16 {
         put_page(disk, &newest(aged), page, &page_of(disk, &oldest(aged), page));
@@ -177,21 +178,21 @@ fn recycle(aged: &AgedLog, disk: &MemoryDisk, from: u64) {
 }
 
 #[test]
-fn recycled_file_with_old_valid_records_killed() {
+fn old_pages_in_a_recycled_file_are_ignored() {
     check(Verdict::Clean, |aged, disk| recycle(aged, disk, 0));
 }
 
 #[test]
-fn recycled_file_with_old_valid_records_torn() {
+fn a_torn_write_is_recognised_in_a_recycled_file() {
     let aged = aged(SEED, 150);
-    let (before, after, pages) = aged.one_more(&add(77, 1, 4, 1, 2500));
+    let (before, after, pages) = aged.append_one_more(&add(77, 1, 4, 1, 2500));
     recycle(&aged, &before, 0);
     put_page(&before, &newest(&aged), pages[1], &page_of(&after, &newest(&aged), pages[1]));
     assert_eq!(verdict(&before, aged.model()), Verdict::Torn);
 }
 
 #[test]
-fn recycled_file_with_old_valid_records_bit() {
+fn a_flipped_bit_in_a_recycled_file_is_damage() {
     check(Verdict::Damage, |aged, disk| {
         let used = used_pages(disk, &newest(aged));
         recycle(aged, disk, 0);
@@ -200,7 +201,7 @@ fn recycled_file_with_old_valid_records_bit() {
 }
 
 #[test]
-fn fsync_fails_once() {
+fn one_failed_fsync_fails_every_later_call() {
     let aged = aged(SEED, 150);
     let disk = aged.disk.copy();
     let (mut log, _) = open(&disk).unwrap();
@@ -219,7 +220,7 @@ fn fsync_fails_once() {
 }
 
 #[test]
-fn a_write_fails_once() {
+fn one_failed_write_stops_the_log_and_loses_nothing_acked() {
     let aged = aged(SEED, 150);
     let disk = aged.disk.copy();
     let (mut log, _) = open(&disk).unwrap();
@@ -232,23 +233,24 @@ fn a_write_fails_once() {
 }
 
 #[test]
-fn misdirected_pages() {
-    // Of the same segment: each page names its place.
+fn misdirected_pages_are_damage() {
+    // A page of the same segment is detected, because each page records its position.
     check(Verdict::Damage, |aged, disk| {
         let page = page_of(disk, &newest(aged), 2);
         put_page(disk, &newest(aged), 1, &page);
     });
-    // Of an older one, the right place, over an acknowledged page: old, but good batches after.
+    // A page of an older segment, at its own position, replaces an acknowledged page. It looks old, but valid batches
+    // follow it.
     check(Verdict::Damage, |aged, disk| {
         let page = page_of(disk, &oldest(aged), 1);
         put_page(disk, &newest(aged), 1, &page);
     });
-    // Of an older one, after the tail, where it never was.
+    // A page of an older segment appears after the tail, at a position that it never had.
     check(Verdict::Damage, |aged, disk| {
         let page = page_of(disk, &oldest(aged), 3);
         put_page(disk, &newest(aged), 14, &page);
     });
-    // Of a newer one over an older one.
+    // A page of a newer segment replaces a page of an older one.
     check(Verdict::Damage, |aged, disk| {
         let page = page_of(disk, &newest(aged), 2);
         put_page(disk, &oldest(aged), 2, &page);
@@ -256,13 +258,13 @@ fn misdirected_pages() {
 }
 
 #[test]
-fn a_read_that_goes_wrong() {
-    // From the page after the one that was asked for: the file seems to end early, and page by page all is there.
+fn a_failed_read_is_retried_page_by_page() {
+    // The read starts one page too late, so the file seems to end early. The retry, page by page, finds everything.
     check(Verdict::Clean, |_, disk| {
         disk.plan(Rule { on: Op::Read, file: "0", skip: 1, fault: Fault::Misdirect { pages: 1 } });
     });
     check(Verdict::Clean, |_, disk| disk.plan(Rule { on: Op::Read, file: "0", skip: 1, fault: Fault::Eio }));
-    // The same for one page alone, and one page that cannot be read.
+    // During that retry, the read of a single page is misdirected or fails.
     for fault in [Fault::Misdirect { pages: 1 }, Fault::Eio] {
         check(Verdict::Damage, |_, disk| {
             disk.plan(Rule { on: Op::Read, file: "0", skip: 1, fault: Fault::Eio });
@@ -272,10 +274,10 @@ fn a_read_that_goes_wrong() {
 }
 
 #[test]
-fn a_lost_last_batch_is_seen_behind_an_idle_mark() {
+fn an_idle_marker_reveals_a_lost_last_batch() {
     for marked in [false, true] {
         let aged = aged(SEED, 150);
-        let (_, after, pages) = aged.one_more(&add(77, 1, 1, 1, 10));
+        let (_, after, pages) = aged.append_one_more(&add(77, 1, 1, 1, 10));
         let (mut log, _) = open(&after).unwrap();
         if marked {
             log.write_idle_marker().unwrap();
@@ -285,7 +287,7 @@ fn a_lost_last_batch_is_seen_behind_an_idle_mark() {
         }
         drop(log);
         after.zero_page(&newest(&aged), pages[0]);
-        // Without the mark no format can tell: it looks as if it had never been written.
+        // Without the marker no format can detect the loss, because the batch looks as if it had never been written.
         assert_eq!(verdict(&after, aged.model()), if marked { Verdict::Damage } else { Verdict::Clean });
     }
 }
@@ -317,7 +319,7 @@ fn a_flipped_bit_of_the_manifest_harms_nothing() {
     let mut rng = Rng::new(1);
     for flip in 0..200 {
         let disk = aged.disk.copy();
-        // Either page, most of them where something is written.
+        // Flip bits in both pages, mostly in the part that holds data.
         let at = if flip % 2 == 0 { rng.below(2 * 4096 * 8) } else { rng.below(110 * 8) + (flip % 4 / 2) * 4096 * 8 };
         disk.flip_bit("MANIFEST", at);
         assert_eq!(verdict(&disk, aged.model()), Verdict::Clean, "bit {at}");
@@ -350,7 +352,7 @@ fn a_manifest_older_than_the_segments_is_damage() {
 }
 
 #[test]
-fn a_newer_format_is_refused_by_name() {
+fn a_newer_format_is_rejected_with_its_version() {
     let aged = aged(SEED, 50);
     let disk = aged.disk.copy();
     disk.damage("MANIFEST", |bytes| {
@@ -375,14 +377,15 @@ fn forge(disk: &MemoryDisk, name: &str, page: u64, byte: usize, change: impl Fn(
 }
 
 #[test]
-fn words_that_contradict_each_other_are_damage() {
-    // The newest segment's checkpoint: of another commit than its predecessors say (the last byte of the hard state).
+fn contradictory_records_are_damage() {
+    // The newest segment's checkpoint disagrees with the earlier segments, for example about the commit index (the last
+    // byte of the hard state).
     for byte in [2, 3, 4, 5, 6, 7, 8] {
         check(Verdict::Damage, |aged, disk| forge(disk, &newest(aged), 0, byte, |was| was ^ 1));
     }
-    // A record of no known kind.
+    // A record of an unknown kind.
     check(Verdict::Damage, |aged, disk| forge(disk, &newest(aged), 1, 1, |_| 0x55));
-    // A newer version of the records, in a manifest of ours.
+    // The records have a newer version, although the manifest has the current one.
     let aged = aged(SEED, 150);
     let disk = aged.disk.copy();
     forge(&disk, &newest(&aged), 1, 0, |version| version + 1);
@@ -390,7 +393,7 @@ fn words_that_contradict_each_other_are_damage() {
 }
 
 #[test]
-fn damage_names_what_is_whole_and_what_lies_behind() {
+fn a_damage_report_lists_the_entries_before_and_after_it() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     for index in 1..=6 {

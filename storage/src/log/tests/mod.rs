@@ -5,18 +5,18 @@
 //!
 //! | bug | found by |
 //! |---|---|
-//! | the cut is recorded after it is made | `cut::that_a_torn_tail_was_cut_is_never_forgotten` (`marks` is empty) |
-//! | a recorded cut is not finished at the next start | `cut::a_repair_that_is_stopped_anywhere_never_looks_like_a_clean_log` |
-//! | the last write group is not rewritten at open (fsync failed, page readable) | `segments::any_call_may_fail_while_segments_turn` ("found, then lost") |
-//! | file names are not synced at open | `cut::a_log_being_made_is_stopped_anywhere` |
+//! | the cut is recorded after it is made | `cut::the_cut_of_a_torn_tail_is_recorded_despite_any_crash` (`marks` is empty) |
+//! | a recorded cut is not finished at the next start | `cut::an_interrupted_repair_never_looks_like_a_clean_log` |
+//! | the last write group is not rewritten at open (fsync failed, page readable) | `segments::any_call_may_fail_during_rotation` ("found, then lost") |
+//! | file names are not synced at open | `cut::log_creation_survives_a_crash_at_any_call` |
 //! | the manifest has one page | `damage::a_flipped_bit_of_the_manifest_harms_nothing` |
-//! | the manifest is not synced between its pages | `segments::a_manifest_torn_while_it_is_written_is_whole` |
-//! | a valid write group after a gap counts as torn | `scan::tests`, `damage::a_lost_last_batch_is_seen_behind_an_idle_mark` |
+//! | the manifest is not synced between its pages | `segments::the_manifest_survives_a_torn_write` |
+//! | a valid write group after a gap counts as torn | `scan::tests`, `damage::an_idle_marker_reveals_a_lost_last_batch` |
 //! | a spare is not zeroed, or is assumed to be zero after a kill | `segments::a_half_zeroed_spare_is_not_trusted` |
-//! | the end marker is written before the next segment is allocated | `segments::a_full_disk_is_named_and_nothing_is_lost` |
+//! | the end marker is written before the next segment is allocated | `segments::a_full_disk_is_reported_and_nothing_is_lost` |
 //! | segments that the manifest does not list are ignored | `damage::a_manifest_older_than_the_segments_is_damage` |
-//! | a pinned segment is not compacted, or moved entries are lost at restart | `segments::an_idle_groups_pin_is_lifted` |
-//! | a checkpoint is not compared with the replay | `damage::words_that_contradict_each_other_are_damage` |
+//! | a pinned segment is not compacted, or moved entries are lost at restart | `segments::an_idle_groups_entries_move_so_old_segments_are_freed` |
+//! | a checkpoint is not compared with the replay | `damage::contradictory_records_are_damage` |
 //!
 //! No test finds the following changes, because they have no observable effect:
 //!

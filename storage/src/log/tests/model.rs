@@ -10,7 +10,7 @@ use wire::ids::{ClusterId, Index, NodeId, ReplicaId, Term};
 pub const CLUSTER: ClusterId = ClusterId([7; 16]);
 pub const NODE: NodeId = NodeId(1);
 
-/// Small segments, so that a test sees many.
+/// Returns options with small segments, so that a test goes through many of them.
 pub fn options() -> Options {
     Options::new(CLUSTER, NODE).create(0xfeed).segment_bytes(16 * 4096).segments_max(3).spares_max(2)
 }
@@ -49,12 +49,12 @@ pub fn batch(appends: impl Into<Vec<ReplicaAppend>>) -> LogBatch {
     LogBatch { appends: appends.into() }
 }
 
-/// One replica's entries, nothing else.
+/// Returns a batch with only the entries of one replica.
 pub fn add(replica: u64, from: u64, to: u64, term: u64, len: usize) -> LogBatch {
     batch([ReplicaAppend { entries: entries(from, to, term, len), ..of(replica) }])
 }
 
-/// What the log must hold: written as plainly as can be.
+/// The simplest possible model of what the log must hold.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Model {
     pub replicas: BTreeMap<ReplicaId, RecoveredReplica>,
@@ -91,7 +91,7 @@ impl Model {
         model
     }
 
-    /// One turn's worth of random work that a core could ask for.
+    /// Returns a random batch that the consensus core could produce in one iteration.
     pub fn next_batch(&self, rng: &mut Rng) -> LogBatch {
         let mut appends = Vec::new();
         let first = rng.below(6);
@@ -114,7 +114,7 @@ impl Model {
             append.reset = Some(start);
             (last, term) = (start.index.0, start.term.0);
         }
-        // Replica 6 is idle: it writes seldom, and so pins old segments.
+        // Replica 6 is idle: it rarely writes, and so it pins old segments.
         if replica.0 != 6 || rng.chance(1_000) {
             let held = last - start.index.0;
             let cuts = if append.reset.is_none() && rng.chance(1_000) { rng.below(held.min(6) + 1) } else { 0 };
@@ -152,10 +152,10 @@ impl Model {
     }
 }
 
-/// A log that has run for a while and was killed: several segments, recycled ones among them.
+/// A log that ran for a while and was killed. It has several segments, some of them recycled.
 pub struct AgedLog {
     pub disk: MemoryDisk,
-    /// After each acknowledged append; the last is what must be found.
+    /// The model after each acknowledged append. Opening the log must find the last one.
     pub history: Vec<Model>,
     pub segments: std::ops::RangeInclusive<u64>,
 }
@@ -165,7 +165,7 @@ pub fn aged(seed: u64, appends: usize) -> AgedLog {
     let disk = MemoryDisk::new(seed);
     let (mut log, _) = open(&disk).unwrap();
     let mut history = vec![Model::default()];
-    // The newest segment has some write groups and room for some more.
+    // Continue until the newest segment has several write groups and space for more.
     let units = |log: &Log| log.next_write_group - log.segments[log.segments().end()].first_write_group;
     while history.len() <= appends || log.tail.page > 9 || units(&log) < 4 {
         let model = history.last().unwrap();
@@ -184,8 +184,8 @@ impl AgedLog {
         self.history.last().unwrap()
     }
 
-    /// Appends once more and tells which pages of the newest segment that wrote: `(before, after, pages)`.
-    pub fn one_more(&self, work: &LogBatch) -> (MemoryDisk, MemoryDisk, Vec<u64>) {
+    /// Appends one more batch. Returns the disk before and after it, and the pages of the newest segment that it wrote.
+    pub fn append_one_more(&self, work: &LogBatch) -> (MemoryDisk, MemoryDisk, Vec<u64>) {
         let name = segment(*self.segments.end());
         let before = self.disk.copy();
         drop(open(&before).unwrap());
@@ -206,7 +206,7 @@ fn differs(a: &[u8], b: &[u8], page: u64) -> bool {
     a[page.clone()] != b[page]
 }
 
-/// Puts a page of one file over a page of another.
+/// Overwrites one page of a file.
 pub fn put_page(disk: &MemoryDisk, name: &str, page: u64, bytes: &[u8]) {
     disk.damage(name, |file| file[(page * 4096) as usize..][..4096].copy_from_slice(bytes));
 }
@@ -215,7 +215,7 @@ pub fn page_of(disk: &MemoryDisk, name: &str, page: u64) -> Vec<u8> {
     disk.bytes(name)[(page * 4096) as usize..][..4096].to_vec()
 }
 
-/// How many pages of a segment were written in this life of its file.
+/// Returns the number of pages of a segment that were written since its file was last zeroed.
 pub fn used_pages(disk: &MemoryDisk, name: &str) -> u64 {
     let bytes = disk.bytes(name);
     bytes.chunks(4096).position(|page| page.iter().all(|&byte| byte == 0)).unwrap_or(bytes.len() / 4096) as u64

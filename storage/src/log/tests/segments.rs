@@ -5,7 +5,7 @@ use crate::disk::{CrashMode, Fault, MemoryDisk, Op, Rule};
 use crate::log::*;
 use wire::ids::ReplicaId;
 
-/// Appends and purges after, one entry at a time.
+/// Appends entries one at a time, and purges all but the last ten.
 fn roll(log: &mut Log, replica: u64, from: u64, to: u64) {
     for index in from..=to {
         let purge = (index > 10).then(|| at(index - 10, 1));
@@ -14,7 +14,7 @@ fn roll(log: &mut Log, replica: u64, from: u64, to: u64) {
 }
 
 #[test]
-fn dead_segments_are_written_again() {
+fn dead_segments_are_recycled() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     roll(&mut log, 1, 1, 400);
@@ -29,7 +29,7 @@ fn dead_segments_are_written_again() {
 }
 
 #[test]
-fn an_idle_groups_pin_is_lifted() {
+fn an_idle_groups_entries_move_so_old_segments_are_freed() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     let idle = batch([ReplicaAppend { entries: entries(1, 7, 1, 50), hard_state: Some(hard(3, 2, 5)), ..of(8) }]);
@@ -40,7 +40,7 @@ fn an_idle_groups_pin_is_lifted() {
         roll(&mut log, 1, round * 100 + 1, round * 100 + 100);
         assert!(log.segments().count() <= 5, "{:?}", log.segments());
         moved += log.counters().entries_moved;
-        // A restart knows where moved entries lie now.
+        // After a restart the log must know the new location of the moved entries.
         drop(log);
         log = open(&disk).unwrap().0;
     }
@@ -53,7 +53,7 @@ fn an_idle_groups_pin_is_lifted() {
     assert_eq!(recovered.replicas[&ReplicaId(9)].hard_state, hard(9, 4, 0), "a vote is never forgotten");
 }
 
-/// Also if it fills most of its segment: what bounds the log is all that is live.
+/// The total of live entries bounds the log's size, even if the idle group fills most of a segment.
 #[test]
 fn an_idle_group_that_fills_a_segment_pins_no_others() {
     let disk = MemoryDisk::new(1);
@@ -85,7 +85,7 @@ fn a_destroyed_replica_pins_nothing() {
     assert_eq!(recovered.replicas.keys().copied().collect::<Vec<_>>(), [ReplicaId(1)]);
 }
 
-/// A spare that a kill left half zeroed, or full of anything, is zeroed again before it is used.
+/// A spare that a kill left half zeroed, or full of arbitrary data, is zeroed again before it is used.
 #[test]
 fn a_half_zeroed_spare_is_not_trusted() {
     let disk = MemoryDisk::new(1);
@@ -116,7 +116,7 @@ fn a_half_zeroed_spare_is_not_trusted() {
 }
 
 #[test]
-fn a_full_disk_is_named_and_nothing_is_lost() {
+fn a_full_disk_is_reported_and_nothing_is_lost() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     disk.set_capacity(Some(5 * 16 * 4096 + 9000));
@@ -132,10 +132,10 @@ fn a_full_disk_is_named_and_nothing_is_lost() {
     for _ in 0..4 {
         assert!(matches!(log.append(&add(1, index + 1, index + 1, 1, 1000)), Err(LogError::Full { .. })));
     }
-    // A killed process finds all of it, the disk still full,
+    // A restarted process finds every entry while the disk is still full.
     let (_, recovered) = open(&disk.copy()).unwrap();
     assert_eq!(recovered.replicas[&ReplicaId(1)].entries, entries(1, index, 1, 1000));
-    // and one that went on goes on once there is room. It must not write a second end marker.
+    // The original process continues once there is space. It must not write a second end marker.
     disk.set_capacity(None);
     for index in index + 1..index + 60 {
         log.append(&add(1, index, index, 1, 1000)).unwrap();
@@ -146,7 +146,7 @@ fn a_full_disk_is_named_and_nothing_is_lost() {
 }
 
 #[test]
-fn no_room_to_make_a_log_is_named() {
+fn creating_a_log_on_a_full_disk_is_reported() {
     let disk = MemoryDisk::new(1);
     disk.set_capacity(Some(30_000));
     assert!(matches!(open(&disk), Err(OpenError::Full { .. })));
@@ -154,9 +154,9 @@ fn no_room_to_make_a_log_is_named() {
     assert!(open(&disk).unwrap().1.created);
 }
 
-/// Every call of the disk during rotations fails once, with each error: nothing acknowledged is lost.
+/// Each disk call during segment rotation fails once with each error, and nothing acknowledged is lost.
 #[test]
-fn any_call_may_fail_while_segments_turn() {
+fn any_call_may_fail_during_rotation() {
     for on in [Op::Write, Op::Sync, Op::Create, Op::Rename, Op::Remove, Op::SyncDir] {
         for fault in [Fault::Eio, Fault::Full] {
             for skip in (0..60).step_by(3) {
@@ -164,7 +164,7 @@ fn any_call_may_fail_while_segments_turn() {
                 let (mut log, _) = open(&disk).unwrap();
                 disk.plan(Rule { on, file: "", skip, fault });
                 let mut model = Model::default();
-                let mut under_way = None;
+                let mut in_flight = None;
                 for index in 1..90 {
                     let purge = (index > 10).then(|| at(index - 10, 1));
                     let work = batch([ReplicaAppend { entries: entries(index, index, 1, 1000), purge, ..of(1) }]);
@@ -175,7 +175,7 @@ fn any_call_may_fail_while_segments_turn() {
                             model.apply(&work);
                         }
                         Err(_) => {
-                            under_way = Some(model.with(&work));
+                            in_flight = Some(model.with(&work));
                             break;
                         }
                     }
@@ -184,8 +184,8 @@ fn any_call_may_fail_while_segments_turn() {
                 let disk = disk.crash(CrashMode::Kept);
                 let (_, recovered) = open(&disk).unwrap_or_else(|error| panic!("{on:?} {fault:?} {skip}: {error}"));
                 let found = Model { replicas: recovered.replicas };
-                assert!(found == model || Some(&found) == under_way.as_ref(), "{on:?} {fault:?} {skip}");
-                // The failed fsync may have forgotten pages: what was found must now really be on disk.
+                assert!(found == model || Some(&found) == in_flight.as_ref(), "{on:?} {fault:?} {skip}");
+                // The failed fsync may have dropped pages. Whatever opening the log found must now really be on disk.
                 let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
                 assert_eq!(recovered.replicas, found.replicas, "{on:?} {fault:?} {skip}: found, then lost");
             }
@@ -193,21 +193,21 @@ fn any_call_may_fail_while_segments_turn() {
     }
 }
 
-/// A manifest's page may be torn while it is written: the other one holds.
+/// If one page of the manifest is torn while it is written, the other page is still valid.
 #[test]
-fn a_manifest_torn_while_it_is_written_is_whole() {
+fn the_manifest_survives_a_torn_write() {
     let mut torn = 0;
     for stop in 1..400 {
         let disk = MemoryDisk::new(stop);
         let (mut log, _) = open(&disk).unwrap();
         disk.die_at(disk.calls() + stop);
         let mut model = Model::default();
-        let mut under_way = None;
+        let mut in_flight = None;
         for index in 1..60 {
             let purge = (index > 10).then(|| at(index - 10, 1));
             let work = batch([ReplicaAppend { entries: entries(index, index, 1, 3000), purge, ..of(1) }]);
             if log.append(&work).is_err() {
-                under_way = Some(model.with(&work));
+                in_flight = Some(model.with(&work));
                 break;
             }
             model.apply(&work);
@@ -221,12 +221,12 @@ fn a_manifest_torn_while_it_is_written_is_whole() {
         }
         let (_, recovered) = open(&disk).unwrap_or_else(|error| panic!("stopped at call {stop}, {pages:?}: {error}"));
         let found = Model { replicas: recovered.replicas };
-        assert!(found == model || Some(found) == under_way, "stopped at call {stop}");
+        assert!(found == model || Some(found) == in_flight, "stopped at call {stop}");
     }
     assert!(torn > 10, "{torn}");
 }
 
-/// The bytes on disk are a promise to later versions.
+/// Later versions must be able to read these bytes.
 #[test]
 fn the_format_is_frozen() {
     let disk = MemoryDisk::new(1);

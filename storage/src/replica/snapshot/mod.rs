@@ -20,7 +20,7 @@ pub use read::SnapshotHeader;
 pub use stage::{Staged, Staging};
 pub(super) use write::write;
 
-/// What a chunk's body is filled up to; the row that fills it may reach beyond.
+/// The target size of a chunk's body. The last row of a chunk may exceed it.
 pub const CHUNK_BYTES: usize = 256 << 10;
 
 const VERSION: u8 = 1;

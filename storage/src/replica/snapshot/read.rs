@@ -6,7 +6,7 @@ use crate::replica::layout::Reader;
 use bytes::Bytes;
 use wire::ids::{Index, Term};
 
-/// The point a snapshot is of.
+/// The log position and the membership at which a snapshot was taken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotHeader {
     pub applied: Index,
@@ -15,7 +15,7 @@ pub struct SnapshotHeader {
 }
 
 impl SnapshotHeader {
-    /// The header, if this is a snapshot's first chunk: what the sender announces before it streams the rest.
+    /// Parses the header from a snapshot's first chunk, which the sender announces before it streams the rest.
     pub fn of_first(chunk: &Bytes) -> Result<SnapshotHeader, Error> {
         let Chunk { number: 0, header: (applied, applied_term), body: Body::Head { conf_state } } =
             Chunk::read(chunk.clone(), 0)?
@@ -39,7 +39,7 @@ pub enum Body {
 }
 
 impl Chunk {
-    /// `expected` only names the chunk in errors.
+    /// Verifies and parses a chunk. `expected` is used only to number the chunk in errors.
     pub fn read(mut chunk: Bytes, expected: u32) -> Result<Chunk, Error> {
         let bad = |why| Error::Chunk { chunk: expected, why };
         let len = chunk.len().checked_sub(4).ok_or_else(|| bad("too short"))?;

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use std::mem;
 use wire::ids::ReplicaId;
 
-/// A snapshot being received. Dropped half-way it leaves rows that [`Staging::abandon`], the next flip or the next
-/// start sweeps.
+/// A snapshot that is being received. Dropping it midway leaves its rows in the engine. [`Staging::abandon`], the next
+/// [`ReplicaStore::flip`] or the next start deletes them.
 #[derive(Debug)]
 pub struct Staging {
     store: ReplicaStore,
@@ -27,11 +27,11 @@ enum Progress {
         running: Box<RowHasher>,
         last: Option<Bytes>,
     },
-    /// An error, or the end: nothing more is taken.
-    Over,
+    /// The transfer failed or is complete, so no more chunks are accepted.
+    Ended,
 }
 
-/// A snapshot received whole and checked, not yet the replica's state.
+/// A snapshot that was completely received and verified, but is not yet the replica's state.
 #[derive(Debug)]
 pub struct Staged {
     replica: ReplicaId,
@@ -45,12 +45,13 @@ impl Staging {
         Staging { store, generation, next: 0, progress: Progress::Head }
     }
 
-    /// Takes the next chunk, one engine batch each; the last one gives the staged snapshot.
+    /// Accepts the next chunk and writes its rows as one engine batch. After the last chunk it returns the staged
+    /// snapshot.
     ///
-    /// After any error the staging is over: abandon it and begin again from the first chunk.
+    /// Any error ends the staging. Abandon it and start again from the first chunk.
     pub fn feed(&mut self, chunk: Bytes) -> Result<Option<Staged>, Error> {
-        // Taken out, put back only when all went well: an error leaves it over.
-        let progress = mem::replace(&mut self.progress, Progress::Over);
+        // The progress is restored only on success, so an error leaves the staging ended.
+        let progress = mem::replace(&mut self.progress, Progress::Ended);
         let chunk = Chunk::read(chunk, self.next)?;
         if chunk.number != self.next {
             return Err(self.bad("not the one that follows"));
@@ -73,26 +74,27 @@ impl Staging {
                 }
                 return Ok(Some(Staged { replica: self.store.replica(), generation: self.generation, header, rows }));
             }
-            (Progress::Over, _) => return Err(self.bad("the transfer had ended")),
+            (Progress::Ended, _) => return Err(self.bad("the transfer had ended")),
             (Progress::Head, _) | (_, Body::Head { .. }) => return Err(self.bad("its kind is out of place")),
         }
         self.next += 1;
         Ok(None)
     }
 
-    /// The chunk it takes next: all before it lie here. `None` after an error, and after the end.
+    /// Returns the number of the next expected chunk. All earlier chunks are stored. Returns `None` after an error or
+    /// after the last chunk.
     pub fn next(&self) -> Option<u32> {
         match self.progress {
             Progress::Head | Progress::Rows { .. } => Some(self.next),
-            Progress::Over => None,
+            Progress::Ended => None,
         }
     }
 
-    /// What is being received, known after the first chunk.
+    /// Returns the snapshot's header, which is known after the first chunk.
     pub fn header(&self) -> Option<&SnapshotHeader> {
         match &self.progress {
             Progress::Rows { header, .. } => Some(header),
-            Progress::Head | Progress::Over => None,
+            Progress::Head | Progress::Ended => None,
         }
     }
 
@@ -133,7 +135,7 @@ impl Staged {
         self.rows
     }
 
-    /// What the replica's state is once this is flipped to.
+    /// Returns the state that the replica has once this snapshot is installed.
     pub fn state(&self) -> ReplicaState {
         let SnapshotHeader { applied, applied_term, conf_state } = self.header.clone();
         ReplicaState { generation: self.generation, applied, applied_term, conf_state }

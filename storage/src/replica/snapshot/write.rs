@@ -46,7 +46,7 @@ pub fn write(
 struct Chunks<'a> {
     state: &'a ReplicaState,
     next: u32,
-    /// Those before it are there already.
+    /// The first chunk to send. The receiver already has the earlier ones.
     from: u32,
     send: &'a mut dyn FnMut(Bytes) -> ControlFlow<()>,
 }

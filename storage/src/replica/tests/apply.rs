@@ -37,7 +37,7 @@ fn an_empty_round_writes_nothing() {
 }
 
 #[test]
-fn an_entry_without_rows_moves_the_position() {
+fn an_entry_without_rows_advances_the_applied_index() {
     let (memory, engine) = memory();
     let store = bootstrapped(&engine, R1);
     apply(&store, at(2, 4), []);
@@ -47,7 +47,7 @@ fn an_entry_without_rows_moves_the_position() {
 
 #[test]
 fn p18_rows_position_and_membership_roll_back_together() {
-    let watched = Arc::new(Watched::default());
+    let watched = Arc::new(CrashRecorder::default());
     let engine: Arc<dyn Engine> = watched.clone();
     let store = bootstrapped(&engine, R1);
     watched.images();
@@ -89,7 +89,7 @@ fn p18_what_a_flush_reports_survives_a_crash() {
     }
 }
 
-/// Applies one more entry the moment a flush has ended, as the applier beside it may.
+/// An engine that applies one more entry just as a flush ends, as a concurrent applier might.
 struct Busy {
     memory: Memory,
     next: Mutex<Option<Batch>>,
@@ -128,7 +128,7 @@ fn p18_what_is_applied_during_a_flush_is_not_reported_as_flushed() {
 }
 
 #[test]
-fn p4_a_view_reads_one_moment() {
+fn p4_a_view_does_not_see_later_writes() {
     let (_, engine) = memory();
     let store = bootstrapped(&engine, R1);
     apply(&store, at(2, 1), [put("a", "1"), put("b", "1")]);
@@ -187,7 +187,7 @@ fn an_entry_is_never_applied_twice() {
 }
 
 #[test]
-fn equal_rows_have_equal_hashes_wherever_they_lie() {
+fn replicas_with_equal_rows_have_equal_hashes() {
     let (_, engine) = memory();
     let (one, two) = (bootstrapped(&engine, R1), bootstrapped(&engine, R2));
     apply(&one, at(2, 1), [put("a", "1"), put("b", "2")]);

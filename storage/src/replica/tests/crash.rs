@@ -14,7 +14,7 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
     let new = leader.hash().expect("read");
     let chunks = chunks_of(&leader, 60);
 
-    let watched = Arc::new(Watched::default());
+    let watched = Arc::new(CrashRecorder::default());
     let engine: Arc<dyn Engine> = watched.clone();
     let (follower, neighbour) = (bootstrapped(&engine, R2), bootstrapped(&engine, R1));
     apply(&neighbour, at(2, 1), [put("mine", "1")]);
@@ -22,7 +22,8 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
     let (neighbours, mut olds) = (neighbour.hash().expect("read"), vec![follower.hash().expect("read")]);
     watched.images();
 
-    // A staging that is given up half-way, then one that is installed; the old generation is applied to throughout.
+    // One staging is abandoned midway, and a second one is installed. Entries are applied to the old generation
+    // throughout.
     let mut lost = follower.stage().expect("staged");
     let mut index = 1;
     let mut old = |follower: &ReplicaStore| {
@@ -49,11 +50,11 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
 
     let (mut was_old, mut was_new) = (0, 0);
     let mut check = |image: &Memory, may_be_old: bool, may_be: &[StateHash]| {
-        // Opened twice, with a crash in between: a sweep that is lost is swept again.
+        // Also open it twice with a crash in between, so that a cleanup that was lost must be repeated.
         for image in [image.crash(), { reopened_engine(image.crash(), R2).crash() }] {
             let (engine, follower, neighbour) = reopened_pair(image);
             assert_eq!(neighbour.hash().expect("read"), neighbours);
-            assert_eq!(strays(&*engine), [""; 0]);
+            assert_eq!(orphaned_keys(&*engine), [""; 0]);
             let (hash, state) = (follower.hash().expect("read"), follower.state());
             if state.generation == Generation(0) {
                 assert!(may_be_old, "flipped and forgotten");
@@ -65,12 +66,12 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
                 assert_eq!((state.generation, state.conf_state), (Generation(2), bytes("voters 1 2")));
                 was_new += 1;
             }
-            // And it takes the snapshot again, whatever it was.
+            // In every case the replica can install the snapshot again.
             if state.applied < new.index {
                 let staged = install(&follower, &chunks);
                 follower.flip(&staged).expect("flipped");
                 assert_eq!(follower.hash().expect("read"), new);
-                assert_eq!(strays(&*engine), [""; 0]);
+                assert_eq!(orphaned_keys(&*engine), [""; 0]);
             }
         }
     };

@@ -22,7 +22,7 @@ fn the_layout_of_a_state_row_does_not_change_by_accident() {
 }
 
 #[test]
-fn a_newer_state_row_is_refused_by_name() {
+fn a_newer_state_row_is_rejected_with_its_version() {
     let (_, engine) = memory();
     let row = Bytes::from_static(b"\x02whatever it means");
     engine
@@ -97,7 +97,7 @@ fn a_destroyed_replica_stays_destroyed() {
         assert_eq!(ReplicaStore::is_destroyed(&*engine, R1), Ok(true));
         assert_eq!(ReplicaStore::bootstrap(engine.clone(), R1, start()).expect_err("used"), Error::Used(R1));
         assert_eq!(replicas(&*engine).expect("read").len(), 1);
-        assert_eq!(strays(&*engine), [""; 0]);
+        assert_eq!(orphaned_keys(&*engine), [""; 0]);
         assert_eq!(line(&ReplicaStore::open(engine, R2).expect("opened").expect("there")), "a=kept");
     }
 }

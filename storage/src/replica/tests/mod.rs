@@ -44,7 +44,7 @@ fn apply(store: &ReplicaStore, applied: Applied, ops: impl IntoIterator<Item = O
     round.write().expect("written");
 }
 
-/// A replica's rows on one line.
+/// Formats a replica's rows as one line.
 fn line(store: &ReplicaStore) -> String {
     let rows = store.view(|rows| Ok(rows.scan(b""..&[0xff; 9], Order::Ascending, usize::MAX)?)).expect("read");
     let pair = |(key, value): &(Bytes, Bytes)| format!("{}={}", key.escape_ascii(), value.escape_ascii());
@@ -55,8 +55,8 @@ fn reopened(engine: Memory, replica: ReplicaId) -> ReplicaStore {
     ReplicaStore::open(Arc::new(engine), replica).expect("opened").expect("there")
 }
 
-/// Every key of the engine that is not in a live generation, to see that nothing is left behind.
-fn strays(engine: &dyn Engine) -> Vec<String> {
+/// Returns every row key that is not in a live generation, to check that nothing is left over.
+fn orphaned_keys(engine: &dyn Engine) -> Vec<String> {
     let live = replicas(engine).expect("read");
     let mut found = Vec::new();
     engine.view(&mut |view| {
@@ -89,14 +89,14 @@ fn install(store: &ReplicaStore, chunks: &[Bytes]) -> Staged {
     staged.expect("whole")
 }
 
-/// A memory engine that keeps every state a crash could leave, taken after each single write and flush.
+/// A memory engine that records, after every write and flush, each state that a crash could leave.
 #[derive(Default)]
-struct Watched {
+struct CrashRecorder {
     memory: Memory,
     images: Mutex<Vec<Memory>>,
 }
 
-impl Watched {
+impl CrashRecorder {
     fn keep(&self) {
         let kept = (0..=self.memory.unflushed()).map(|batches| self.memory.crash_keeping(batches));
         self.images.lock().expect("one thread").extend(kept);
@@ -107,7 +107,7 @@ impl Watched {
     }
 }
 
-impl Engine for Watched {
+impl Engine for CrashRecorder {
     fn write(&self, batch: Batch) -> Result<(), crate::state::Error> {
         self.memory.write(batch)?;
         self.keep();

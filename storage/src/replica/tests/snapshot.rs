@@ -3,7 +3,7 @@
 use super::*;
 use std::ops::ControlFlow;
 
-/// A leader with rows, and a follower elsewhere that is behind.
+/// Returns a leader with rows, and a lagging follower in another engine.
 fn pair(rows: u64) -> (ReplicaStore, ReplicaStore) {
     let (leader, follower) = (bootstrapped(&memory().1, R1), bootstrapped(&memory().1, R2));
     let ops = (0..rows).map(|n| put(&format!("row {n:05}"), &"x".repeat((n % 50) as usize)));
@@ -13,7 +13,7 @@ fn pair(rows: u64) -> (ReplicaStore, ReplicaStore) {
 }
 
 #[test]
-fn a_snapshot_installs_whole() {
+fn a_snapshot_is_installed_completely() {
     for (rows, chunk_bytes) in [(0, 1000), (1, 1000), (1000, 1000), (1000, CHUNK_BYTES), (1000, 1)] {
         let (leader, follower) = pair(rows);
         let chunks = chunks_of(&leader, chunk_bytes);
@@ -29,7 +29,7 @@ fn a_snapshot_installs_whole() {
             (follower.state(), follower.view(|rows| Ok(rows.state().clone()))),
             (expected.clone(), Ok(expected))
         );
-        assert_eq!(strays(&**follower.engine()), [""; 0], "the old generation is gone");
+        assert_eq!(orphaned_keys(&**follower.engine()), [""; 0], "the old generation is gone");
     }
 }
 
@@ -62,7 +62,7 @@ fn p16_the_replica_applies_and_answers_while_a_snapshot_is_staged() {
 }
 
 #[test]
-fn p4_a_reader_keeps_its_generation_through_a_flip() {
+fn p4_a_reader_keeps_its_generation_while_a_snapshot_is_installed() {
     let (leader, follower) = pair(10);
     let staged = install(&follower, &chunks_of(&leader, CHUNK_BYTES));
     follower
@@ -76,7 +76,7 @@ fn p4_a_reader_keeps_its_generation_through_a_flip() {
 }
 
 #[test]
-fn a_snapshot_is_of_one_moment() {
+fn a_snapshot_does_not_include_concurrent_writes() {
     let (leader, follower) = pair(1000);
     let (expected, mut chunks) = (leader.hash().expect("read"), Vec::new());
     let mut index = 100;
@@ -112,7 +112,7 @@ fn a_sender_may_stop_at_any_chunk() {
 }
 
 #[test]
-fn a_stream_goes_on_from_any_chunk() {
+fn a_transfer_resumes_from_any_chunk() {
     let (leader, follower) = pair(300);
     let all = chunks_of(&leader, 500);
     assert!(all.len() > 5);
@@ -138,14 +138,15 @@ fn a_stream_goes_on_from_any_chunk() {
 }
 
 #[test]
-fn about_so_many_bytes() {
+fn the_size_estimate_is_close_to_the_snapshot_size() {
     let (leader, follower) = pair(1000);
     let sent: usize = chunks_of(&leader, CHUNK_BYTES).iter().map(Bytes::len).sum();
     assert!((sent / 2..sent * 2).contains(&(leader.bytes() as usize)), "{} for {sent}", leader.bytes());
     assert!(follower.bytes() < 100);
 }
 
-/// Feeds until the first refusal and returns it; the staging must then stay over, and leave nothing once abandoned.
+/// Feeds chunks until one is rejected, and returns the reason. The staging must then reject further chunks, and leave
+/// no rows once it is abandoned.
 fn refused(follower: &ReplicaStore, chunks: Vec<Bytes>) -> &'static str {
     let before = (follower.state(), line(follower));
     let mut staging = follower.stage().expect("staged");
@@ -162,7 +163,7 @@ fn refused(follower: &ReplicaStore, chunks: Vec<Bytes>) -> &'static str {
         assert!(matches!(staging.feed(last), Err(Error::Chunk { .. })), "over is over");
     }
     staging.abandon().expect("abandoned");
-    assert_eq!(strays(&**follower.engine()), [""; 0]);
+    assert_eq!(orphaned_keys(&**follower.engine()), [""; 0]);
     assert_eq!((follower.state(), line(follower)), before);
     why.unwrap_or("not refused, only not whole")
 }
@@ -187,7 +188,7 @@ fn bad_streams_are_refused_and_leave_nothing() {
     for (n, (chunks, why)) in table.into_iter().enumerate() {
         assert_eq!(refused(&follower, chunks), why, "row {n}");
     }
-    // Every single bit of the stream.
+    // Flip single bits throughout the stream.
     for n in 0..chunks.len() {
         for bit in (0..chunks[n].len() * 8).step_by(if n == 0 || n == end { 1 } else { 97 }) {
             let mut broken = chunks[n].to_vec();
@@ -202,8 +203,8 @@ fn bad_streams_are_refused_and_leave_nothing() {
     }
 }
 
-/// A chunk with a right checksum and a wrong content, as a sender with a bug would make it.
-fn resealed(chunk: &Bytes, change: impl FnOnce(&mut Vec<u8>)) -> Bytes {
+/// Returns a chunk with a valid checksum and wrong content, as a sender with a bug would produce it.
+fn with_valid_checksum(chunk: &Bytes, change: impl FnOnce(&mut Vec<u8>)) -> Bytes {
     let mut forged = chunk[..chunk.len() - 4].to_vec();
     change(&mut forged);
     let sum = crc32fast::hash(&forged);
@@ -212,13 +213,13 @@ fn resealed(chunk: &Bytes, change: impl FnOnce(&mut Vec<u8>)) -> Bytes {
 }
 
 #[test]
-fn wrong_content_under_a_right_checksum_is_refused() {
+fn wrong_content_with_a_valid_checksum_is_rejected() {
     let (leader, follower) = pair(3);
     let chunks = chunks_of(&leader, CHUNK_BYTES);
     assert_eq!(chunks.len(), 3);
     let with = |n: usize, change: &dyn Fn(&mut Vec<u8>)| {
         let mut stream = chunks.clone();
-        stream[n] = resealed(&chunks[n], change);
+        stream[n] = with_valid_checksum(&chunks[n], change);
         refused(&follower, stream)
     };
     assert_eq!(with(1, &|body| *body.last_mut().expect("bytes") ^= 1), "its rows are not those that were sent");
@@ -229,12 +230,12 @@ fn wrong_content_under_a_right_checksum_is_refused() {
     assert_eq!(with(1, &|body| body[1] = 7), "its kind is unknown");
     assert_eq!(with(2, &|body| body[29] ^= 1), "its rows are not those that were sent");
     let mut staging = follower.stage().expect("staged");
-    let newer = staging.feed(resealed(&chunks[0], |body| body[0] = 2)).expect_err("newer");
+    let newer = staging.feed(with_valid_checksum(&chunks[0], |body| body[0] = 2)).expect_err("newer");
     assert_eq!(newer, Error::Newer { what: "snapshot chunk 0".into(), version: 2, known: 1 });
 }
 
 #[test]
-fn a_snapshot_that_is_not_ahead_is_not_flipped_to() {
+fn a_snapshot_that_is_not_ahead_is_not_installed() {
     let (leader, follower) = pair(10);
     let staged = install(&follower, &chunks_of(&leader, CHUNK_BYTES));
     apply(&follower, at(100, 3), [put("already", "there")]);
@@ -242,12 +243,12 @@ fn a_snapshot_that_is_not_ahead_is_not_flipped_to() {
     assert_eq!(error, Error::Behind { snapshot: Index(100), applied: Index(100) });
     assert!(!error.is_fatal());
     follower.abandon(staged).expect("abandoned");
-    assert_eq!(strays(&**follower.engine()), [""; 0]);
+    assert_eq!(orphaned_keys(&**follower.engine()), [""; 0]);
     assert_eq!(line(&follower), "already=there old=1 row 00001=old");
 }
 
 #[test]
-fn of_two_stagings_the_one_left_behind_is_over() {
+fn installing_a_snapshot_supersedes_an_older_staging() {
     let (leader, follower) = pair(10);
     let chunks = chunks_of(&leader, 1);
     let mut lost = follower.stage().expect("staged");
@@ -261,12 +262,12 @@ fn of_two_stagings_the_one_left_behind_is_over() {
         follower.flip(&staged).expect_err("once"),
         Error::Superseded { staged: Generation(2), current: Generation(2) }
     );
-    assert_eq!(strays(&**follower.engine()), [""; 0]);
+    assert_eq!(orphaned_keys(&**follower.engine()), [""; 0]);
     assert_eq!(follower.hash().expect("read"), leader.hash().expect("read"));
 }
 
 #[test]
-fn a_damaged_row_ends_a_snapshot_and_a_hash() {
+fn a_damaged_row_fails_a_snapshot_and_a_hash() {
     let (memory, engine) = memory();
     let store = bootstrapped(&engine, R1);
     apply(&store, at(2, 1), (0..50).map(|n| put(&format!("{n:02}"), "value")));

@@ -16,7 +16,7 @@ impl Rows {
         self.map.get(key).cloned()
     }
 
-    /// The key at `choice` modulo their number.
+    /// Returns the key at position `choice` modulo the number of rows.
     pub fn nth_key(&self, choice: u64) -> Option<Bytes> {
         let at = choice.checked_rem(self.map.len() as u64)?;
         self.map.keys().nth(at as usize).cloned()
@@ -44,12 +44,12 @@ impl Rows {
         }
     }
 
-    /// (rows, bytes)
+    /// Returns the number of rows and their size in bytes.
     pub fn size(&self) -> (u64, u64) {
         (self.map.len() as u64, self.bytes)
     }
 
-    /// Of keys and stored values.
+    /// Returns the size of the keys and stored values in `range`.
     pub fn bytes_in(&self, range: Range<&[u8]>) -> u64 {
         if range.is_empty() {
             return 0;
@@ -57,7 +57,7 @@ impl Rows {
         self.range(range).map(|(key, stored)| (key.len() + stored.len()) as u64).sum()
     }
 
-    /// `range` must hold its start before its end.
+    /// `range` must not be empty or inverted.
     fn range(&self, range: Range<&[u8]>) -> impl DoubleEndedIterator<Item = (&Bytes, &Bytes)> {
         self.map.range::<_, [u8]>((Bound::Included(range.start), Bound::Excluded(range.end)))
     }

@@ -38,7 +38,7 @@ fn without_flushes_the_oldest_batches_reach_the_disk_by_themselves() {
 }
 
 #[test]
-fn a_failed_write_applies_nothing_and_ends_the_engine() {
+fn a_failed_write_applies_nothing_and_is_fatal() {
     let memory = Memory::new();
     memory.inject(Fault::Write, 1);
     assert_eq!(write(&memory, 0), Ok(()));
@@ -51,7 +51,7 @@ fn a_failed_write_applies_nothing_and_ends_the_engine() {
 }
 
 #[test]
-fn a_failed_flush_ends_the_engine() {
+fn a_failed_flush_is_fatal() {
     let memory = Memory::new();
     memory.inject(Fault::Flush, 0);
     assert_eq!(write(&memory, 0), Ok(()));
@@ -62,7 +62,7 @@ fn a_failed_flush_ends_the_engine() {
 }
 
 #[test]
-fn a_full_disk_is_no_end() {
+fn a_full_disk_is_not_fatal() {
     let memory = Memory::new();
     write(&memory, 0).expect("written");
     memory.inject(Fault::Full, 0);

@@ -9,12 +9,12 @@ const LARGE_BYTES: usize = 128 << 10;
 /// The length of the piece number at the end of a key.
 const TAIL_BYTES: usize = 4;
 
-/// Hashes of the keys, without their tails, under which large rows were read last.
+/// The hashes of the keys, without their piece numbers, under which large rows were most recently read.
 #[derive(Default)]
 pub struct Bulk([AtomicU32; 32]);
 
 impl Bulk {
-    /// Calls `read` with whether it should put what it reads in the block cache.
+    /// Calls `read` with a flag that says whether it should fill the block cache.
     pub fn get<E>(
         &self,
         key: &[u8],
@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_follows_a_large_neighbour_passes_the_cache_by() {
+    fn only_a_read_after_a_large_neighbour_bypasses_the_cache() {
         let bulk = Bulk::default();
         for (key, bytes, cached) in [
             ("film0001", LARGE_BYTES, true),

@@ -33,7 +33,7 @@ impl OnDisk {
     }
 
     fn stored(&self, key: &[u8]) -> Vec<u8> {
-        self.rocks().hand_over().expect("written");
+        self.rocks().write_pending().expect("written");
         self.rocks().db.get(key).expect("read").expect("there")
     }
 }
@@ -49,8 +49,8 @@ impl Fixture for OnDisk {
     }
 
     fn crash(&mut self) {
-        // What kill -9 leaves is what the files hold now. A compaction that runs may take files from under the copy:
-        // again then.
+        // The files as they are now are what `kill -9` would leave. A running compaction may delete files during the
+        // copy, so the copy is retried.
         let copied = (0..20).find_map(|_| {
             let copy = temp_dir();
             copy_files(self.folder.path(), copy.path()).ok()?;

@@ -60,7 +60,8 @@ pub struct Rocks {
     unlogged: WriteOptions,
     bulk: Bulk,
     rows: RowCache,
-    /// Lies over what RocksDB holds. Replaced only by whoever writes to `rows`.
+    /// The buffered writes, which take precedence over RocksDB's rows. It is replaced only under the write lock of
+    /// `rows`.
     pending: RwLock<Arc<Pending>>,
     /// The fatal error, if there was one. Every later operation fails with it.
     dead: OnceLock<Error>,
@@ -73,7 +74,7 @@ pub struct Rocks {
 }
 
 impl Rocks {
-    /// Opens `folder`, or refuses and leaves the rows in it as they were.
+    /// Opens the engine in `folder`. If that fails, the stored rows are unchanged.
     pub fn open(folder: &Path, presence: Presence, settings: &Settings) -> Result<Rocks, OpenError> {
         opening::check(folder, presence)?;
         Ok(Rocks::open_with(folder, &options::of(settings, presence))?)
@@ -119,7 +120,7 @@ impl Rocks {
     }
 
     fn number(&self, property: impl CStrLike) -> u64 {
-        // Unknown to this version of RocksDB, or no number: as good as none.
+        // A property that this version of RocksDB does not know, or that is not a number, counts as zero.
         self.db.property_int_value(property).ok().flatten().unwrap_or(0)
     }
 }
@@ -127,7 +128,7 @@ impl Rocks {
 impl Engine for Rocks {
     fn write(&self, batch: Batch) -> Result<(), Error> {
         self.alive()?;
-        self.take(batch)
+        self.write_batch(batch)
     }
 
     fn view(&self, read: &mut dyn FnMut(&dyn View)) {
@@ -141,8 +142,8 @@ impl Engine for Rocks {
         {
             return Err(error.clone());
         }
-        self.hand_over()?;
-        // Waits by default, for a background flush that runs as well.
+        self.write_pending()?;
+        // By default this blocks until the flush is done, and also waits for a running background flush.
         let flushed = self.db.flush_opt(&FlushOptions::default()).map_err(|error| self.record_failure(error));
         let full = flushed.as_ref().err().filter(|error| !error.is_fatal());
         let full = full.map(|error| (Instant::now(), error.clone()));
@@ -155,7 +156,8 @@ impl Engine for Rocks {
         loop {
             match self.flush() {
                 Err(error) if !error.is_fatal() && asked.elapsed() < SPACE_TIMEOUT => {
-                    // tidy: sleep because RocksDB looks for room by the clock, and nobody tells when it has found it
+                    // tidy: sleep because RocksDB polls for free space on a timer and does not report when it finds
+                    // some
                     std::thread::sleep(SPACE_POLL_INTERVAL);
                 }
                 flushed => return flushed,
@@ -208,7 +210,7 @@ impl Engine for Rocks {
 
 impl Drop for Rocks {
     fn drop(&mut self) {
-        // What cannot be written is as after a crash: the log has it.
-        let _ = self.alive().and_then(|()| self.hand_over());
+        // Writes that fail here are lost as in a crash, and the Raft log replays them.
+        let _ = self.alive().and_then(|()| self.write_pending());
     }
 }

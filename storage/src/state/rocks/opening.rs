@@ -6,22 +6,22 @@ use rustix::fs::{FallocateFlags, fallocate};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The version in this binary; a test compares it with what RocksDB writes.
+/// The version of RocksDB in this binary. A test compares it with the version that RocksDB writes.
 pub(super) const VERSION: Version = Version(11, 8, 1);
 
-/// A manifest of some thousand tables fits in.
+/// The size of the ballast file, which is enough for a manifest of a few thousand tables.
 const BALLAST_BYTES: u64 = 1 << 20;
 
-/// Whether the directory may still be without an engine.
+/// Whether the directory is allowed to have no database yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Presence {
-    /// The node has never been complete: make what is not there.
+    /// The node's first start has never completed, so a missing database is created.
     MayCreate,
     /// The engine existed before, so its absence means lost data.
     MustExist,
 }
 
-/// Why the engine was not opened. The directory is as it was.
+/// Why the engine was not opened. The directory is unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     #[error(
@@ -50,7 +50,7 @@ pub fn check(folder: &Path, presence: Presence) -> Result<(), OpenError> {
     let names = names(folder)?;
     let lost = |missing: String| Err(OpenError::Lost { folder: folder.into(), missing });
     if !names.iter().any(|name| name == "CURRENT") {
-        // Files of a database without the one that names its manifest: opened as it is, it would come up empty.
+        // RocksDB would open database files without `CURRENT`, which names the manifest, as an empty database.
         let remains = names
             .iter()
             .find(|name| name.ends_with(".sst") || name.ends_with(".blob") || name.starts_with("MANIFEST-"));
@@ -60,7 +60,7 @@ pub fn check(folder: &Path, presence: Presence) -> Result<(), OpenError> {
             (None, Presence::MayCreate) => Ok(()),
         };
     }
-    // Names are numbered; a crash during the very first opening leaves none.
+    // The options files are numbered. A crash during the very first open leaves none.
     let Some(newest) = names.iter().filter_map(|name| Some((number(name)?, name))).max() else { return Ok(()) };
     let written = fs::read_to_string(folder.join(newest.1)).map_err(|error| reading(folder, &error))?;
     let Some(theirs) = written.lines().find_map(version) else { return lost(format!("{} names no version", newest.1)) };
@@ -84,14 +84,14 @@ pub fn check(folder: &Path, presence: Presence) -> Result<(), OpenError> {
 /// file `ballast` reserves space for those two, and a failed open is tried once more.
 pub fn with_ballast<T>(folder: &Path, open: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
     let ballast = folder.join("ballast");
-    // If it cannot be removed or made, opening is as likely to work as without it.
+    // Errors are ignored, because opening is then as likely to succeed as it would be without a ballast file.
     let _ = fs::remove_file(&ballast);
     let opened = open().or_else(|error| if error.is_fatal() { Err(error) } else { open() });
     let _ = fs::File::create(&ballast).map(|file| fallocate(file, FallocateFlags::empty(), 0, BALLAST_BYTES));
     opened
 }
 
-/// None if the directory is not there.
+/// Returns the file names in the directory, or an empty list if it does not exist.
 fn names(folder: &Path) -> Result<Vec<String>, OpenError> {
     match fs::read_dir(folder) {
         Ok(entries) => entries
@@ -123,7 +123,7 @@ mod tests {
     use std::cell::RefCell;
 
     #[test]
-    fn only_a_full_disk_gets_a_second_try_and_the_ballast_is_away_meanwhile() {
+    fn opening_releases_the_ballast_and_retries_only_on_a_full_disk() {
         let folder = temp_dir();
         let ballast = || fs::metadata(folder.path().join("ballast")).map(|file| file.len()).ok();
         let opened = |ends: &[Result<u8, Error>]| {

@@ -13,17 +13,17 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// RocksDB takes so many in about a millisecond, for which the next batch waits.
+/// RocksDB accepts this many writes in about a millisecond, and the next batch has to wait that long.
 const WRITES_MAX: usize = 4096;
 const BYTES_MAX: usize = 1 << 20;
-/// Of the filter: sixteen bits a write, so it lets one key in sixteen through, at worst.
+/// The size of the filter. It has sixteen bits for each write, so at most one absent key in sixteen passes it.
 const WORDS: usize = WRITES_MAX / 4;
 
 pub struct Pending {
-    /// The oldest first, each in key order, without a key twice, and more than twice as long as the next.
+    /// Sorted runs of rows, oldest first. Each has no duplicate key and is more than twice as long as the next.
     runs: Vec<Arc<Vec<Row>>>,
-    /// A bit for each key, by its hash. Later values share it and set more: that costs earlier ones a search in vain,
-    /// no more.
+    /// A filter with one bit set for each key's hash. Later versions of the buffer share it and set more bits, which
+    /// only costs earlier versions some needless searches.
     filter: Arc<[AtomicU64]>,
     writes: usize,
     bytes: usize,
@@ -39,13 +39,13 @@ impl Pending {
         self.runs.is_empty()
     }
 
-    /// Of all that was written, also of what was written over.
+    /// Returns the size of all buffered writes, including overwritten ones.
     pub fn size_bytes(&self) -> usize {
         self.bytes
     }
 
-    /// Whether a batch of this size gains anything by waiting.
-    pub fn is_for(writes: usize, bytes: usize) -> bool {
+    /// Returns whether a batch of this size is small enough to benefit from buffering.
+    pub fn is_worth_buffering(writes: usize, bytes: usize) -> bool {
         writes <= WRITES_MAX / 2 && bytes <= BYTES_MAX / 4
     }
 
@@ -81,11 +81,11 @@ impl Pending {
             .find_map(|run| run.binary_search_by(|row| row.key().cmp(key.key)).ok().map(|at| &run[at]))
     }
 
-    /// What each run has of `range`, the oldest first.
+    /// Returns each run's rows within `range`, oldest run first.
     pub fn within(&self, range: Range<&[u8]>) -> Vec<&[Row]> {
         let parts = self.runs.iter().map(|run| {
             let rest = &run[run.partition_point(|row| row.key() < range.start)..];
-            // Mostly there is none, which one look tells.
+            // Most runs have no row in the range, which one comparison shows.
             let is_in = |row: &Row| row.key() < range.end;
             if rest.first().is_some_and(is_in) { &rest[..rest.partition_point(is_in)] } else { &[] }
         });
@@ -103,7 +103,8 @@ impl Pending {
     }
 }
 
-/// Takes the least key (`Less`) or the greatest out of `runs`, the oldest first: its last write.
+/// Removes the smallest key (for `Less`) or the greatest key from `runs`, and returns its last write. The runs must be
+/// ordered oldest first.
 pub fn take_next<'a>(runs: &mut [&'a [Row]], first: Ordering) -> Option<&'a Row> {
     let head = |run: &'a [Row]| if first == Ordering::Less { run.split_first() } else { run.split_last() };
     let heads = runs.iter().filter_map(|run| Some(head(run)?.0));
@@ -147,9 +148,10 @@ mod tests {
         view.scan(b""..&[0xff; 3], Order::Ascending, usize::MAX).unwrap()
     }
 
-    /// The suite's batches have ranges so often that few ever wait together. Values are too long for the row cache.
+    /// The suite's batches contain range deletes so often that few are ever buffered together. The values here are too
+    /// long for the row cache.
     #[test]
-    fn many_small_batches_agree_with_a_map_and_a_view_stays_what_it_was() {
+    fn many_small_batches_agree_with_a_map_and_open_views_do_not_change() {
         let (mut fixture, mut rng, mut model) = (OnDisk::new(), Rng::new(11), BTreeMap::new());
         for _ in 0..8 {
             let then: Vec<(Bytes, Bytes)> = model.clone().into_iter().collect();
@@ -181,9 +183,9 @@ mod tests {
         fixture.engine().view(&mut |view| assert!(all(view).into_iter().eq(model.clone())));
     }
 
-    /// Every batch writes its number into two rows, and every other one goes past what is pending.
+    /// Every batch writes its number into two rows, and every second batch bypasses the buffer.
     #[test]
-    fn nobody_sees_half_a_batch_or_goes_back_while_rocksdb_takes_them() {
+    fn reads_stay_atomic_and_monotonic_while_the_buffer_is_written_to_rocksdb() {
         let fixture = OnDisk::new();
         let engine = fixture.engine();
         std::thread::scope(|threads| {

@@ -16,19 +16,20 @@ impl Hashed<'_> {
         Hashed { key, hash: xxh3_64(key) }
     }
 
-    /// The half that chooses no slot and no bit.
+    /// Returns the upper half of the hash, which selects neither the cache slot nor the filter bit.
     fn tag(self) -> u32 {
         (self.hash >> 32) as u32
     }
 }
 
-/// What is stored under a key, or that nothing is. Clones share the bytes.
+/// The value stored under a key, or a record that there is none. Clones share the bytes.
 #[derive(Clone)]
 pub struct Row {
-    /// Of the key's hash: so other rows' bytes are not looked at.
+    /// Part of the key's hash, so that a lookup can skip other rows without reading their keys.
     tag: u32,
     key_bytes: u32,
-    /// Key, then stored value. That has a checksum, so an empty one means that there is no such row.
+    /// The key followed by the stored value. A stored value always has a checksum, so an empty one means that the row
+    /// does not exist.
     bytes: Arc<[u8]>,
 }
 
@@ -43,12 +44,12 @@ impl Row {
         &self.bytes[..self.key_bytes as usize]
     }
 
-    /// `None`: there is no such row.
+    /// Returns the stored value, or `None` if the row does not exist.
     pub fn stored(&self) -> Option<&[u8]> {
         Some(&self.bytes[self.key_bytes as usize..]).filter(|stored| !stored.is_empty())
     }
 
-    /// As [`Row::stored`], for a reader.
+    /// Works like [`Row::stored`], but returns a copy for a reader.
     pub fn found(&self) -> Option<Bytes> {
         self.stored().map(Bytes::copy_from_slice)
     }
@@ -61,7 +62,7 @@ impl Row {
         self.tag == other.tag && self.key() == other.key()
     }
 
-    /// Of key and stored value.
+    /// Returns the size of the key and the stored value.
     pub fn size_bytes(&self) -> usize {
         self.bytes.len()
     }

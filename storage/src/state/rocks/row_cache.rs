@@ -12,17 +12,17 @@ use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 const SLOTS: usize = 16_384;
-/// Rows of a slot.
+/// The number of rows in a slot.
 const WAYS: usize = 8;
-/// Of all its rows: so the whole holds 24 MiB at most.
+/// The size limit for all rows of a slot, which limits the whole cache to 24 MiB.
 const SLOT_BYTES_MAX: usize = 1536;
-/// Key and value together.
+/// The size limit for a row's key and value together.
 const ROW_BYTES_MAX: usize = 512;
 
-/// Set-associative: a key has one slot, and takes the place of those there that were used longest ago.
+/// A set-associative cache. Each key maps to one slot, where it evicts the least recently used rows.
 pub struct RowCache {
     slots: Box<[Mutex<Slot>]>,
-    /// The last batch that the engine shows for certain.
+    /// The number of the last batch that is certainly visible in the engine.
     finished: AtomicU64,
     /// Rows that were cached before this batch are invalid.
     cleared: AtomicU64,
@@ -33,7 +33,7 @@ pub struct RowCache {
 struct Slot {
     /// No later batch has written any key of this slot.
     since: u64,
-    /// The one that was used last comes first.
+    /// The rows, most recently used first.
     rows: [Option<Row>; WAYS],
 }
 
@@ -42,7 +42,7 @@ pub struct Writing<'a> {
     cache: &'a RowCache,
     batch: u64,
     is_done: bool,
-    _alone: MutexGuard<'a, ()>,
+    _write_guard: MutexGuard<'a, ()>,
 }
 
 impl RowCache {
@@ -51,12 +51,12 @@ impl RowCache {
         RowCache { slots, finished: AtomicU64::new(0), cleared: AtomicU64::new(0), writer: Mutex::new(()) }
     }
 
-    /// For a view, before it takes its snapshot.
+    /// Returns the number of the last finished batch. A view must read it before it takes its snapshot.
     pub fn finished(&self) -> u64 {
         self.finished.load(SeqCst)
     }
 
-    /// What `read` finds in a snapshot that was taken after batch `seen`.
+    /// Returns a row from the cache, or else from `read`, which reads a snapshot that was taken after batch `seen`.
     pub fn get<E>(
         &self,
         key: Hashed,
@@ -74,8 +74,8 @@ impl RowCache {
         let found = read()?;
         let mut slot = locked(place);
         if slot.since <= seen {
-            self.forget(&mut slot, seen, key);
-            // A stored value of no bytes is damage, and must not come to read as a missing row.
+            self.invalidate(&mut slot, seen, key);
+            // An empty stored value is damage. It is not cached, because it would then look like a missing row.
             if found.as_ref().is_none_or(|stored| (1..=ROW_BYTES_MAX).contains(&stored.len())) {
                 slot.put(&Row::new(key, &[key.key, found.as_deref().unwrap_or_default()].concat()));
             }
@@ -84,16 +84,16 @@ impl RowCache {
     }
 
     pub fn write(&self) -> Writing<'_> {
-        let alone = locked(&self.writer);
-        Writing { cache: self, batch: self.finished() + 1, is_done: false, _alone: alone }
+        let write_guard = locked(&self.writer);
+        Writing { cache: self, batch: self.finished() + 1, is_done: false, _write_guard: write_guard }
     }
 
     fn slot(&self, key: Hashed) -> &Mutex<Slot> {
         &self.slots[key.hash as usize % SLOTS]
     }
 
-    /// Leaves in `slot` what still holds as of batch `since`, but for `key`.
-    fn forget(&self, slot: &mut Slot, since: u64, key: Hashed) {
+    /// Removes `key` and any invalidated rows from `slot`, and marks the slot as valid from batch `since` on.
+    fn invalidate(&self, slot: &mut Slot, since: u64, key: Hashed) {
         if slot.since < self.cleared.load(SeqCst) {
             slot.rows = Default::default();
         }
@@ -116,7 +116,7 @@ impl Slot {
         self.rows[0].as_ref()
     }
 
-    /// Of a key that is not here.
+    /// Inserts a row whose key is not in this slot.
     fn put(&mut self, row: &Row) {
         if row.size_bytes() > ROW_BYTES_MAX {
             return;
@@ -136,19 +136,19 @@ impl Writing<'_> {
     /// and should not evict others.
     pub fn set(&self, key: Hashed, row: Option<&Row>) {
         let mut slot = locked(self.cache.slot(key));
-        self.cache.forget(&mut slot, self.batch, key);
+        self.cache.invalidate(&mut slot, self.batch, key);
         if let Some(row) = row {
             slot.put(row);
         }
     }
 
-    /// Forgets everything, also what this batch has set so far.
+    /// Invalidates all rows, including those that this batch has cached so far.
     pub fn clear(&mut self) {
         self.batch += 1;
         self.cache.cleared.store(self.batch, SeqCst);
     }
 
-    /// The engine shows it.
+    /// Finishes the batch. Call it once the batch is visible in the engine.
     pub fn done(mut self) {
         self.is_done = true;
     }
@@ -171,9 +171,9 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 mod tests {
     use super::*;
 
-    /// What a view of batch `seen` reads whose snapshot holds `beneath`.
-    fn read(cache: &RowCache, seen: u64, beneath: &'static str) -> Bytes {
-        cache.get(Hashed::of(b"k"), seen, || Ok::<_, ()>(Some(beneath.into()))).unwrap().unwrap_or_default()
+    /// Reads through the cache, as a view that includes batch `seen` and whose snapshot holds `underlying`.
+    fn read(cache: &RowCache, seen: u64, underlying: &'static str) -> Bytes {
+        cache.get(Hashed::of(b"k"), seen, || Ok::<_, ()>(Some(underlying.into()))).unwrap().unwrap_or_default()
     }
 
     #[test]
@@ -187,7 +187,7 @@ mod tests {
         assert_eq!(read(&cache, cache.finished(), "not asked"), "new");
     }
 
-    /// Keys that have the slot of `k`.
+    /// Returns keys that map to the same slot as `k`.
     fn neighbours(cache: &RowCache) -> impl Iterator<Item = [u8; 4]> {
         let ours = cache.slot(Hashed::of(b"k"));
         (0..u32::MAX).map(u32::to_be_bytes).filter(move |key| std::ptr::eq(cache.slot(Hashed::of(key)), ours))
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_neighbours_write_does_not_bring_back_what_a_range_took() {
+    fn a_write_to_the_same_slot_does_not_revive_a_range_deleted_row() {
         let cache = RowCache::new();
         write(&cache, b"k", Some(b"gone"));
         let mut range = cache.write();
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_in_use_stays_among_its_neighbours_and_a_slot_is_bounded() {
+    fn a_recently_used_row_is_not_evicted_and_a_slot_is_bounded() {
         let cache = RowCache::new();
         write(&cache, b"k", Some(b"kept"));
         for key in neighbours(&cache).take(2 * WAYS) {
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_write_a_range_and_a_large_row_leave_nothing_behind() {
+    fn a_failed_write_a_range_delete_or_a_large_row_invalidates_the_cached_row() {
         let ends: [fn(Writing); 3] = [
             |failed| drop(failed),
             |mut range| {

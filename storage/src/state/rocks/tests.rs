@@ -28,7 +28,7 @@ fn scan(rocks: &Rocks) -> Result<Vec<(Bytes, Bytes)>, Error> {
     found
 }
 
-/// A closed database of 2,000 rows, in files.
+/// Returns a closed database with 2,000 flushed rows.
 fn written() -> TempDir {
     let folder = temp_dir();
     let rocks = open(folder.path(), Presence::MayCreate);
@@ -48,7 +48,7 @@ fn files(folder: &TempDir, suffix: &str) -> Vec<PathBuf> {
 }
 
 fn refused(folder: &TempDir, presence: Presence) -> String {
-    // All but RocksDB's diary, which a refused lock turns over as well.
+    // Ignore RocksDB's info log, which is rotated even when the lock is refused.
     let all = || {
         files(folder, "")
             .into_iter()
@@ -69,7 +69,7 @@ fn the_version_checked_is_the_version_linked() {
 }
 
 #[test]
-fn a_newer_rocksdb_is_refused_by_name() {
+fn a_newer_rocksdb_is_rejected_with_its_version() {
     let folder = written();
     for (version, refusal) in
         [("99.0.0", true), ("11.9.0", true), ("11.8.9", false), ("11.8.1", false), ("10.0.0", false)]
@@ -107,7 +107,7 @@ fn another_programs_database_is_refused() {
 }
 
 #[test]
-fn a_lost_database_is_not_made_anew() {
+fn a_lost_database_is_not_recreated() {
     let empty = temp_dir();
     assert!(refused(&empty, Presence::MustExist).starts_with("DIR has lost its state: there is no database in it"));
     for name in ["CURRENT", "MANIFEST-", ".sst"] {
@@ -124,13 +124,14 @@ fn a_lost_database_is_not_made_anew() {
 }
 
 #[test]
-fn two_at_a_time_are_refused() {
+fn an_open_database_cannot_be_opened_again() {
     let folder = written();
     let _first = open(folder.path(), Presence::MustExist);
     assert!(refused(&folder, Presence::MustExist).contains("lock"));
 }
 
-/// One bit anywhere in a table or the manifest: refused, found when read, or without effect. Never a wrong answer.
+/// A flipped bit in a table or the manifest fails the open, fails a read, or has no effect. It never causes a wrong
+/// result.
 #[test]
 fn a_flipped_bit_in_a_file_never_gives_a_wrong_answer() {
     let expected: Vec<_> = (0..2000).map(row).collect();
@@ -163,7 +164,7 @@ fn a_flipped_bit_in_a_file_never_gives_a_wrong_answer() {
                         at_read += 1;
                     }
                 }
-                // Closing waits a second when a compaction has met the damage: all of them at once.
+                // Closing waits for a second if a compaction found the damage, so close the engines in parallel.
                 closing.push(std::thread::spawn(move || drop((rocks, folder))));
             }
         }
@@ -174,7 +175,7 @@ fn a_flipped_bit_in_a_file_never_gives_a_wrong_answer() {
 }
 
 #[test]
-fn stats_tell_what_is_flushed_and_what_is_not() {
+fn stats_report_flushed_and_unflushed_bytes() {
     let folder = temp_dir();
     let rocks = open(folder.path(), Presence::MayCreate);
     fill(&rocks, 0..1000);
@@ -192,7 +193,7 @@ fn stats_tell_what_is_flushed_and_what_is_not() {
 }
 
 #[test]
-fn writes_leave_no_log_of_their_own() {
+fn writes_bypass_the_rocksdb_write_ahead_log() {
     let folder = temp_dir();
     let rocks = open(folder.path(), Presence::MayCreate);
     fill(&rocks, 0..1000);
@@ -201,7 +202,7 @@ fn writes_leave_no_log_of_their_own() {
 }
 
 #[test]
-fn a_failed_flush_is_believed_for_good() {
+fn a_failed_flush_is_permanent() {
     let folder = temp_dir();
     let rocks = open(folder.path(), Presence::MayCreate);
     fill(&rocks, 0..10);
@@ -215,9 +216,9 @@ fn a_failed_flush_is_believed_for_good() {
     assert_eq!(scan(&rocks).expect("read").len(), 10, "what was visible stays so until the node has ended");
 }
 
-/// RocksDB forgets some failures by itself; we do not.
+/// RocksDB recovers from some failures by itself, but the engine must stay failed.
 #[test]
-fn a_failure_rocksdb_recovers_from_is_believed_all_the_same() {
+fn a_failure_is_permanent_even_if_rocksdb_recovers() {
     let folder = temp_dir();
     let rocks = open(folder.path(), Presence::MayCreate);
     fill(&rocks, 0..10);
@@ -228,7 +229,7 @@ fn a_failure_rocksdb_recovers_from_is_believed_all_the_same() {
     assert_eq!(rocks.write(Batch { ops: vec![Op::Delete { key: row(1).0 }] }), Err(error));
 }
 
-/// A replica's whole life over RocksDB: what `replica::tests` proves in memory, once on disk.
+/// Runs a replica's whole life cycle once on RocksDB. `replica::tests` covers it in memory.
 #[test]
 fn a_snapshot_installs_over_rocksdb() {
     use crate::replica::{Applied, CHUNK_BYTES, ReplicaState, ReplicaStore, Round};

@@ -22,7 +22,8 @@ pub struct RocksView<'a> {
 impl RocksView<'_> {
     pub fn of(rocks: &Rocks) -> RocksView<'_> {
         let seen = rocks.rows.finished();
-        // Held while the snapshot is taken: RocksDB gets nothing newer than what is pending until that is replaced.
+        // The lock is held while the snapshot is taken. RocksDB receives nothing newer than the buffer until the buffer
+        // is replaced.
         let pending = rocks.pending.read().unwrap_or_else(PoisonError::into_inner);
         RocksView { snapshot: rocks.db.snapshot(), pending: pending.clone(), seen, rocks }
     }
@@ -51,22 +52,23 @@ impl View for RocksView<'_> {
         let mut options = ReadOptions::default();
         options.set_iterate_lower_bound(range.start);
         options.set_iterate_upper_bound(range.end);
-        let mut beneath = self.snapshot.raw_iterator_opt(options);
+        let mut underlying = self.snapshot.raw_iterator_opt(options);
         let first = if order == Order::Ascending { Ordering::Less } else { Ordering::Greater };
         match order {
-            Order::Ascending => beneath.seek_to_first(),
-            Order::Descending => beneath.seek_to_last(),
+            Order::Ascending => underlying.seek_to_first(),
+            Order::Descending => underlying.seek_to_last(),
         }
         let mut runs = self.pending.within(range);
         let mut over = take_next(&mut runs, first);
         loop {
-            let (key, stored) = match (beneath.item(), over) {
+            let (key, stored) = match (underlying.item(), over) {
                 (Some((key, stored)), over) if over.is_none_or(|over| key.cmp(over.key()) == first) => {
                     (key, Some(stored))
                 }
                 (Some(_), Some(over)) => (over.key(), over.stored()),
-                // An iterator ends at an error as it ends at the end: only its status tells which it was.
-                (_, over) => match beneath.status().map(|()| over).map_err(classified)? {
+                // An iterator stops in the same way at an error and at the end of the range. Only its status
+                // distinguishes them.
+                (_, over) => match underlying.status().map(|()| over).map_err(classified)? {
                     Some(over) => (over.key(), over.stored()),
                     None => return Ok(()),
                 },
@@ -79,9 +81,9 @@ impl View for RocksView<'_> {
                 over = take_next(&mut runs, first);
             }
             match order {
-                _ if beneath.key() != Some(key) => {}
-                Order::Ascending => beneath.next(),
-                Order::Descending => beneath.prev(),
+                _ if underlying.key() != Some(key) => {}
+                Order::Ascending => underlying.next(),
+                Order::Descending => underlying.prev(),
             }
         }
     }

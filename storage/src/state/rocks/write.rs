@@ -10,31 +10,32 @@ use rocksdb::WriteBatch;
 use std::sync::{Arc, PoisonError};
 
 impl Rocks {
-    pub(super) fn take(&self, Batch { ops }: Batch) -> Result<(), Error> {
+    pub(super) fn write_batch(&self, Batch { ops }: Batch) -> Result<(), Error> {
         let has_range = ops.iter().any(|op| matches!(op, Op::DeleteRange { .. }));
-        let ops = if has_range { ops } else { last_of_each(ops) };
+        let ops = if has_range { ops } else { last_write_per_key(ops) };
         let bytes = ops.iter().map(parts).map(|(key, value)| key.len() + value.map_or(0, <[u8]>::len)).sum();
-        let waits = !has_range && Pending::is_for(ops.len(), bytes);
+        let is_buffered = !has_range && Pending::is_worth_buffering(ops.len(), bytes);
         let mut cached = self.rows.write();
-        if !waits || !self.pending().has_room(ops.len(), bytes) {
+        if !is_buffered || !self.pending().has_room(ops.len(), bytes) {
             self.empty_pending(&cached)?;
         }
-        match waits {
-            true => self.keep(&ops, &cached),
+        match is_buffered {
+            true => self.buffer(&ops, &cached),
             false => self.write_through(&ops, bytes, &mut cached)?,
         }
         cached.done();
         Ok(())
     }
 
-    /// RocksDB has all that was written before.
-    pub(super) fn hand_over(&self) -> Result<(), Error> {
-        let alone = self.rows.write();
-        self.empty_pending(&alone).map(|()| alone.done())
+    /// Writes all buffered batches to RocksDB.
+    pub(super) fn write_pending(&self) -> Result<(), Error> {
+        let write_guard = self.rows.write();
+        self.empty_pending(&write_guard).map(|()| write_guard.done())
     }
 
-    /// One batch of RocksDB's, so a crash leaves all of them or none. Views see the same before, meanwhile and after.
-    fn empty_pending(&self, alone: &Writing) -> Result<(), Error> {
+    /// Writes the buffer as one RocksDB batch, so that a crash keeps all of its writes or none. Views see the same rows
+    /// before, during and after this.
+    fn empty_pending(&self, write_guard: &Writing) -> Result<(), Error> {
         let pending = self.pending();
         if pending.is_empty() {
             return Ok(());
@@ -47,11 +48,11 @@ impl Rocks {
             }
         }
         self.db.write_opt(batch, &self.unlogged).map_err(|error| self.record_failure(error))?;
-        self.show(Pending::new(), alone);
+        self.publish_pending(Pending::new(), write_guard);
         Ok(())
     }
 
-    fn keep(&self, ops: &[Op], cached: &Writing) {
+    fn buffer(&self, ops: &[Op], cached: &Writing) {
         let mut bytes = Vec::with_capacity(512);
         let rows = ops.iter().map(parts).map(|(key, value)| {
             key.clone_into(&mut bytes);
@@ -61,10 +62,10 @@ impl Rocks {
             cached.set(key, value.and(Some(&row)));
             (key, row)
         });
-        self.show(self.pending().and(rows), cached);
+        self.publish_pending(self.pending().and(rows), cached);
     }
 
-    /// Only while nothing is pending: a view would lay older rows over these.
+    /// Writes directly to RocksDB. The buffer must be empty, or views would show its older rows instead of these.
     fn write_through(&self, ops: &[Op], bytes: usize, cached: &mut Writing) -> Result<(), Error> {
         let (mut batch, mut stored) = (WriteBatch::with_capacity_bytes(bytes + 16 * ops.len()), Vec::new());
         for op in ops {
@@ -89,14 +90,14 @@ impl Rocks {
         self.db.write_opt(batch, &self.unlogged).map_err(|error| self.record_failure(error))
     }
 
-    fn show(&self, pending: Pending, _alone: &Writing) {
+    fn publish_pending(&self, pending: Pending, _write_guard: &Writing) {
         let pending = Arc::new(pending);
-        // The one before is freed once the lock is.
+        // The previous buffer is freed only after the lock is released.
         let _before = std::mem::replace(&mut *self.pending.write().unwrap_or_else(PoisonError::into_inner), pending);
     }
 }
 
-/// Key, and what is put there. Of a range, where it begins.
+/// Returns an operation's key and, for a put, its value. For a range delete it returns the start of the range.
 fn parts(op: &Op) -> (&[u8], Option<&[u8]>) {
     match op {
         Op::Put { key, value } => (key, Some(value)),
@@ -104,9 +105,9 @@ fn parts(op: &Op) -> (&[u8], Option<&[u8]>) {
     }
 }
 
-/// Of a batch without ranges the last write of each key, in key order.
-fn last_of_each(mut ops: Vec<Op>) -> Vec<Op> {
-    // The sort is stable, and the first of equals stays.
+/// Returns the last write of each key, in key order. The batch must have no range deletes.
+fn last_write_per_key(mut ops: Vec<Op>) -> Vec<Op> {
+    // The sort is stable and `dedup_by` keeps the first of equal keys, so after the reversal it keeps the last write.
     ops.reverse();
     ops.sort_by(|a, b| parts(a).0.cmp(parts(b).0));
     ops.dedup_by(|a, b| parts(a).0 == parts(b).0);

@@ -10,7 +10,7 @@ pub fn a_flush_survives_a_crash(fixture: &mut impl Fixture) {
     assert_eq!(all(fixture), "a=1 b=1");
 }
 
-pub fn a_crash_takes_only_what_was_not_flushed(fixture: &mut impl Fixture) {
+pub fn a_crash_loses_only_unflushed_batches(fixture: &mut impl Fixture) {
     write(fixture, [put("a", "1"), put("b", "1")]);
     fixture.engine().flush().expect("flushed");
     write(fixture, [put("a", "2"), delete("b"), put("c", "2")]);
@@ -31,7 +31,7 @@ pub fn a_clean_stop_keeps_everything(fixture: &mut impl Fixture) {
     assert_eq!(all(fixture), "a=1 b=2");
 }
 
-pub fn a_crash_forgets_range_deletes_whole(fixture: &mut impl Fixture) {
+pub fn a_crash_loses_an_unflushed_range_delete_entirely(fixture: &mut impl Fixture) {
     write(fixture, [put("a", "1"), put("b", "1"), put("c", "1")]);
     fixture.engine().flush().expect("flushed");
     write(fixture, [delete_range("a", "c"), put("b", "2")]);
@@ -43,7 +43,7 @@ fn damaged(key: &str) -> Error {
     Error::Damaged { key: key.into() }
 }
 
-pub fn a_flipped_bit_is_found_and_named(fixture: &mut impl Fixture) {
+pub fn a_flipped_bit_is_reported_with_its_key(fixture: &mut impl Fixture) {
     let (value, stored_bits) = ("twelve cents", ("twelve cents".len() as u64 + 4) * 8);
     for bit in 0..stored_bits {
         write(fixture, [put("wallet\n1", value), put("z", "1")]);

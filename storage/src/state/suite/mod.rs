@@ -10,13 +10,13 @@ use crate::state::memory::Memory;
 /// An engine that can be stopped, crashed and damaged from outside.
 pub trait Fixture {
     fn engine(&self) -> &dyn Engine;
-    /// A clean stop and start.
+    /// Stops the engine cleanly and starts it again.
     fn reopen(&mut self);
-    /// A crash that takes everything it may, and a start.
+    /// Simulates a crash that loses all unflushed data, and starts the engine again.
     fn crash(&mut self);
     /// Flips one bit of what is stored under `key`.
     fn flip(&mut self, key: &[u8], bit: u64);
-    /// From now on `key` reads what is stored under `other`.
+    /// Makes reads of `key` return what is stored under `other`.
     fn misdirect(&mut self, key: &[u8], other: &[u8]);
 }
 
@@ -40,7 +40,7 @@ impl Fixture for InMemory {
     }
 }
 
-/// The suite as tests of one engine; `$fixture` makes a fresh one.
+/// Defines the suite's tests for one engine. `$fixture` creates a fresh engine.
 macro_rules! suite {
     ($name:ident, $fixture:expr, $($area:ident: $($test:ident)*;)*) => {
         mod $name {
@@ -57,10 +57,10 @@ macro_rules! suites {
 }
 suites! {
     ordered: an_empty_engine_holds_nothing reads_find_what_was_written scans_go_both_ways_within_bounds_and_limits
-        visits_stop_when_told empty_and_inverted_ranges_hold_nothing a_batch_applies_in_order
-        a_range_delete_spares_what_comes_after_it views_do_not_move_while_others_write;
-    durable: a_flush_survives_a_crash a_crash_takes_only_what_was_not_flushed a_clean_stop_keeps_everything
-        a_crash_forgets_range_deletes_whole a_flipped_bit_is_found_and_named a_misdirected_read_is_found
+        a_visit_stops_at_break empty_and_inverted_ranges_hold_nothing a_batch_applies_in_order
+        a_range_delete_does_not_affect_later_writes a_view_does_not_change_during_concurrent_writes;
+    durable: a_flush_survives_a_crash a_crash_loses_only_unflushed_batches a_clean_stop_keeps_everything
+        a_crash_loses_an_unflushed_range_delete_entirely a_flipped_bit_is_reported_with_its_key a_misdirected_read_is_found
         a_damaged_row_harms_no_other;
     random: random_batches_agree_with_a_map;
 }

@@ -20,7 +20,7 @@ pub fn reads_find_what_was_written(fixture: &mut impl Fixture) {
 
 pub fn scans_go_both_ways_within_bounds_and_limits(fixture: &mut impl Fixture) {
     write(fixture, ["a", "b", "ba", "c", "d"].map(|key| put(key, key)));
-    // Half of it in a file, half in memory, must not show.
+    // Readers must not notice that half of the rows are in a file and half in memory.
     fixture.engine().flush().expect("flushed");
     write(fixture, [put("bb", "bb"), delete("c"), put("e", "e")]);
     fixture.engine().view(&mut |view| {
@@ -44,7 +44,7 @@ pub fn scans_go_both_ways_within_bounds_and_limits(fixture: &mut impl Fixture) {
     });
 }
 
-pub fn visits_stop_when_told(fixture: &mut impl Fixture) {
+pub fn a_visit_stops_at_break(fixture: &mut impl Fixture) {
     write(fixture, ["a", "b", "c"].map(|key| put(key, key)));
     let mut seen = Vec::new();
     fixture.engine().view(&mut |view| {
@@ -77,7 +77,7 @@ pub fn a_batch_applies_in_order(fixture: &mut impl Fixture) {
     assert_eq!(all(fixture), "a=2 c=1");
 }
 
-pub fn a_range_delete_spares_what_comes_after_it(fixture: &mut impl Fixture) {
+pub fn a_range_delete_does_not_affect_later_writes(fixture: &mut impl Fixture) {
     write(fixture, ["a", "b", "c", "d"].map(|key| put(key, "old")));
     fixture.engine().flush().expect("flushed");
     write(fixture, [put("ca", "same batch, before"), delete_range("b", "d"), put("c", "same batch, after")]);
@@ -89,7 +89,7 @@ pub fn a_range_delete_spares_what_comes_after_it(fixture: &mut impl Fixture) {
     assert_eq!(all(fixture), "a=old b=later c=same batch, after d=old");
 }
 
-pub fn views_do_not_move_while_others_write(fixture: &mut impl Fixture) {
+pub fn a_view_does_not_change_during_concurrent_writes(fixture: &mut impl Fixture) {
     write(fixture, [put("a", "1"), put("b", "1")]);
     let engine = fixture.engine();
     engine.view(&mut |view| {

@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 
 type Model = BTreeMap<Bytes, Bytes>;
 
-/// Few keys, so that batches hit each other; some of them prefixes of others, with bytes at both ends of the range.
+/// Returns one of a few keys, so that batches overlap. Some keys are prefixes of others, and they use the lowest and
+/// highest byte values.
 fn key(rng: &mut Rng) -> Bytes {
     let len = rng.below(4);
     (0..len).map(|_| [0x00, 0x01, 0x7f, 0xfe, 0xff][rng.below(5) as usize]).collect()
