@@ -3,7 +3,7 @@
 use serde_json::Value;
 use wire::{Error, error::reasons};
 
-/// Text from bytes: a body is UTF-8.
+/// Checks that a body is UTF-8, and returns it as text.
 pub fn text(bytes: &[u8]) -> Result<&str, Error> {
     let refuse = |wrong: std::str::Utf8Error| {
         reasons::BAD_BODY.refuse(format!("the body is not UTF-8: bad byte at {}", wrong.valid_up_to()))
@@ -11,8 +11,8 @@ pub fn text(bytes: &[u8]) -> Result<&str, Error> {
     std::str::from_utf8(bytes).map_err(refuse)
 }
 
-/// The most values a text may hold, counting those inside of others. Parsed, each takes some seventy bytes: eight MiB of
-/// `[{},{},…` would take hundreds.
+/// The limit on JSON values in a text, including nested ones. Each takes about seventy bytes once parsed, so 8 MiB of
+/// `[{},{},…` would take hundreds of MiB.
 const VALUES_MAX: usize = 1 << 20;
 
 /// Serialises a reply. Integers beyond 64 bits are written with all their digits.
@@ -33,7 +33,7 @@ pub fn parse(text: &str) -> Result<Value, Error> {
     })
 }
 
-/// How many values a text holds at most: one, and one more behind each comma and opening bracket outside of strings.
+/// Returns an upper bound on the values in a text: one, plus one for each comma and opening bracket outside strings.
 fn values(text: &str) -> usize {
     let (mut count, mut in_string, mut escaped) = (1, false, false);
     for byte in text.bytes() {
@@ -48,7 +48,7 @@ fn values(text: &str) -> usize {
     count
 }
 
-/// As [`parse`]; nothing at all is an empty object.
+/// Works like [`parse`], but an empty body counts as an empty object.
 pub fn body(bytes: &[u8]) -> Result<Value, Error> {
     let text = text(bytes)?;
     if text.trim_start().is_empty() { Ok(Value::Object(Default::default())) } else { parse(text) }

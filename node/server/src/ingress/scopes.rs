@@ -6,7 +6,7 @@ use crate::accounts::api::BAD_SCOPE;
 use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, parts};
 use wire::{Endpoint, Error};
 
-/// Refuses scopes and quotas of what this node's catalogue does not have.
+/// Rejects scopes and quotas that name a service or endpoint that is not in this node's catalogue.
 pub fn check_names(endpoint: &Endpoint, body: &[u8], catalogue: &Catalogue) -> Result<(), Error> {
     if endpoint.service != SERVICE {
         return Ok(());
@@ -18,7 +18,7 @@ pub fn check_names(endpoint: &Endpoint, body: &[u8], catalogue: &Catalogue) -> R
     services.try_for_each(|service| check_service("quotas", service, catalogue))
 }
 
-/// Refuses a scope that would allow nothing: it is a typo.
+/// Rejects a scope that would allow nothing, because it must be a typo.
 pub fn check(scope: &str, catalogue: &Catalogue) -> Result<(), Error> {
     let (service, verb) = parts(scope);
     if ![ADMIN, METRICS].contains(&scope) && service != ANY {

@@ -22,7 +22,7 @@ async fn enter(ingress: &IngressState, id: &str) -> Result<IngressResponse, Erro
 }
 
 #[tokio::test]
-async fn a_field_out_of_its_limits_stops_at_the_listener() {
+async fn a_field_outside_its_limits_is_rejected_before_dispatch() {
     let fake = Fake::new(|_| testing::Reaction::Reply(credited(1)));
     let ingress = ingress(fake.clone(), |_| {});
     assert!(enter(&ingress, &"é".repeat(64)).await.is_ok());

@@ -12,19 +12,19 @@ use std::time::Duration;
 use tokio::time::timeout;
 use wire::{Endpoint, Error, error::reasons};
 
-/// How long a body may take to arrive, however slowly it trickles.
-const ARRIVES_WITHIN: Duration = Duration::from_secs(30);
+/// The time limit for receiving a whole body, even if bytes keep arriving.
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What a request carried.
+/// The parsed body of a request.
 #[derive(Debug)]
 pub enum Given {
     Nothing,
     Json(Value),
-    /// Every value as text.
+    /// A form, in which every value is a string.
     Form(Value),
 }
 
-/// Reads it for `endpoint`; `arriving` counts what is held of it.
+/// Reads and parses the body of a call to `endpoint`. The buffered bytes are counted against `arriving`.
 pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, arriving: &mut Permit) -> Result<Given, Error> {
     let media = media(headers);
     let bytes_max = match media {
@@ -37,26 +37,26 @@ pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, arriving
         Media::Multipart => multipart::parse(headers, bytes.into(), &(endpoint.request)()).await.map(Given::Form),
         // `curl -d` declares a form whatever it sends, so JSON is recognised by its first character.
         Media::Form => match json::text(&bytes)? {
-            text if without_blanks(text).is_empty() || without_blanks(text).starts_with('{') => parse(text),
+            text if trim_json_whitespace(text).is_empty() || trim_json_whitespace(text).starts_with('{') => parse(text),
             text => query::parse(text).map(Given::Form),
         },
         Media::Json => parse(json::text(&bytes)?),
     }
 }
 
-/// All of it, decompressed.
+/// Reads the whole body and decompresses it.
 pub async fn bytes(headers: &HeaderMap, body: Body, bytes_max: usize, arriving: &mut Permit) -> Result<Vec<u8>, Error> {
-    let late = |_| TOO_SLOW.refuse(format!("the body did not arrive within {} s", ARRIVES_WITHIN.as_secs()));
-    timeout(ARRIVES_WITHIN, collect(headers, body, bytes_max, arriving)).await.map_err(late)?
+    let late = |_| TOO_SLOW.refuse(format!("the body did not arrive within {} s", BODY_TIMEOUT.as_secs()));
+    timeout(BODY_TIMEOUT, collect(headers, body, bytes_max, arriving)).await.map_err(late)?
 }
 
-/// JSON, or nothing.
+/// Parses JSON. A blank text counts as no body.
 pub fn parse(text: &str) -> Result<Given, Error> {
-    if without_blanks(text).is_empty() { Ok(Given::Nothing) } else { json::parse(text).map(Given::Json) }
+    if trim_json_whitespace(text).is_empty() { Ok(Given::Nothing) } else { json::parse(text).map(Given::Json) }
 }
 
-/// From the first letter on. JSON knows fewer blanks than Unicode.
-fn without_blanks(text: &str) -> &str {
+/// Strips leading JSON whitespace, which includes fewer characters than Unicode whitespace.
+fn trim_json_whitespace(text: &str) -> &str {
     text.trim_start_matches([' ', '\t', '\n', '\r'])
 }
 
@@ -74,7 +74,7 @@ async fn collect(
     let mut sent = 0;
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|error| reasons::BAD_BODY.refuse(format!("the body broke off: {error}")))?;
-        // Trailers say nothing to us.
+        // Trailers are ignored.
         let Ok(piece) = frame.into_data() else { continue };
         sent += piece.len();
         if sent > bytes_max {
@@ -94,7 +94,7 @@ enum Media {
     Multipart,
 }
 
-/// No content type means JSON, and so does one we do not know.
+/// Returns the body's format. A missing or unknown content type means JSON.
 fn media(headers: &HeaderMap) -> Media {
     let named = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     match named.split(';').next().unwrap_or_default().trim().to_ascii_lowercase().as_str() {

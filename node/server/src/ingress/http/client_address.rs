@@ -39,7 +39,7 @@ mod tests {
     use axum::http::HeaderValue;
 
     #[test]
-    fn only_what_trusted_proxies_wrote_is_believed() {
+    fn only_entries_from_trusted_proxies_are_used() {
         let trusted = ["10.0.0.0/8", " ::1"].map(|proxy| parse_proxy(proxy).unwrap());
         for (peer, lines, client) in [
             ("192.0.2.1", &["198.51.100.7"][..], "192.0.2.1"),

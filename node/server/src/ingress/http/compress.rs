@@ -10,12 +10,12 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 use wire::error::reasons;
 
-/// Less fits into one packet as it is.
+/// A smaller body fits into one packet without compression.
 const BYTES_MIN: u64 = 1024;
-/// More is compressed beside the threads that answer calls …
+/// A larger body is compressed on a blocking thread, so that it does not delay calls.
 const INLINE_BYTES_MAX: usize = 32 << 10;
-/// … so many at a time; further ones go out as they are.
-const AT_ONCE: usize = 4;
+/// The number of large bodies that are compressed concurrently. Any more are sent uncompressed.
+const CONCURRENT_MAX: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Coding {
@@ -30,39 +30,39 @@ pub struct Compressor {
 
 impl Compressor {
     pub fn new() -> Compressor {
-        Compressor { permits: Arc::new(Semaphore::new(AT_ONCE)) }
+        Compressor { permits: Arc::new(Semaphore::new(CONCURRENT_MAX)) }
     }
 
-    /// What a request with these headers takes.
+    /// Returns the encoding that a request with these headers prefers.
     pub fn wanted(headers: &HeaderMap) -> Option<Coding> {
         Coding::chosen(headers.get(header::ACCEPT_ENCODING)?.to_str().ok()?)
     }
 
     pub async fn compress(&self, coding: Option<Coding>, mut response: Response) -> Response {
-        if !is_worth_it(&response) {
+        if !is_compressible(&response) {
             return response;
         }
         response.headers_mut().append(header::VARY, HeaderValue::from_static("Accept-Encoding"));
         match coding {
-            Some(coding) => packed(coding, response, self.permits.clone()).await,
+            Some(coding) => compress_response(coding, response, self.permits.clone()).await,
             None => response,
         }
     }
 }
 
-async fn packed(coding: Coding, response: Response, permits: Arc<Semaphore>) -> Response {
+async fn compress_response(coding: Coding, response: Response, permits: Arc<Semaphore>) -> Response {
     let (mut parts, body) = response.into_parts();
     let Ok(plain) = axum::body::to_bytes(body, usize::MAX).await else {
         return reply::error(
             &reasons::PANICKED.refuse("the reply broke off").with_outcome(wire::Outcome::Ran).at("v1"),
         );
     };
-    let Some(packed) = pack(coding, plain.clone(), permits).await else {
+    let Some(packed) = compress_bytes(coding, plain.clone(), permits).await else {
         return Response::from_parts(parts, plain.into());
     };
     parts.headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static(coding.name()));
     parts.headers.insert(header::CONTENT_LENGTH, packed.len().into());
-    // A strong tag promises the same bytes.
+    // A strong ETag promises identical bytes, so the tag of a compressed body must be weak.
     let etag = text(&parts.headers, header::ETAG);
     if etag.starts_with('"')
         && let Ok(weak) = format!("W/{etag}").parse()
@@ -72,7 +72,7 @@ async fn packed(coding: Coding, response: Response, permits: Arc<Semaphore>) -> 
     Response::from_parts(parts, packed.into())
 }
 
-async fn pack(coding: Coding, plain: bytes::Bytes, permits: Arc<Semaphore>) -> Option<Vec<u8>> {
+async fn compress_bytes(coding: Coding, plain: bytes::Bytes, permits: Arc<Semaphore>) -> Option<Vec<u8>> {
     if plain.len() <= INLINE_BYTES_MAX {
         return coding.encode(&plain).ok();
     }
@@ -80,7 +80,7 @@ async fn pack(coding: Coding, plain: bytes::Bytes, permits: Arc<Semaphore>) -> O
     tokio::task::spawn_blocking(move || (coding.encode(&plain), permit)).await.ok()?.0.ok()
 }
 
-fn is_worth_it(response: &Response) -> bool {
+fn is_compressible(response: &Response) -> bool {
     let (headers, media) = (response.headers(), text(response.headers(), header::CONTENT_TYPE));
     response.status() == StatusCode::OK
         && response.body().size_hint().exact().is_some_and(|bytes| bytes >= BYTES_MIN)
@@ -95,7 +95,7 @@ fn text(headers: &HeaderMap, name: HeaderName) -> &str {
 }
 
 impl Coding {
-    /// By the weights of `Accept-Encoding`; of equals, zstd.
+    /// Chooses an encoding by the weights in `Accept-Encoding`. A tie goes to zstd.
     fn chosen(accepted: &str) -> Option<Coding> {
         let weight = |wanted: &str| {
             let mut entries = accepted.split(',').map(|entry| entry.split_once(';').unwrap_or((entry, "q=1")));

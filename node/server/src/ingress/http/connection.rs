@@ -25,7 +25,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{sleep_until, timeout};
 use tokio_rustls::TlsAcceptor;
 
-/// What a connection may ask of us.
+/// The limits of the HTTP listener.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     pub connections: usize,
@@ -35,7 +35,7 @@ pub struct Limits {
     pub timeout: Duration,
     /// The time from a reply to the end of the next request's head. Load balancers commonly keep connections for 60 s.
     pub idle: Duration,
-    /// Bytes of a head.
+    /// The size limit of a request's head, in bytes.
     pub head_bytes: usize,
 }
 
@@ -51,7 +51,7 @@ impl Default for Limits {
     }
 }
 
-/// What we sent and the peer's machine never acknowledged: that peer is gone.
+/// A peer that does not acknowledge sent data for this long is considered gone.
 const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(30);
 
 const CLOSE: hyper::header::HeaderValue = hyper::header::HeaderValue::from_static("close");
@@ -69,7 +69,7 @@ pub async fn serve(
     mut stop: Stop,
 ) -> io::Result<()> {
     let capacity = Arc::new(Semaphore::new(limits.connections));
-    let turned_away = Arc::new(Semaphore::new(limits.refusals));
+    let refusal_slots = Arc::new(Semaphore::new(limits.refusals));
     let throttle = LogThrottle::default();
     let graceful = GracefulShutdown::new();
     loop {
@@ -82,7 +82,7 @@ pub async fn serve(
             Ok(accepted) => accepted,
             Err(error) if is_fatal(&error) => return Err(error),
             Err(error) => {
-                // Out of file descriptors, or a peer gone already: accepting again at once would spin.
+                // The process is out of file descriptors, or the peer is already gone. Retrying at once would spin.
                 tracing::warn!(%error, "cannot accept an HTTP connection");
                 sleep_until(tokio::time::Instant::now() + Duration::from_millis(50)).await;
                 continue;
@@ -92,18 +92,18 @@ pub async fn serve(
             if throttle.is_due(peer.ip(), std::time::Instant::now()) {
                 tracing::warn!(%peer, limit = limits.connections, "refused an HTTP connection because too many are open");
             }
-            // Over TLS, to say so would cost a handshake.
+            // A TLS connection is closed without a response, because sending one would cost a handshake.
             if tls.is_none()
-                && let Ok(turn) = turned_away.clone().try_acquire_owned()
+                && let Ok(refusal_slot) = refusal_slots.clone().try_acquire_owned()
             {
                 tokio::spawn(async move {
-                    turn_away(stream).await;
-                    drop(turn);
+                    send_overloaded(stream).await;
+                    drop(refusal_slot);
                 });
             }
             continue;
         };
-        prepare(&stream);
+        set_socket_options(&stream);
         let guard = ConnectionGuard::new(stop.clone(), Arc::new(permit));
         let opening = open(stream, tls.as_ref().map(Tls::acceptor), limits.timeout, stop.clone());
         let (middleware, watcher, tls) = (middleware.clone(), graceful.watcher(), tls.as_ref().map(|_| OverTls));
@@ -115,7 +115,8 @@ pub async fn serve(
         });
     }
     drop(listener);
-    // Connections first; a WebSocket has left hyper's hands and shows by its place only.
+    // Wait for hyper's connections first. An upgraded WebSocket is no longer tracked by hyper, so only its connection
+    // permit shows that it is still open.
     let ended = async {
         graceful.shutdown().await;
         let _ = capacity.acquire_many(u32::try_from(limits.connections).unwrap_or(u32::MAX)).await;
@@ -126,7 +127,7 @@ pub async fn serve(
     Ok(())
 }
 
-/// With TLS or without: hyper is compiled once for both.
+/// A connection with or without TLS. As a trait object, it lets hyper be compiled once for both.
 trait Duplex: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Duplex for S {}
 
@@ -145,8 +146,8 @@ async fn open(
     }
 }
 
-/// Small replies leave at once, and a peer that vanished is noticed.
-fn prepare(stream: &TcpStream) {
+/// Sets the socket options that send small replies at once and detect a peer that has vanished.
+fn set_socket_options(stream: &TcpStream) {
     let socket = socket2::SockRef::from(stream);
     let probe = socket2::TcpKeepalive::new().with_time(UNACKNOWLEDGED_MAX).with_interval(Duration::from_secs(10));
     // These fail if the peer has already disconnected, which the first read then reports.
@@ -155,7 +156,7 @@ fn prepare(stream: &TcpStream) {
     let _ = socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX));
 }
 
-/// Serves one until it ends; an upgraded one goes on without hyper.
+/// Serves one connection until it ends. An upgraded connection continues without hyper.
 pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     stream: S,
     peer: SocketAddr,
@@ -165,12 +166,12 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     watcher: hyper_util::server::graceful::Watcher,
     guard: ConnectionGuard,
 ) {
-    // hyper watches the head of each request, but not what comes before it knows which HTTP it speaks.
-    let begun = Arc::new(AtomicBool::new(false));
+    // hyper times out the head of each request, but not the bytes that arrive before it has detected the HTTP version.
+    let has_request = Arc::new(AtomicBool::new(false));
     let service = {
-        let (begun, guard) = (begun.clone(), guard.clone());
+        let (has_request, guard) = (has_request.clone(), guard.clone());
         service_fn(move |mut request: hyper::Request<Incoming>| {
-            begun.store(true, Ordering::Relaxed);
+            has_request.store(true, Ordering::Relaxed);
             request.extensions_mut().insert(Peer(peer));
             request.extensions_mut().insert(guard.clone());
             if let Some(tls) = tls {
@@ -200,7 +201,7 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     };
     let ended = match ended {
         Some(ended) => ended,
-        None if begun.load(Ordering::Relaxed) => served.await,
+        None if has_request.load(Ordering::Relaxed) => served.await,
         None => {
             tracing::debug!(%peer, "closed a connection that sent no HTTP request");
             return;
@@ -226,8 +227,9 @@ fn builder(limits: &Limits) -> auto::Builder<TokioExecutor> {
         .keep_alive_interval(limits.timeout)
         .keep_alive_timeout(limits.timeout)
         .max_concurrent_streams(256)
-        // Who opens and resets without end (CVE-2023-44487) is hung up on. Not at once: a client that does not know our number
-        // of streams yet may open hundreds too many, and each that is refused counts.
+        // Disconnect a client that keeps opening and resetting streams (CVE-2023-44487). The limits leave some slack,
+        // because a client that does not know the stream limit yet may open hundreds too many, and each refused stream
+        // counts.
         .max_pending_accept_reset_streams(20)
         .max_local_error_reset_streams(1024)
         .max_header_list_size(limits.head_bytes as u32)
@@ -236,9 +238,9 @@ fn builder(limits: &Limits) -> auto::Builder<TokioExecutor> {
     builder
 }
 
-/// Says so and reads what the other side sends meanwhile: a connection dropped with something unread is reset, and the
-/// answer with it.
-async fn turn_away(mut stream: TcpStream) {
+/// Sends the 503 response and then drains the client's input. Closing a connection with unread input resets it, and the
+/// client could lose the response.
+async fn send_overloaded(mut stream: TcpStream) {
     let _ = timeout(Duration::from_secs(1), async {
         stream.write_all(FULL).await?;
         stream.shutdown().await?;

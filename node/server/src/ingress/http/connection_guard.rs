@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 
-/// Who takes nothing for so long is cut off: somebody else waits for the place.
+/// A client that reads nothing for this long is disconnected, so that another one can use its slot.
 pub const TAKES_WITHIN: Duration = Duration::from_secs(60);
 
 /// A connection's slot and the shutdown signal. The connection puts one into each request.
@@ -21,7 +21,7 @@ impl ConnectionGuard {
         ConnectionGuard { stop, _permit: permit }
     }
 
-    /// Whether callers are to go to another node.
+    /// Returns whether the node is about to stop, so that callers should switch to another node.
     pub fn is_leaving(&self) -> bool {
         self.stop.is_leaving()
     }

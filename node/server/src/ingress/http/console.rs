@@ -48,7 +48,7 @@ pub fn routes(ingress: &Arc<IngressState>) -> Router<Arc<IngressState>> {
 async fn guard(State(ingress): State<Arc<IngressState>>, request: Request, next: Next) -> Response {
     let (mut parts, body) = request.into_parts();
     // Another site may link to the console, because the linking page cannot read what the browser opens.
-    if is_opened(&parts.headers) {
+    if is_navigation(&parts.headers) {
         parts.headers.remove("sec-fetch-site");
     }
     if let Err(refused) = public::admit(&ingress, &parts) {
@@ -62,9 +62,9 @@ async fn guard(State(ingress): State<Arc<IngressState>>, request: Request, next:
 }
 
 /// Returns whether the request is a top-level navigation.
-fn is_opened(headers: &HeaderMap) -> bool {
-    let says = |name: &str, what: &str| headers.get(name).is_some_and(|value| value == what);
-    says("sec-fetch-mode", "navigate") && says("sec-fetch-dest", "document")
+fn is_navigation(headers: &HeaderMap) -> bool {
+    let has_value = |name: &str, what: &str| headers.get(name).is_some_and(|value| value == what);
+    has_value("sec-fetch-mode", "navigate") && has_value("sec-fetch-dest", "document")
 }
 
 async fn root(headers: HeaderMap) -> Response {

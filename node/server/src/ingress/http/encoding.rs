@@ -8,7 +8,7 @@ use flate2::{Decompress, FlushDecompress, Status};
 use std::io::{self, Write};
 use wire::{Error, error::reasons};
 
-/// Unpacks one body.
+/// A decompressor for one body.
 pub struct Decoder {
     coding: Unpacker,
     bytes_max: usize,
@@ -21,10 +21,10 @@ enum Unpacker {
 }
 
 impl Decoder {
-    /// As the headers say. `bytes_max`: of what comes out.
+    /// Creates the decoder for the request's `Content-Encoding`. `bytes_max` limits the decompressed size.
     pub fn of(headers: &HeaderMap, bytes_max: usize) -> Result<Decoder, Error> {
-        let mut said = headers.get_all(header::CONTENT_ENCODING).iter();
-        let (first, second) = (said.next(), said.next());
+        let mut codings = headers.get_all(header::CONTENT_ENCODING).iter();
+        let (first, second) = (codings.next(), codings.next());
         let name = first.map(|value| value.to_str().unwrap_or("?").trim().to_ascii_lowercase()).unwrap_or_default();
         let out = Bounded { bytes: vec![], max: bytes_max };
         let coding = match name.as_str() {
@@ -40,17 +40,17 @@ impl Decoder {
         Ok(Decoder { coding, bytes_max })
     }
 
-    /// The next piece as it was sent.
+    /// Decompresses the next piece of the body.
     pub fn push(&mut self, piece: &[u8]) -> Result<(), Error> {
         let pushed = match &mut self.coding {
             Unpacker::Plain(out) => out.write_all(piece),
             Unpacker::Gzip(decoder) => decoder.write_all(piece),
             Unpacker::Deflate(inflate) => inflate.write(piece),
         };
-        pushed.map_err(|wrong| refused(wrong, self.bytes_max))
+        pushed.map_err(|error| refused(error, self.bytes_max))
     }
 
-    /// Bytes that came out so far.
+    /// Returns the number of decompressed bytes so far.
     pub fn len(&self) -> usize {
         match &self.coding {
             Unpacker::Plain(out) => out.bytes.len(),
@@ -68,25 +68,25 @@ impl Decoder {
         })
     }
 
-    /// The whole of it; what was cut off in the middle is no body.
+    /// Returns the decompressed body. A truncated stream is an error.
     pub fn finish(self) -> Result<Vec<u8>, Error> {
         let finished = match self.coding {
             Unpacker::Plain(out) => Ok(out),
             Unpacker::Gzip(decoder) => decoder.finish(),
             Unpacker::Deflate(inflate) => inflate.finish(),
         };
-        finished.map(|out| out.bytes).map_err(|wrong| refused(wrong, self.bytes_max))
+        finished.map(|out| out.bytes).map_err(|error| refused(error, self.bytes_max))
     }
 }
 
-fn refused(wrong: io::Error, bytes_max: usize) -> Error {
-    match wrong.kind() {
+fn refused(error: io::Error, bytes_max: usize) -> Error {
+    match error.kind() {
         io::ErrorKind::FileTooLarge => too_large(bytes_max),
-        _ => reasons::BAD_BODY.refuse(format!("the body is not what its Content-Encoding says: {wrong}")),
+        _ => reasons::BAD_BODY.refuse(format!("the body is not what its Content-Encoding says: {error}")),
     }
 }
 
-/// A buffer that takes no more than it may.
+/// A buffer that rejects writes beyond its size limit.
 struct Bounded {
     bytes: Vec<u8>,
     max: usize,
@@ -106,7 +106,7 @@ impl Write for Bounded {
     }
 }
 
-/// HTTP's "deflate" is zlib's format; some clients send it bare.
+/// A decoder for HTTP's "deflate". That means the zlib format, but some clients send raw deflate data.
 struct Inflate {
     state: Option<Decompress>,
     ended: bool,
@@ -116,7 +116,8 @@ struct Inflate {
 impl Inflate {
     fn write(&mut self, mut piece: &[u8]) -> io::Result<()> {
         let Some(first) = piece.first() else { return Ok(()) };
-        // zlib's first byte names its method, 8. Bare deflate begins so only with a stored block that is padded oddly.
+        // The first byte of zlib data names its method, 8. Raw deflate data begins that way only with an unusually
+        // padded stored block.
         let state = self.state.get_or_insert_with(|| Decompress::new(first & 0x0f == 8));
         let mut buffer = [0; 8 << 10];
         loop {
@@ -139,7 +140,7 @@ impl Inflate {
     }
 
     fn finish(self) -> io::Result<Bounded> {
-        // Nothing at all is an empty body.
+        // No input at all counts as an empty body.
         if self.ended || self.state.is_none() { Ok(self.out) } else { Err(io::ErrorKind::UnexpectedEof.into()) }
     }
 }
@@ -182,7 +183,7 @@ mod tests {
     const CODINGS: [&str; 5] = ["identity", "gzip", "X-GZIP", "deflate", "bare"];
 
     #[test]
-    fn each_encoding_in_pieces_of_any_size() {
+    fn each_encoding_decodes_in_pieces_of_any_size() {
         let body: Vec<u8> = (0..50_000_u32).flat_map(|n| (n * n).to_le_bytes()).collect();
         for coding in CODINGS {
             let sent = packed(coding, &body);
@@ -194,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn one_byte_too_many_is_too_large_whatever_is_left() {
+    fn decompression_stops_at_the_size_limit() {
         let zeros = vec![0; 20 << 20];
         for coding in CODINGS {
             let error = unpack(coding, &packed(coding, &zeros), 4096, (1 << 20) - 1).unwrap_err();
@@ -203,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_broken_or_unknown_is_refused() {
+    fn truncated_corrupt_and_unknown_encodings_are_rejected() {
         let body = vec![7; 5000];
         for coding in ["gzip", "deflate", "bare"] {
             let sent = packed(coding, &body);

@@ -20,13 +20,13 @@ use tokio::time::timeout;
 use wire::coerce::{Coercer, Origin, merge};
 use wire::{Error, error::reasons};
 
-/// More than a search has to say; whoever sends it showed no key.
+/// The size limit of a body. It is small because callers are unauthenticated, and ample for any search.
 const BODY_BYTES_MAX: usize = 16 << 10;
-/// And how long that may take.
-const ARRIVES_WITHIN: Duration = Duration::from_secs(10);
+/// The time limit for receiving a body.
+const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What any of the five may be asked.
-static ASKED: LazyLock<Coercer> = LazyLock::new(|| {
+/// The request fields of all five endpoints together.
+static REQUEST_FIELDS: LazyLock<Coercer> = LazyLock::new(|| {
     let count = json!({"type": "integer", "format": "int64"});
     let text = json!({"type": "string"});
     Coercer::of(&json!({
@@ -44,8 +44,8 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, what: call::Named,
     let answer = async {
         public::admit(&ingress, &parts)?;
         let Path(what) = what.map_err(|wrong| call::no_path(&wrong))?;
-        let asked = read(&parts, body).await?;
-        of(ingress.catalogue.described(), &what, &asked, &public::server(&parts))
+        let fields = read(&parts, body).await?;
+        of(ingress.catalogue.described(), &what, &fields, &public::server(&parts))
     };
     match answer.await {
         Ok(answer) => reply::json(StatusCode::OK, &answer),
@@ -53,48 +53,49 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, what: call::Named,
     }
 }
 
-/// Query parameters below the body's fields; both may be missing.
+/// Reads the request from the query and the body, both of which are optional. The body's fields take precedence.
 async fn read(parts: &Parts, body: Body) -> Result<Value, Error> {
-    let under = ASKED.coerce_partial(query::parse(parts.uri.query().unwrap_or_default())?, Origin::Text)?;
+    let from_query =
+        REQUEST_FIELDS.coerce_partial(query::parse(parts.uri.query().unwrap_or_default())?, Origin::Text)?;
     if parts.method == Method::GET {
-        return Ok(ASKED.coerce(under, Origin::Json)?);
+        return Ok(REQUEST_FIELDS.coerce(from_query, Origin::Json)?);
     }
     let bytes = small_body(body).await?;
     let media = parts.headers.get(header::CONTENT_TYPE).and_then(|media| media.to_str().ok()).unwrap_or_default();
-    // curl -d says "form" whatever it sends.
+    // `curl -d` declares a form whatever it sends.
     let is_form = media.starts_with("application/x-www-form-urlencoded") && !bytes.trim_ascii_start().starts_with(b"{");
-    let over = match is_form {
-        true => ASKED.coerce_partial(query::parse(text::text(&bytes)?)?, Origin::Text)?,
-        false => ASKED.coerce_partial(text::body(&bytes)?, Origin::Json)?,
+    let from_body = match is_form {
+        true => REQUEST_FIELDS.coerce_partial(query::parse(text::text(&bytes)?)?, Origin::Text)?,
+        false => REQUEST_FIELDS.coerce_partial(text::body(&bytes)?, Origin::Json)?,
     };
-    Ok(ASKED.coerce(merge(under, over), Origin::Json)?)
+    Ok(REQUEST_FIELDS.coerce(merge(from_query, from_body), Origin::Json)?)
 }
 
-/// The body of a caller who showed no key.
+/// Reads the body of an unauthenticated request, within tight limits.
 pub async fn small_body(body: Body) -> Result<Bytes, Error> {
-    let collected = timeout(ARRIVES_WITHIN, Limited::new(body, BODY_BYTES_MAX).collect()).await;
-    let late = |_| TOO_SLOW.refuse(format!("the body did not arrive within {} s", ARRIVES_WITHIN.as_secs()));
+    let collected = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect()).await;
+    let late = |_| TOO_SLOW.refuse(format!("the body did not arrive within {} s", BODY_TIMEOUT.as_secs()));
     let large =
         |_| reasons::TOO_LARGE.refuse(format!("the catalogue is asked in at most {} KiB", BODY_BYTES_MAX >> 10));
     Ok(collected.map_err(late)?.map_err(large)?.to_bytes())
 }
 
-fn of(all: &[Described], what: &str, asked: &Value, server: &str) -> Result<Value, Error> {
-    let word = |name: &str| asked[name].as_str().unwrap_or_default();
+fn of(all: &[Described], what: &str, fields: &Value, server: &str) -> Result<Value, Error> {
+    let word = |name: &str| fields[name].as_str().unwrap_or_default();
     match what.to_ascii_lowercase().as_str() {
         "index" => {
-            let count = |name: &str| asked[name].as_u64().and_then(|n| usize::try_from(n).ok()).filter(|&n| n > 0);
+            let count = |name: &str| fields[name].as_u64().and_then(|n| usize::try_from(n).ok()).filter(|&n| n > 0);
             let page = all.iter().skip(count("offset").unwrap_or(0)).take(count("limit").unwrap_or(usize::MAX));
             Ok(json!({"apis": page.map(listed).collect::<Vec<_>>()}))
         }
         "search" => {
-            let shelves: Vec<String> = asked["categories"].as_array().into_iter().flatten().map(lower).collect();
-            Ok(json!({"apis": search(all, word("search_term"), &shelves).map(listed).collect::<Vec<_>>()}))
+            let categories: Vec<String> = fields["categories"].as_array().into_iter().flatten().map(lower).collect();
+            Ok(json!({"apis": search(all, word("search_term"), &categories).map(listed).collect::<Vec<_>>()}))
         }
         "api" => api(all, word("name"), server),
         "listcategories" => {
-            let shelves: BTreeSet<&str> = all.iter().map(|service| service.category.as_str()).collect();
-            Ok(json!({"categories": shelves.into_iter().filter(|shelf| !shelf.is_empty()).collect::<Vec<_>>()}))
+            let categories: BTreeSet<&str> = all.iter().map(|service| service.category.as_str()).collect();
+            Ok(json!({"categories": categories.into_iter().filter(|name| !name.is_empty()).collect::<Vec<_>>()}))
         }
         "pricing" => Ok(json!({"prices": all.iter().map(priced).collect::<Vec<_>>()})),
         _ => {
@@ -109,8 +110,9 @@ fn lower(word: &Value) -> String {
     word.as_str().unwrap_or_default().trim().to_lowercase()
 }
 
-/// Names first, then endpoints, then descriptions; by name within each.
-fn search<'a>(all: &'a [Described], term: &str, shelves: &[String]) -> impl Iterator<Item = &'a Described> {
+/// Returns the matching services: first those that match by name, then by an endpoint, then by description. Each group
+/// is ordered by name.
+fn search<'a>(all: &'a [Described], term: &str, categories: &[String]) -> impl Iterator<Item = &'a Described> {
     let term = term.trim().to_lowercase();
     let has = |text: &str| text.to_lowercase().contains(&term);
     let rank = |service: &Described| {
@@ -120,13 +122,14 @@ fn search<'a>(all: &'a [Described], term: &str, shelves: &[String]) -> impl Iter
         let endpoint = service.endpoints.iter().any(|endpoint| has(&service.long_name(&endpoint.name)));
         if endpoint { Some(1) } else { has(&service.summary).then_some(2) }
     };
-    let wanted = all.iter().filter(|service| shelves.is_empty() || shelves.contains(&service.category.to_lowercase()));
+    let wanted =
+        all.iter().filter(|service| categories.is_empty() || categories.contains(&service.category.to_lowercase()));
     let mut found: Vec<(u8, &Described)> = wanted.filter_map(|service| Some((rank(service)?, service))).collect();
     found.sort_by_key(|(rank, _)| *rank);
     found.into_iter().map(|(_, service)| service)
 }
 
-/// As in lists.
+/// Returns a service's entry in a list.
 fn listed(service: &Described) -> Value {
     let endpoints = service.endpoints.iter().map(|endpoint| json!({"name": service.long_name(&endpoint.name)}));
     json!({
@@ -175,7 +178,7 @@ fn priced(service: &Described) -> Value {
     })
 }
 
-/// Nothing costs anything here; 64-bit integers are strings, as everywhere.
+/// Returns a zero for each endpoint, because all are free. The zeros are strings, like all 64-bit integers.
 fn free(service: &Described) -> Map<String, Value> {
     service.endpoints.iter().map(|endpoint| (service.long_name(&endpoint.name), "0".into())).collect()
 }

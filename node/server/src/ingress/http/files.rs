@@ -31,14 +31,14 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, Source};
 
-/// How long one part of a file may take to be read or written, whoever leads just then.
+/// The time limit for reading or writing one part of a file, including retries across a change of leader.
 pub const PART_WITHIN: Duration = Duration::from_secs(30);
 pub const AGAIN: Duration = Duration::from_millis(200);
 
 pub const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
 pub const UPLOAD_COMPLETE: HeaderName = HeaderName::from_static("upload-complete");
 
-/// A file, and who asks for it.
+/// The file that a request addresses, and its caller.
 struct FileTarget {
     project: String,
     path: String,
@@ -46,7 +46,8 @@ struct FileTarget {
     trace: Trace,
 }
 
-/// `/v1/file/…`: the service's endpoints as anywhere; what is no endpoint is a file.
+/// Handles `/v1/file/…`. A path that names an endpoint of the service is an ordinary call, and any other path is a
+/// file.
 pub async fn answer(State(ingress): State<Arc<IngressState>>, rest: Named, request: Request) -> Response {
     let rest = match &rest {
         Ok(Path(rest)) => rest.as_str(),
@@ -54,7 +55,8 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, rest: Named, reque
     };
     let endpoint = match rest.split_once('/') {
         None => Some(rest),
-        // `POST /v1/file/File/Save`, as M3O's own OpenAPI files have it; no file is called with POST.
+        // M3O's OpenAPI files use paths such as `POST /v1/file/File/Save`. That is unambiguous, because POST is never
+        // used for a file.
         Some((again, name)) if again.eq_ignore_ascii_case("file") && request.method() == Method::POST => Some(name),
         Some(_) => None,
     };
@@ -76,10 +78,12 @@ async fn file(ingress: &Arc<IngressState>, project: &str, path: &str, request: R
     let target = Arc::new(FileTarget { project: project.into(), path: path.into(), caller, trace });
     let id = headers::request_id(&parts.headers)?;
     match (&parts.method, id) {
-        (&Method::PUT, upload) => put::put(ingress, target, upload, &parts, body).await.map_err(unmet),
+        (&Method::PUT, upload) => {
+            put::put(ingress, target, upload, &parts, body).await.map_err(with_precondition_status)
+        }
         (&Method::HEAD, RequestId::Caller(upload)) => put::how_far(ingress, &target, upload).await,
         (&Method::GET | &Method::HEAD, _) => get::get(ingress, &target, &parts).await,
-        (&Method::DELETE, id) => delete(ingress, &target, id, &parts).await.map_err(unmet),
+        (&Method::DELETE, id) => delete(ingress, &target, id, &parts).await.map_err(with_precondition_status),
         (method, _) => {
             let refused = METHOD.refuse(format!("{method} is not for files: use PUT, GET, HEAD or DELETE")).at("v1");
             let mut response = reply::error(&refused);
@@ -107,13 +111,13 @@ async fn delete(ingress: &IngressState, target: &FileTarget, id: RequestId, part
     Ok(empty(StatusCode::NO_CONTENT))
 }
 
-/// A version as `ETag`.
+/// Formats a version as an `ETag`.
 fn tag(version: i64) -> String {
     format!("\"{version}\"")
 }
 
 /// Gives a failed precondition its HTTP status, 412.
-fn unmet(error: Error) -> Error {
+fn with_precondition_status(error: Error) -> Error {
     if error.is(&CHANGED) { Error { code: 412, ..error } } else { error }
 }
 
@@ -128,8 +132,8 @@ pub fn empty(status: StatusCode) -> Response {
 }
 
 impl FileTarget {
-    /// Calls an endpoint of the service as whoever asks; again, while the cluster says "not now": with an id, or for what may be
-    /// done twice.
+    /// Calls an endpoint of the service as the request's caller, and retries temporary errors of the cluster. The call
+    /// must therefore have a request id or be safe to repeat.
     async fn call<R: wire::Request>(
         &self,
         ingress: &IngressState,
@@ -169,13 +173,13 @@ impl FileTarget {
     }
 }
 
-/// The cluster says "not now".
+/// Returns whether an error is a temporary one of the cluster, so that a retry may succeed.
 pub fn is_passing(error: &Error) -> bool {
     let is_full = error.is(&reasons::DISK_FULL) || error.is(&STORAGE_QUOTA);
     error.source == Source::Cluster && matches!(error.code, 429 | 503) && !is_full
 }
 
-/// A header that holds a whole number; `None`: it is not there.
+/// Parses a header that holds a whole number. Returns `None` if the header is absent.
 pub fn number(parts: &Parts, name: HeaderName) -> Result<Option<i64>, Error> {
     let Some(value) = parts.headers.get(&name) else { return Ok(None) };
     let number = value.to_str().ok().filter(|text| text.bytes().all(|byte| byte.is_ascii_digit()));

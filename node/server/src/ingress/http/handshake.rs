@@ -20,25 +20,25 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use wire::{Error, Reason};
 
-/// It asks for a WebSocket, but not as the protocol wants it.
+/// The request asks for a WebSocket, but its handshake is invalid.
 pub const BAD_HANDSHAKE: Reason = Reason::bad_request("bad_handshake");
-/// Who has not shown a key is not listened to at length.
+/// The message size limit for an unauthenticated client.
 pub const UNAUTHENTICATED_BYTES_MAX: usize = 64 << 10;
-/// A buffer of each socket, idle ones too.
+/// The size of the read and write buffers. Every socket has them, even an idle one.
 const BUFFER_BYTES: usize = 4 << 10;
 
 /// An open WebSocket.
 pub type Socket = WebSocketStream<TokioIo<Upgraded>>;
 
-/// Is this a request for a WebSocket?
+/// Returns whether the request asks for a WebSocket.
 pub fn is_asked(parts: &Parts) -> bool {
     match parts.version {
         Version::HTTP_2 => parts.extensions.get::<Protocol>().is_some_and(|protocol| protocol.as_str() == "websocket"),
-        _ => parts.method == Method::GET && says(&parts.headers, header::UPGRADE, "websocket"),
+        _ => parts.method == Method::GET && header_contains(&parts.headers, header::UPGRADE, "websocket"),
     }
 }
 
-/// The key of a browser, whose WebSocket can send no other header than this one.
+/// Returns the token from `Sec-WebSocket-Protocol`, which is the only header that a browser's WebSocket can set.
 pub fn key(headers: &HeaderMap) -> Option<&str> {
     protocols(headers).find(|name| name.starts_with("cmn_")).or_else(|| protocols(headers).next())
 }
@@ -49,7 +49,7 @@ fn protocols(headers: &HeaderMap) -> impl Iterator<Item = &str> {
     names.map(str::trim).filter(|name| !name.is_empty())
 }
 
-/// Opens the socket; the conversation goes on without its request.
+/// Accepts the WebSocket. The call then continues in a task of its own, after the HTTP request has ended.
 pub fn accept(ingress: Arc<IngressState>, parts: Parts, admitted: Result<Admitted, Error>) -> Response {
     // Only the query is known so far. If it is refused, the socket reports that.
     let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut Given::Nothing).ok());
@@ -78,7 +78,7 @@ pub fn upgrade<F: Future<Output = ()> + Send>(
             return response;
         }
     };
-    // Browsers hang up unless one of the names they offered comes back.
+    // Browsers disconnect unless the response repeats one of the subprotocols that they offered.
     if let Some(key) = key(&parts.headers).and_then(|key| HeaderValue::from_str(key).ok()) {
         response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, key);
     }
@@ -100,12 +100,12 @@ pub fn upgrade<F: Future<Output = ()> + Send>(
 }
 
 fn open(parts: &mut Parts) -> Result<(Response, OnUpgrade), &'static str> {
-    if !says(&parts.headers, header::SEC_WEBSOCKET_VERSION, "13") {
+    if !header_contains(&parts.headers, header::SEC_WEBSOCKET_VERSION, "13") {
         return Err("Sec-WebSocket-Version: must be 13");
     }
     let mut response = Response::new(Body::empty());
     if parts.version != Version::HTTP_2 {
-        if !says(&parts.headers, header::CONNECTION, "upgrade") {
+        if !header_contains(&parts.headers, header::CONNECTION, "upgrade") {
             return Err("Connection: must say Upgrade");
         }
         let key = parts.headers.get(header::SEC_WEBSOCKET_KEY).ok_or("Sec-WebSocket-Key: is missing")?;
@@ -120,8 +120,8 @@ fn open(parts: &mut Parts) -> Result<(Response, OnUpgrade), &'static str> {
     Ok((response, upgrade))
 }
 
-/// Does the header hold this word, in a list with commas?
-fn says(headers: &HeaderMap, name: header::HeaderName, word: &str) -> bool {
+/// Returns whether the header's comma-separated list contains `word`.
+fn header_contains(headers: &HeaderMap, name: header::HeaderName, word: &str) -> bool {
     let lines = headers.get_all(name).into_iter().filter_map(|line| line.to_str().ok());
-    lines.flat_map(|line| line.split(',')).any(|said| said.trim().eq_ignore_ascii_case(word))
+    lines.flat_map(|line| line.split(',')).any(|item| item.trim().eq_ignore_ascii_case(word))
 }

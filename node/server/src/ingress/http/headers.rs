@@ -10,11 +10,11 @@ use wire::{Error, error::reasons};
 
 pub const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 pub const TIMEOUT: HeaderName = HeaderName::from_static("commons-timeout-ms");
-/// How long the reply to an `Idempotency-Key` is kept, from its first arrival on (P5).
+/// Reports how long the reply for an `Idempotency-Key` is kept, counted from the key's first use (P5).
 const KEPT: HeaderName = HeaderName::from_static("commons-idempotency-kept-seconds");
-/// The caller takes what this node's own rows say, though they may be behind (P22) …
+/// Allows a read from this node's own rows, even if they may be out of date (P22).
 const STALE_OK: HeaderName = HeaderName::from_static("commons-stale-ok");
-/// … and so they may, in this reply.
+/// Marks a reply that may be out of date.
 const STALE: HeaderName = HeaderName::from_static("commons-stale");
 /// Asks the node to refuse every unknown field.
 const STRICT: HeaderName = HeaderName::from_static("commons-strict");
@@ -24,7 +24,7 @@ pub const IGNORED_FIELDS: HeaderName = HeaderName::from_static("commons-ignored-
 const IGNORED_FIELDS_BYTES_MAX: usize = 1024;
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 
-/// `Bearer KEY`, or `Basic base64(anything:KEY)`.
+/// Returns the token from `Authorization: Bearer TOKEN` or `Authorization: Basic base64(anything:TOKEN)`.
 pub fn key(headers: &HeaderMap) -> Option<String> {
     let (scheme, rest) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     match scheme.to_ascii_lowercase().as_str() {
@@ -37,7 +37,7 @@ pub fn key(headers: &HeaderMap) -> Option<String> {
     }
 }
 
-/// The name under which the call is done once.
+/// Returns the request id from `Idempotency-Key`, under which the call runs only once.
 pub fn request_id(headers: &HeaderMap) -> Result<RequestId, Error> {
     let mut given = headers.get_all(IDEMPOTENCY_KEY).iter();
     let Some(id) = given.next() else { return Ok(RequestId::None) };
@@ -96,22 +96,22 @@ pub fn set_stale(headers: &mut HeaderMap) {
     headers.insert(STALE, HeaderValue::from_static("true"));
 }
 
-/// How long the caller waits.
+/// Returns the time limit that the caller set.
 pub fn time_limit(headers: &HeaderMap) -> Result<Option<Duration>, Error> {
     let Some(value) = headers.get(TIMEOUT) else { return Ok(None) };
-    match value.to_str().ok().and_then(|text| whole(text.trim())).filter(|&ms| ms > 0) {
+    match value.to_str().ok().and_then(|text| parse_digits(text.trim())).filter(|&ms| ms > 0) {
         Some(ms) => Ok(Some(Duration::from_millis(ms))),
         None => Err(reasons::BAD_BODY.refuse("Commons-Timeout-Ms: must be a whole number of milliseconds above 0")),
     }
 }
 
-/// Digits; more of them than fit are a number beyond every limit all the same.
-fn whole(text: &str) -> Option<u64> {
+/// Parses a string of digits. A number that overflows becomes `u64::MAX`, which is beyond every limit too.
+fn parse_digits(text: &str) -> Option<u64> {
     let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     is_number.then(|| text.parse().unwrap_or(u64::MAX))
 }
 
-/// W3C Trace Context; one that does not parse, or is not marked as sampled, is left out.
+/// Parses the W3C Trace Context header. It is ignored if it is malformed or not marked as sampled.
 pub fn trace(headers: &HeaderMap) -> Trace {
     let parse = || {
         let text = headers.get(TRACEPARENT)?.to_str().ok()?;
@@ -123,9 +123,9 @@ pub fn trace(headers: &HeaderMap) -> Trace {
     parse().unwrap_or_default()
 }
 
-/// For the reply to a call that is traced: its caller's own header.
+/// Returns the caller's `traceparent` header if the call is traced, so that the response can repeat it.
 pub fn echo_trace(headers: &HeaderMap) -> Option<(HeaderName, HeaderValue)> {
-    headers.get(TRACEPARENT).filter(|_| trace(headers) != Trace::default()).map(|said| (TRACEPARENT, said.clone()))
+    headers.get(TRACEPARENT).filter(|_| trace(headers) != Trace::default()).map(|value| (TRACEPARENT, value.clone()))
 }
 
 fn hex<const N: usize>(text: &str) -> Option<[u8; N]> {

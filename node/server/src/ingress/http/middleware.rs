@@ -29,7 +29,7 @@ pub struct Middleware {
 }
 
 impl Middleware {
-    /// `public`: the services' routes, which come before the node's own paths.
+    /// `public` holds the services' public routes, which take precedence over the node's own paths.
     pub fn new(ingress: Arc<IngressState>, public: Option<Routes>) -> Arc<Middleware> {
         let public_router = public.map(|public| PublicRouter::new(public, ingress.clone()));
         Arc::new(Middleware {

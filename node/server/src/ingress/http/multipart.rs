@@ -10,7 +10,7 @@ use serde_json::Value;
 use std::convert::Infallible;
 use wire::{Error, error::reasons};
 
-/// The longest body of this kind. Whether its endpoint takes so much is another question.
+/// The size limit of a multipart body. The endpoint's own limit is checked separately.
 pub const BYTES_MAX: usize = 10 << 20;
 
 /// Returns the form as an object of strings. `schema` is the JSON schema of the request.
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn texts_nest_and_repeat_and_files_are_base64() {
+    async fn text_parts_nest_and_repeat_and_files_become_base64() {
         let body = [
             part("name=\"id\"", "Jörg"),
             part("name=\"tags\"", "a"),
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_no_form_is_refused() {
+    async fn a_malformed_form_is_rejected() {
         let end = "--b 1--\r\n";
         let file = part("name=\"file\"; filename=\"x\"", "1");
         let not_text = [part("name=\"id\"", "?").replace('?', "\u{1}").as_bytes(), end.as_bytes()].concat();

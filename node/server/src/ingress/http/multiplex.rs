@@ -19,7 +19,7 @@ mod stream;
 use super::connection_guard::{ConnectionGuard, stopped};
 use super::handshake::{self, BAD_HANDSHAKE, Socket, UNAUTHENTICATED_BYTES_MAX};
 use super::reply;
-use super::socket::{ASKS_WITHIN, End, PING_EVERY};
+use super::socket::{End, PING_EVERY, REQUEST_TIMEOUT};
 use crate::hint::Credential;
 use crate::ingress::{IngressState, TOO_SLOW, json};
 use crate::limiter::{self, Counted};
@@ -119,14 +119,14 @@ impl Connection {
                     heartbeat = Instant::now() + PING_EVERY;
                     Some("{}".into())
                 }
-                message = session.hear() => self.handle_message(message?).map_err(|error| error.at("v1"))?,
+                message = session.receive() => self.handle_message(message?).map_err(|error| error.at("v1"))?,
                 Some((id, event)) = events.recv() => self.handle_event(id, event),
             };
             // Without this limit, a client that has no valid token could keep its socket for ever.
             if had_live || self.has_live_stream() {
                 last_live = Instant::now();
-            } else if last_live.elapsed() >= ASKS_WITHIN {
-                let detail = format!("no stream was live for {} s", ASKS_WITHIN.as_secs());
+            } else if last_live.elapsed() >= REQUEST_TIMEOUT {
+                let detail = format!("no stream was live for {} s", REQUEST_TIMEOUT.as_secs());
                 return Err(TOO_SLOW.refuse(detail).at("v1").into());
             }
             if let Some(text) = text {

@@ -13,7 +13,7 @@ use sdk::describe::openapi::{Key, Options, document};
 use sdk::describe::{Described, describe};
 use std::sync::{Arc, LazyLock, OnceLock};
 
-/// Stands for the address until somebody asks.
+/// A placeholder for the server's URL, which each response replaces with the requested host.
 const SERVER: &str = "http://the-address-asked.invalid";
 
 /// Describes the public endpoints of `account`, which is part of the node and so is not among the services.

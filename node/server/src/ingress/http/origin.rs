@@ -13,9 +13,9 @@ use wire::{Error, Kind, error::reasons};
 
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
-/// Lets the caller in or says why not. `kind`: of the endpoint called, where one is.
+/// Authenticates the caller. `kind` is the kind of the called endpoint, if the request calls one.
 pub async fn enter(ingress: &IngressState, parts: &Parts, kind: Option<Kind>) -> Result<Caller, Error> {
-    let near = parts.extensions.get::<Peer>().is_some_and(|peer| peer.0.ip().to_canonical().is_loopback());
+    let is_local = parts.extensions.get::<Peer>().is_some_and(|peer| peer.0.ip().to_canonical().is_loopback());
     let token = token(parts);
     let in_url = token_in_url(parts);
     // Dev mode would otherwise run the call as the operator, and not as the account that the caller meant.
@@ -23,7 +23,7 @@ pub async fn enter(ingress: &IngressState, parts: &Parts, kind: Option<Kind>) ->
         return Err(reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1"));
     }
     let client = client(ingress, parts);
-    let caller = ingress.access.check(token.as_deref(), near).await.inspect_err(|error| {
+    let caller = ingress.access.check(token.as_deref(), is_local).await.inspect_err(|error| {
         if let Some(client) = client.filter(|_| token.is_some() && error.is(&reasons::UNAUTHORIZED)) {
             ingress.access.log_refused(client);
         }
@@ -61,7 +61,7 @@ fn token_in_url(parts: &Parts) -> Option<&str> {
     pairs.find(|(name, _)| ["token", "access_token"].contains(name)).map(|(_, value)| value)
 }
 
-/// For requests without a key in dev mode.
+/// Rejects a request from a foreign page or for a foreign host. It applies to requests without a token in dev mode.
 pub fn refuse_foreign(parts: &Parts, kind: Option<Kind>) -> Result<(), Error> {
     own_machine_only(parts, kind).map_err(|why| {
         let detail = format!("{why}: in dev mode only pages and programs of this machine may call without a key");
@@ -70,13 +70,13 @@ pub fn refuse_foreign(parts: &Parts, kind: Option<Kind>) -> Result<(), Error> {
 }
 
 fn own_machine_only(parts: &Parts, kind: Option<Kind>) -> Result<(), String> {
-    // A foreign name that resolves to this machine (DNS rebinding) shows in the host that was asked for.
+    // A foreign name that resolves to this machine (DNS rebinding) is visible in the requested host.
     let hosts = parts.headers.get_all(header::HOST).iter().map(|host| host.to_str().unwrap_or_default());
-    let asked: Vec<&str> = hosts.chain(parts.uri.authority().map(Authority::as_str)).collect();
-    if asked.is_empty() {
+    let requested_hosts: Vec<&str> = hosts.chain(parts.uri.authority().map(Authority::as_str)).collect();
+    if requested_hosts.is_empty() {
         return Err("no Host was given".into());
     }
-    if let Some(foreign) = asked.iter().find(|host| !is_loopback(host)) {
+    if let Some(foreign) = requested_hosts.iter().find(|host| !is_loopback(host)) {
         return Err(format!("Host {foreign:?} is not this machine"));
     }
     for origin in parts.headers.get_all(header::ORIGIN) {
@@ -90,7 +90,8 @@ fn own_machine_only(parts: &Parts, kind: Option<Kind>) -> Result<(), String> {
     if sites.contains(&"cross-site") {
         return Err("another site sent this request (Sec-Fetch-Site: cross-site)".into());
     }
-    // An <img> of another local page sends no Origin: GET may not change anything for it. A page's WebSocket always does.
+    // An `<img>` on another local page sends no `Origin`, so such a GET must not change anything. A page's WebSocket
+    // always sends `Origin`.
     let writes = matches!(kind, Some(Kind::Command | Kind::Handler));
     let is_get = parts.method == Method::GET && !handshake::is_asked(parts);
     if is_get && writes && !sites.iter().all(|site| matches!(*site, "same-origin" | "none")) {
@@ -103,11 +104,11 @@ fn sites(headers: &HeaderMap) -> Vec<&str> {
     headers.get_all(SEC_FETCH_SITE).iter().map(|site| site.to_str().unwrap_or_default()).collect()
 }
 
-/// `localhost`, `127.0.0.1`, `[::1]`, with or without a port. `NAME.localhost` is not among them, because the pages of
-/// apps run there.
+/// Returns whether a host is loopback, such as `localhost`, `127.0.0.1` or `[::1]`, with or without a port.
+/// `NAME.localhost` is not among them, because the pages of apps run there.
 fn is_loopback(host: &str) -> bool {
     let Ok(authority) = host.parse::<Authority>() else { return false };
-    // `user@host` would hide what follows.
+    // Reject `user@host`, in which the first part could disguise the real host.
     if host.contains('@') {
         return false;
     }
@@ -123,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn which_hosts_are_this_machine() {
+    fn only_loopback_hosts_count_as_this_machine() {
         for own in
             ["localhost", "LOCALHOST:8080", "127.0.0.1", "127.8.9.1:1", "[::1]", "[::1]:8080", "[::ffff:127.0.0.1]:1"]
         {

@@ -10,7 +10,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use std::sync::Arc;
 use wire::error::reasons;
 
-/// As the endpoint `_.Outcome`, with the id in the path.
+/// Calls the endpoint `_.Outcome` with the id from the path.
 pub async fn answer(State(ingress): State<Arc<IngressState>>, id: call::Named, mut request: Request) -> Response {
     let id = match id {
         Ok(Path(id)) => id,
@@ -23,7 +23,7 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, id: call::Named, m
         format!("/v1/_/Outcome?id={}{}", utf8_percent_encode(&id, NON_ALPHANUMERIC), others.collect::<String>());
     match query.parse::<PathAndQuery>() {
         Ok(path) => *request.uri_mut() = with_path(request.uri(), path),
-        // Longer than a URI may be.
+        // The result exceeds the length limit of a URI.
         Err(_) => return reply::error(&reasons::BAD_REQUEST_ID.refuse("the id is too long").at("v1")),
     }
     let found = ingress.catalogue.find(actors::system::SERVICE, "Outcome").cloned();

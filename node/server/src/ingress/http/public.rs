@@ -10,18 +10,19 @@ const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto")
 /// The address to use if the request names no valid host.
 pub const HERE: &str = "localhost:8080";
 
-/// Everybody is let in but a foreign page that reads a developer's node (P21): no key is asked, and a wrong one is no way round.
+/// Admits every request, except one from a foreign page to a node in dev mode (P21). No token is required, and an
+/// invalid token does not bypass the check.
 pub fn admit(ingress: &IngressState, parts: &Parts) -> Result<(), Error> {
     let is_root = || headers::key(&parts.headers).is_some_and(|key| ingress.access.is_root(&key));
     if is_keyless(ingress) && !is_root() { origin::refuse_foreign(parts, None) } else { Ok(()) }
 }
 
-/// Does a caller of this machine need no key?
+/// Returns whether callers on this machine need no token.
 pub fn is_keyless(ingress: &IngressState) -> bool {
     ingress.access.is_keyless()
 }
 
-/// The address that was asked, `host:port`: nothing that would mean something in HTML, JSON or a shell.
+/// Returns the requested `host:port`. The result has no characters that are special in HTML, JSON or a shell.
 pub fn host(parts: &Parts) -> String {
     let given = parts.headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let given = given.or_else(|| parts.uri.authority().map(Authority::as_str));
@@ -36,7 +37,7 @@ pub fn host(parts: &Parts) -> String {
 #[derive(Clone, Copy)]
 pub struct OverTls;
 
-/// `https://host` over TLS, or where a proxy says that it speaks TLS for us.
+/// Returns the node's base URL. The scheme is `https` over TLS, or if a proxy reports that it terminates TLS.
 pub fn server(parts: &Parts) -> String {
     let is_tls = parts.extensions.get::<OverTls>().is_some()
         || parts.headers.get(FORWARDED_PROTO).is_some_and(|scheme| scheme == HeaderValue::from_static("https"));

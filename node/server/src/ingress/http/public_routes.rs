@@ -45,26 +45,26 @@ pub struct Routes {
     settings: Arc<Settings>,
 }
 
-/// Whose origin a reply has.
+/// The web origin from which a response is served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Origin {
-    /// That of the console and the API.
+    /// The origin of the console and the API.
     Node,
-    /// The own host of the route or the app.
+    /// The route's or the app's own host.
     Route,
 }
 
-/// A request that is a route's.
+/// A request that matches a public route.
 #[derive(Clone)]
 struct Found {
     routed: Routed,
     resolved: Arc<ResolvedEndpoint>,
     origin: Origin,
-    /// Path and query behind the route's name.
+    /// The path and query after the route's name.
     rest: String,
 }
 
-/// Somebody whose address was good.
+/// A request to a public route whose URL has been verified.
 struct RouteCall {
     ingress: Arc<IngressState>,
     found: Found,
@@ -112,7 +112,7 @@ impl Routes {
     }
 }
 
-/// The routes, ready to answer.
+/// The routers that serve the public routes.
 pub(super) struct PublicRouter {
     routes: Arc<Routes>,
     router: Router,
@@ -126,7 +126,7 @@ impl PublicRouter {
         PublicRouter { guests, router: Router::new().fallback(answer).with_state((routes.clone(), ingress)), routes }
     }
 
-    /// Who answers, if the request is a route's.
+    /// Returns the router that serves the request, if the request matches a public route.
     pub fn divert(&self, parts: &mut Parts) -> Option<&Router> {
         let found = self.routes.find(parts);
         let is_routes_host = found.as_ref().is_some_and(|found| found.origin == Origin::Route);
@@ -179,7 +179,7 @@ async fn answer(
 }
 
 impl RouteCall {
-    /// Asks the route's endpoint once, as the account that made the link.
+    /// Calls the route's endpoint once, as the account that created the link.
     async fn ask(&self, request_id: RequestId) -> Result<Served, Error> {
         let caller = self.ingress.access.visitor(&self.account).await.map_err(for_visitors)?;
         let body = (self.found.routed.request)(&self.visit)?.into();
@@ -206,9 +206,9 @@ impl RouteCall {
     }
 }
 
-/// What the cluster says of an account or of its nodes may name them.
+/// Hides the details of the cluster's errors from anonymous visitors, because they may name the account or nodes.
 fn for_visitors(error: Error) -> Error {
-    // Whether it is suspended or gone is the account's own business.
+    // A visitor must not learn whether the account is suspended or deleted.
     if error.source == Source::Cluster && matches!(error.code, 401 | 403) {
         return NO_SUCH_LINK.refuse("not found");
     }

@@ -5,10 +5,11 @@ use wire::{Error, error::reasons};
 
 /// Dots nest at most this deep.
 const DEPTH_MAX: usize = 16;
-/// More pairs than any endpoint has fields.
+/// The limit on pairs, which is more than any endpoint has fields.
 const PAIRS_MAX: usize = 1_000;
 
-/// Pairs that become an object: repeats are joined with commas; `a.b=1` is `{"a": {"b": "1"}}`.
+/// A builder that turns pairs into an object. Repeated names are joined with commas, and `a.b=1` becomes `{"a": {"b":
+/// "1"}}`.
 #[derive(Default)]
 pub struct Pairs {
     object: Map<String, Value>,
@@ -20,7 +21,7 @@ impl Pairs {
         self.put(name, value, true)
     }
 
-    /// A value that cannot be joined with another one.
+    /// Adds a value whose name must not be repeated.
     pub fn add_once(&mut self, name: &str, value: String) -> Result<(), Error> {
         self.put(name, value, false)
     }
@@ -45,7 +46,7 @@ impl From<Pairs> for Value {
     }
 }
 
-/// Every value is text.
+/// Parses a query or a form into an object in which every value is a string.
 pub fn parse(text: &str) -> Result<Value, Error> {
     let mut pairs = Pairs::default();
     for pair in text.split('&').filter(|pair| !pair.is_empty()) {
@@ -74,7 +75,7 @@ fn put(object: &mut Map<String, Value>, path: &[&str], value: String, joins: boo
     Ok(())
 }
 
-/// `%41+b` → `A b`.
+/// Decodes percent escapes and plus signs, so `%41+b` becomes `A b`.
 fn decode(text: &str) -> Result<String, Error> {
     let mut out = Vec::with_capacity(text.len());
     let mut bytes = text.bytes();
@@ -114,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_object_is_refused() {
+    fn a_malformed_query_is_rejected() {
         for text in ["a=1&a.b=2", "a.b=1&a=2", "a=%", "a=%4", "a=%zz", "a=%ff", &"a.".repeat(20), &"x&".repeat(2000)] {
             assert_eq!(parse(text).unwrap_err().code, 400, "{text}");
         }

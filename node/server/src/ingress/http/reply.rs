@@ -26,7 +26,7 @@ pub fn sensitive(mut response: Response) -> Response {
 
 /// Builds an error response. Its headers repeat the outcome and source for clients that do not read the body.
 pub fn error(error: &Error) -> Response {
-    // A code that is no HTTP status is a mistake of its service, not of the caller.
+    // A code that is not an HTTP error status is the service's mistake and not the caller's.
     let status = StatusCode::from_u16(error.code).ok().filter(|code| code.as_u16() >= 400);
     let mut response = json(status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR), &object(error));
     describe(error, response.headers_mut());
@@ -71,7 +71,7 @@ fn describe(error: &Error, headers: &mut HeaderMap) {
     headers.insert(OUTCOME, HeaderValue::from_static(outcome));
     headers.insert(SOURCE, HeaderValue::from_static(source));
     if error.retry_after_ms > 0 || (error.source == Source::Cluster && matches!(error.code, 429 | 503)) {
-        // Whole seconds, upwards: a client that comes back too early is refused again.
+        // Round up to whole seconds, because a client that retries too early is rejected again.
         headers.insert(header::RETRY_AFTER, HeaderValue::from(u64::from(error.retry_after_ms).div_ceil(1000).max(1)));
     }
     if error.code == 401 {
@@ -84,7 +84,7 @@ mod tests {
     use wire::error::reasons::{BAD_BODY, NO_QUORUM};
 
     #[test]
-    fn not_now_always_says_when() {
+    fn a_temporary_error_has_retry_after() {
         assert_eq!(super::error(&NO_QUORUM.refuse("cut off")).headers()["retry-after"], "1");
         assert!(!super::error(&BAD_BODY.refuse("never")).headers().contains_key("retry-after"));
     }

@@ -13,11 +13,11 @@ use axum::routing::{any, get};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// Who is on the other end; put into each request by the connection.
+/// The peer's address, which the connection adds to each request.
 #[derive(Clone, Copy, Debug)]
 pub struct Peer(pub SocketAddr);
 
-/// The node's own paths.
+/// Returns the router for the node's own paths.
 pub fn router(ingress: Arc<IngressState>) -> Router {
     Router::new()
         .merge(console::routes(&ingress))
@@ -41,7 +41,8 @@ pub fn router(ingress: Arc<IngressState>) -> Router {
         .with_state(ingress)
 }
 
-/// The endpoint of a `POST /v1/{service}/{Endpoint}` that [`router`] would lead to `call::short`: nearly every request is one.
+/// Resolves a plain `POST /v1/{service}/{Endpoint}`, which [`router`] would pass to `call::short`. Nearly every request
+/// has this form.
 pub fn plain_call(ingress: &IngressState, request: &Request) -> Option<Arc<ResolvedEndpoint>> {
     let (service, endpoint) = request.uri().path().strip_prefix("/v1/")?.split_once('/')?;
     let is_plain = request.method() == Method::POST && !matches!(service, "api" | "file");

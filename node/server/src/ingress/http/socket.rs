@@ -22,26 +22,26 @@ use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Message};
 use tokio_tungstenite::tungstenite::{self, Utf8Bytes};
 use wire::{Error, error::reasons};
 
-/// From the opening to the whole request.
-pub const ASKS_WITHIN: Duration = Duration::from_secs(30);
+/// The time limit from opening the socket to receiving the whole request.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 pub const PING_EVERY: Duration = Duration::from_secs(15);
-/// After the last pong.
-pub const GIVES_UP_AFTER: Duration = Duration::from_secs(60);
-/// How long the other side may take to close as well.
+/// How long after the last pong the client is considered gone.
+pub const PONG_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long to wait for the client to close its side too.
 const LINGER: Duration = Duration::from_secs(2);
 
-/// Why a conversation is over.
+/// Why a WebSocket session ended.
 #[derive(Debug)]
 pub enum End {
-    /// Everything was said.
+    /// The call completed and everything was sent.
     Done,
     /// The error is sent as the last text frame.
     Failed(Error),
-    /// The node stops.
+    /// The node is stopping.
     Stopping,
-    /// The client closed.
+    /// The client closed the socket.
     Left,
-    /// There is no client any more, or none that keeps to the protocol.
+    /// The client is gone or has broken the protocol.
     Lost,
 }
 
@@ -51,7 +51,7 @@ impl From<Error> for End {
     }
 }
 
-/// Holds the whole conversation.
+/// Serves one call on a WebSocket, from the request to the close frame.
 pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     ingress: &IngressState,
     socket: WebSocketStream<S>,
@@ -60,27 +60,28 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     mut guard: Option<ConnectionGuard>,
 ) {
     let mut session = Session::new(socket);
-    let end = match converse(ingress, &mut session, admitted, &mut guard).await {
+    let end = match run_call(ingress, &mut session, admitted, &mut guard).await {
         Ok(()) => End::Done,
         Err(end) => end,
     };
     session.close(end, credential).await;
 }
 
-async fn converse<S: AsyncRead + AsyncWrite + Unpin>(
+async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
     ingress: &IngressState,
     session: &mut Session<S>,
     admitted: Result<Admitted, Error>,
     guard: &mut Option<ConnectionGuard>,
 ) -> Result<(), End> {
     let mut permit = ingress.gate.enter(Counted::Socket, 0).map_err(|full| full.at("v1"))?;
-    let late = Instant::now() + ASKS_WITHIN;
+    let late = Instant::now() + REQUEST_TIMEOUT;
     let text = tokio::select! {
         biased;
         () = stopped(guard) => return Err(End::Stopping),
-        text = session.first() => text?,
+        text = session.receive_request() => text?,
         () = sleep_until(late) => {
-            let detail = format!("no request came within {} s: the first text frame holds it", ASKS_WITHIN.as_secs());
+            let seconds = REQUEST_TIMEOUT.as_secs();
+            let detail = format!("no request came within {seconds} s: the first text frame holds it");
             return Err(TOO_SLOW.refuse(detail).at("v1").into());
         }
     };
@@ -97,24 +98,24 @@ async fn converse<S: AsyncRead + AsyncWrite + Unpin>(
     permit.shrink();
     let mut items = match session.during(call::run(ingress, &resolved, entering)).await?? {
         IngressResponse::Reply(bytes) | IngressResponse::Stale(bytes) => {
-            return session.say(&resolved.shown(&bytes)?).await;
+            return session.send_json(&resolved.shown(&bytes)?).await;
         }
         IngressResponse::Items(items) => items,
     };
-    // Live, and no text frame may say so: every one is an item.
+    // A ping signals that the stream is live. A text frame cannot, because every text frame is an item.
     session.send(Message::Ping(Default::default())).await?;
     let taker = items.taker();
     loop {
         let item = tokio::select! {
             biased;
             () = stopped(guard) => return Err(End::Stopping),
-            // What a client says after its request means nothing, but its pongs and its leaving do.
-            heard = session.hear() => heard.map(|_| None)?,
+            // Messages after the request are ignored, but reading is still needed to notice pongs and a close.
+            received = session.receive() => received.map(|_| None)?,
             item = items.recv() => Some(item),
         };
         match item {
             Some(Some(item)) => {
-                session.say(&resolved.shown(&item.map_err(named)?)?).await?;
+                session.send_json(&resolved.shown(&item.map_err(named)?)?).await?;
                 taker.took(1);
             }
             Some(None) => return Ok(()),
@@ -136,12 +137,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         Session { socket, next_ping: now + PING_EVERY, last_pong: now }
     }
 
-    /// The request.
-    async fn first(&mut self) -> Result<Utf8Bytes, End> {
+    /// Waits for the request, which is the first text frame.
+    async fn receive_request(&mut self) -> Result<Utf8Bytes, End> {
         loop {
-            match self.hear().await? {
+            match self.receive().await? {
                 Message::Text(text) => return Ok(text),
-                // M3O's client asks like this when its user gives no request.
+                // M3O's client sends an empty binary frame if its user passes no request.
                 Message::Binary(bytes) if bytes.is_empty() => return Ok(Utf8Bytes::default()),
                 Message::Binary(_) => {
                     return Err(reasons::BAD_BODY.refuse("the request must be a text frame").at("v1").into());
@@ -151,22 +152,22 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         }
     }
 
-    /// Waits for `work` and listens meanwhile: who has left needs no answer.
+    /// Waits for `work` while reading from the socket, and gives up if the client disconnects.
     async fn during<T>(&mut self, work: impl Future<Output = T>) -> Result<T, End> {
         tokio::pin!(work);
         loop {
             tokio::select! {
                 biased;
                 done = &mut work => return Ok(done),
-                heard = self.hear() => drop(heard?),
+                received = self.receive() => drop(received?),
             }
         }
     }
 
-    /// What the client says next, but for pongs; it is pinged meanwhile. Cancel-safe.
-    pub async fn hear(&mut self) -> Result<Message, End> {
+    /// Returns the client's next message other than a pong, and sends pings while it waits. It is cancel-safe.
+    pub async fn receive(&mut self) -> Result<Message, End> {
         loop {
-            let given_up = self.last_pong + GIVES_UP_AFTER;
+            let deadline = self.last_pong + PONG_TIMEOUT;
             tokio::select! {
                 biased;
                 message = self.socket.next() => match message {
@@ -175,8 +176,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
                     Some(Ok(message)) => return Ok(message),
                     Some(Err(error)) => return Err(broken(error)),
                 },
-                () = sleep_until(self.next_ping.min(given_up)) => {
-                    if Instant::now() >= given_up {
+                () = sleep_until(self.next_ping.min(deadline)) => {
+                    if Instant::now() >= deadline {
                         return Err(End::Lost);
                     }
                     self.next_ping += PING_EVERY;
@@ -186,11 +187,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         }
     }
 
-    async fn say(&mut self, value: &Value) -> Result<(), End> {
+    async fn send_json(&mut self, value: &Value) -> Result<(), End> {
         self.send(Message::text(json::print(value))).await
     }
 
-    /// Waits until the client takes it, not for ever.
+    /// Sends a message. Fails if the client does not accept it in time.
     pub async fn send(&mut self, message: Message) -> Result<(), End> {
         match timeout(TAKES_WITHIN, self.socket.send(message)).await {
             Ok(Ok(())) => Ok(()),
@@ -198,7 +199,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         }
     }
 
-    /// The last words, and then the connection.
+    /// Sends the final error, if any, and the close frame, and then closes the connection.
     pub async fn close(mut self, end: End, credential: Credential) {
         let code = match &end {
             End::Lost => return,
@@ -208,22 +209,22 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
             End::Failed(error) if error.code < 500 => CloseCode::Policy,
             End::Failed(_) => CloseCode::Error,
         };
-        let farewell = async {
+        let closing = async {
             if let End::Failed(error) = &end {
-                self.say(&reply::object_for(error, credential)).await?;
+                self.send_json(&reply::object_for(error, credential)).await?;
             }
             let close = CloseFrame { code, reason: Utf8Bytes::default() };
-            // After the client's own close this sends the answer to it.
+            // If the client has closed first, this sends the reply to its close frame.
             let _ = self.socket.close(Some(close)).await;
             Ok::<(), End>(())
         };
-        if timeout(LINGER, farewell).await.is_ok_and(|said| said.is_ok()) {
+        if timeout(LINGER, closing).await.is_ok_and(|sent| sent.is_ok()) {
             let _ = timeout(LINGER, self.linger()).await;
         }
     }
 
-    /// Takes what the client still sends until it closes too: a connection that is dropped with something unread is
-    /// reset, and our last words with it.
+    /// Drains the client's input until it closes too. Closing a connection with unread input resets it, and the client
+    /// could lose the last frames.
     async fn linger(&mut self) {
         while let Some(Ok(_)) = self.socket.next().await {}
         let connection = self.socket.get_mut();

@@ -15,28 +15,32 @@ use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio::time::{Instant, sleep_until, timeout};
 use wire::{Error, error::reasons};
 
-/// A blank line now and then: a reader that is gone is noticed, a proxy keeps the connection.
+/// The interval of blank lines on an idle stream. They reveal a reader that is gone, and keep proxies from closing the
+/// connection.
 const HEARTBEAT: Duration = Duration::from_secs(15);
 
-/// Items that are ready together leave together, up to about so many bytes: tiny frames are dear, and HTTP/2 clients that
-/// read slowly take many of them for an attack.
-const TOGETHER_BYTES: usize = 8 << 10;
+/// Items that are ready together are sent together, up to about this many bytes. Tiny frames are expensive, and HTTP/2
+/// clients that read slowly mistake many of them for an attack.
+const BATCH_BYTES: usize = 8 << 10;
 
-/// What goes to the reader.
+/// A message from the pump to the response body.
 enum Chunk {
-    /// So many items.
+    /// Encoded lines, and the number of items among them.
     Lines(Bytes, u64),
-    /// All was said: without it the reply was cut off.
+    /// The stream is complete. Without this message, the response counts as cut off.
     End,
 }
 
-/// The stream is live, and the headers say so: an error before was an ordinary reply, a later one is the last line. The reader's
-/// pace is the body's: hyper asks for a line when it can send one, and the items' channel holds the rest back.
+/// Returns the response for a live stream. Its headers tell the client that the stream is live: an earlier error is an
+/// ordinary response, and a later one is the last line.
+///
+/// The reader sets the pace. hyper polls for a line only when it can send one, and the channel of items holds back the
+/// rest.
 pub fn reply(resolved: Arc<ResolvedEndpoint>, items: Items, guard: Option<ConnectionGuard>) -> Response {
-    let (said, lines) = mpsc::channel(1);
-    let reader = Reader { lines, taker: items.taker(), given: 0 };
-    // hyper does not ask for a line that it cannot send, so somebody else has to see that a reader takes nothing.
-    tokio::spawn(Pump { resolved, items, said, guard }.run());
+    let (chunks, lines) = mpsc::channel(1);
+    let reader = Reader { lines, taker: items.taker(), pending_items: 0 };
+    // hyper stops polling the body while it cannot send, so a separate task must time out a reader that has stalled.
+    tokio::spawn(Pump { resolved, items, chunks, guard }.run());
     response(Body::from_stream(futures::stream::unfold(Some(reader), next)))
 }
 
@@ -48,29 +52,29 @@ fn response(body: Body) -> Response {
     response
 }
 
-/// hyper's side.
+/// The state of the response body, which hyper polls.
 struct Reader {
     lines: Receiver<Chunk>,
     taker: Taker,
-    /// Items of what it was given last: written, once it asks for more.
-    given: u64,
+    /// The number of items in the last chunk. They count as written once hyper polls for the next chunk.
+    pending_items: u64,
 }
 
 async fn next(reader: Option<Reader>) -> Option<(io::Result<Bytes>, Option<Reader>)> {
     let mut reader = reader?;
-    reader.taker.took(reader.given);
+    reader.taker.took(reader.pending_items);
     match reader.lines.recv().await {
-        Some(Chunk::Lines(lines, items)) => Some((Ok(lines), Some(Reader { given: items, ..reader }))),
+        Some(Chunk::Lines(lines, items)) => Some((Ok(lines), Some(Reader { pending_items: items, ..reader }))),
         Some(Chunk::End) => None,
         None => Some((Err(io::Error::new(io::ErrorKind::TimedOut, "the reader took nothing")), None)),
     }
 }
 
-/// Carries items to the reader.
+/// The task that passes items to the response body.
 struct Pump {
     resolved: Arc<ResolvedEndpoint>,
     items: Items,
-    said: Sender<Chunk>,
+    chunks: Sender<Chunk>,
     guard: Option<ConnectionGuard>,
 }
 
@@ -80,30 +84,31 @@ impl Pump {
             let heartbeat = Instant::now() + HEARTBEAT;
             let item = tokio::select! {
                 biased;
-                () = self.said.closed() => return,
+                () = self.chunks.closed() => return,
                 () = stopped(&mut self.guard) => {
                     Some(Err(reasons::STOPPING.refuse("the node is stopping: go on at another")))
                 }
                 item = self.items.recv() => item,
                 () = sleep_until(heartbeat) => {
-                    if self.say(Chunk::Lines(Bytes::from_static(b"\n"), 0)).await.is_err() {
+                    if self.send(Chunk::Lines(Bytes::from_static(b"\n"), 0)).await.is_err() {
                         return;
                     }
                     continue;
                 }
             };
-            let (lines, count, over) = self.lines(item);
-            if !lines.is_empty() && self.say(Chunk::Lines(lines.into(), count)).await.is_err() {
+            let (lines, count, has_ended) = self.lines(item);
+            if !lines.is_empty() && self.send(Chunk::Lines(lines.into(), count)).await.is_err() {
                 return;
             }
-            if over {
-                let _ = self.say(Chunk::End).await;
+            if has_ended {
+                let _ = self.send(Chunk::End).await;
                 return;
             }
         }
     }
 
-    /// This item and those behind it as lines, how many there are, and whether they are the last.
+    /// Encodes `first` and the items that are ready after it as lines. Also returns the number of items and whether the
+    /// stream has ended.
     fn lines(&mut self, first: Option<Result<Bytes, Error>>) -> (Vec<u8>, u64, bool) {
         let (mut lines, mut count) = (vec![], 0);
         let mut next = first;
@@ -119,7 +124,7 @@ impl Pump {
                     return (lines, count, true);
                 }
             }
-            if lines.len() >= TOGETHER_BYTES {
+            if lines.len() >= BATCH_BYTES {
                 return (lines, count, false);
             }
             match self.items.ready() {
@@ -129,15 +134,15 @@ impl Pump {
         }
     }
 
-    async fn say(&self, said: Chunk) -> Result<(), Gone> {
-        match timeout(TAKES_WITHIN, self.said.send(said)).await {
+    async fn send(&self, chunk: Chunk) -> Result<(), Gone> {
+        match timeout(TAKES_WITHIN, self.chunks.send(chunk)).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(_)) | Err(_) => Err(Gone),
         }
     }
 }
 
-/// The reader is gone, or all was said.
+/// The error for a reader that has disconnected or stalled.
 struct Gone;
 
 fn line(value: &serde_json::Value) -> Bytes {

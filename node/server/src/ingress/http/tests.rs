@@ -66,7 +66,7 @@ fn post(path: &str, body: impl Into<Body>) -> Request<Body> {
 }
 
 #[tokio::test]
-async fn a_reply_has_wide_numbers_as_strings_and_every_zero() {
+async fn a_reply_has_64_bit_integers_as_strings_and_includes_default_values() {
     let fake = Fake::echo();
     let reply =
         send(&ingress(fake.clone(), |_| {}), post("/v1/demo/Credit", r#"{"amount":"5","sessionId":"s"}"#)).await;
@@ -80,7 +80,7 @@ async fn a_reply_has_wide_numbers_as_strings_and_every_zero() {
 }
 
 #[tokio::test]
-async fn every_way_to_an_endpoint() {
+async fn an_endpoint_accepts_every_supported_request_form() {
     let ingress = ingress(Fake::echo(), |_| {});
     let token = format!("Bearer {TOKEN}");
     let basic =
@@ -121,7 +121,7 @@ async fn every_way_to_an_endpoint() {
 }
 
 #[tokio::test]
-async fn an_error_is_the_object_with_headers() {
+async fn an_error_is_returned_as_json_with_matching_headers() {
     let poor = Reason::bad_request("insufficient_credit").because("has 1, needs 2");
     let server = ingress(Fake::new(move |_| Reaction::Fail(poor.clone())), |_| {});
     let reply = send(&server, post("/v1/demo/Credit", "{}")).await;
@@ -138,14 +138,14 @@ async fn an_error_is_the_object_with_headers() {
 }
 
 #[tokio::test]
-async fn a_panic_inside_is_a_500_of_unknown_outcome() {
+async fn a_panic_in_dispatch_is_a_500_with_an_unknown_outcome() {
     let reply = send(&ingress(Fake::new(|_| Reaction::Panic), |_| {}), post("/v1/demo/Credit", "{}")).await;
     assert_eq!((reply.code, reply.header("commons-outcome")), (500, "unknown"));
     assert_eq!(reply.json()["id"], "demo.credit");
 }
 
 #[tokio::test]
-async fn the_callers_id_goes_inside_and_its_life_is_told() {
+async fn the_idempotency_key_is_passed_on_and_its_retention_is_reported() {
     let fake = Fake::echo();
     let server = ingress(fake.clone(), |_| {});
     let mut asked = post("/v1/demo/Credit", "{}");
@@ -163,7 +163,7 @@ async fn the_callers_id_goes_inside_and_its_life_is_told() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_does_not_answer_in_time_is_a_504() {
+async fn a_call_that_times_out_is_a_504() {
     let server = ingress(Fake::new(|_| Reaction::Later(tokio::sync::oneshot::channel().1)), |_| {});
     for (path, outcome) in [("/v1/demo/Credit", "unknown"), ("/v1/demo/Balance", "not_run")] {
         let mut asked = post(path, "{}");
@@ -179,7 +179,7 @@ async fn who_does_not_answer_in_time_is_a_504() {
 }
 
 #[tokio::test]
-async fn p22_a_reply_that_may_be_behind_says_so_to_who_asked_for_it() {
+async fn p22_a_stale_read_is_marked_in_the_response_headers() {
     let server = ingress(Fake::new(|_| Reaction::Reply(credited(5))), |_| {});
     for (path, said, marked) in
         [("/v1/demo/Balance", "true", true), ("/v1/demo/Balance", "false", false), ("/v1/demo/Credit", "true", false)]
@@ -197,7 +197,7 @@ async fn p22_a_reply_that_may_be_behind_says_so_to_who_asked_for_it() {
 }
 
 #[tokio::test]
-async fn nobody_enters_without_the_token() {
+async fn a_request_without_a_valid_token_is_rejected() {
     let fake = Fake::echo();
     let server = ingress(fake.clone(), |_| {});
     let wrong: &[&[(&str, &str)]] = &[
@@ -233,7 +233,7 @@ async fn nobody_enters_without_the_token() {
 }
 
 #[tokio::test]
-async fn a_full_node_says_so_at_once() {
+async fn an_overloaded_node_rejects_calls_at_once() {
     let server =
         ingress(Fake::echo(), |ingress| ingress.gate = AdmissionLimiter::new(Bounds { calls: 0, ..Bounds::default() }));
     let reply = send(&server, post("/v1/demo/Credit", "{}")).await;
@@ -241,7 +241,7 @@ async fn a_full_node_says_so_at_once() {
 }
 
 #[tokio::test]
-async fn a_stream_is_one_object_a_line() {
+async fn a_stream_sends_one_object_per_line() {
     let items = || vec![json!({"n": 1}), json!({"n": 2})];
     let server = ingress(Fake::new(move |_| Reaction::Items(items(), Some(Ok(())))), |_| {});
     let reply = send(&server, post("/v1/demo/Watch", "{}")).await;
@@ -260,7 +260,7 @@ async fn a_stream_is_one_object_a_line() {
 }
 
 #[tokio::test]
-async fn every_reply_may_be_read_by_pages() {
+async fn every_response_has_cors_headers() {
     let server = ingress(Fake::echo(), |_| {});
     let reply = send(&server, request("OPTIONS", "/v1/demo/Credit", &[("origin", "http://a.example")], "")).await;
     assert_eq!(
@@ -287,7 +287,7 @@ async fn every_reply_may_be_read_by_pages() {
 }
 
 #[tokio::test]
-async fn what_a_service_says_wrongly_is_ours_to_answer() {
+async fn an_invalid_error_code_is_a_500_and_extreme_integers_stay_exact() {
     let odd = Reason { code: 7, word: "odd" }.because("no HTTP status");
     let reply =
         send(&ingress(Fake::new(move |_| Reaction::Fail(odd.clone())), |_| {}), post("/v1/demo/Credit", "{}")).await;

@@ -7,30 +7,31 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep_until};
 
-/// Fails when the first byte, or room for the next one to send, takes longer than `limit`.
+/// A connection that fails if its first byte takes longer than `limit` to arrive, or if a write is blocked for that
+/// long.
 pub struct TimeoutStream<S> {
     stream: S,
     limit: Duration,
     timer: Pin<Box<Sleep>>,
-    /// The timer runs for a byte to come.
-    silent: bool,
-    /// The timer runs for a byte to go.
-    stuck: bool,
+    /// Whether the timer is waiting for the first byte to arrive.
+    awaits_first_byte: bool,
+    /// Whether the timer is waiting for a blocked write.
+    is_write_blocked: bool,
 }
 
 impl<S> TimeoutStream<S> {
     pub fn new(stream: S, limit: Duration) -> TimeoutStream<S> {
         let timer = Box::pin(sleep_until(Instant::now() + limit));
-        TimeoutStream { stream, limit, timer, silent: true, stuck: false }
+        TimeoutStream { stream, limit, timer, awaits_first_byte: true, is_write_blocked: false }
     }
 
     fn watch<T>(&mut self, cx: &mut Context<'_>, wrote: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if wrote.is_ready() {
-            self.stuck = false;
+            self.is_write_blocked = false;
             return wrote;
         }
-        if !self.stuck {
-            self.stuck = true;
+        if !self.is_write_blocked {
+            self.is_write_blocked = true;
             self.timer.as_mut().reset(Instant::now() + self.limit);
         }
         ready!(self.timer.as_mut().poll(cx));
@@ -41,11 +42,11 @@ impl<S> TimeoutStream<S> {
 impl<S: AsyncRead + Unpin> AsyncRead for TimeoutStream<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let read = Pin::new(&mut self.stream).poll_read(cx, buf);
-        if !self.silent {
+        if !self.awaits_first_byte {
             return read;
         }
         if read.is_ready() {
-            self.silent = false;
+            self.awaits_first_byte = false;
             return read;
         }
         ready!(self.timer.as_mut().poll(cx));

@@ -12,24 +12,24 @@ use tokio_rustls::StartHandshake;
 use tokio_rustls::rustls::server::{Accepted, Acceptor};
 use tokio_rustls::server::TlsStream;
 
-/// A TLS alert, "no application protocol" (RFC 7301), as it is sent before there are keys.
+/// The TLS alert "no application protocol" (RFC 7301), in the unencrypted form that is used during the handshake.
 const NO_PROTOCOL: &[u8] = &[21, 3, 3, 0, 2, 2, 120];
 
 /// The kind of peer on a new connection.
 pub enum Arrived {
-    /// A client of this machine, and what it has said so far.
+    /// A client on this machine without TLS, and the bytes that it has sent so far.
     Plain(TcpStream, BytesMut),
     /// Plain frames from another machine, which are refused with an explanation.
     Exposed(TcpStream),
     /// A client that trusts our certificate.
     Client(TlsStream<TcpStream>),
-    /// Another node: it holds the cluster's secret.
+    /// Another node, which has proved that it holds the cluster's secret.
     Node(TlsStream<TcpStream>),
     /// The peer disconnected early, as a port scan or a health check does.
     Gone,
 }
 
-/// Finds out. The caller bounds the time.
+/// Determines the kind of peer. The caller must limit the time that this takes.
 pub async fn arrive(mut stream: TcpStream, peer: SocketAddr, trust: &Trust) -> Result<Arrived, String> {
     let mut input = BytesMut::with_capacity(4 << 10);
     let tls = loop {
@@ -53,8 +53,8 @@ pub async fn arrive(mut stream: TcpStream, peer: SocketAddr, trust: &Trust) -> R
     }
 }
 
-/// A TLS record with a handshake begins 22, 3, 1..=4; a frame with its length, little endian, of which the third byte is
-/// 0 in every hello. `None`: more bytes are needed.
+/// Returns whether the input begins a TLS handshake, or `None` if more bytes are needed. A TLS handshake record begins
+/// with 22, 3, 1..=4. A frame begins with its little-endian length, whose third byte is 0 for every hello.
 fn is_tls(input: &[u8]) -> Option<bool> {
     match input {
         [] | [22] | [22, 3] => None,
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_bytes_decide() {
+    fn the_first_bytes_distinguish_tls_from_plain_frames() {
         for (input, tls) in [
             (&[][..], None),
             (&[22], None),

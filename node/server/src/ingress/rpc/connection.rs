@@ -28,11 +28,11 @@ use wire::frame::{FRAME_BYTES_MAX, Frame, HEADER_BYTES, Kind};
 use wire::rpc::{Body, Call, Credit, Reply, RequestId};
 use wire::{Error, Outcome};
 
-/// How often late calls and stuck peers are looked for while the connection is busy.
-const LOOK: Duration = Duration::from_millis(100);
-/// A client that was told to go elsewhere hangs up when it has its answers. Hung up on at once, it could lose what it sent
-/// and what was sent to it.
-const HANGS_UP_WITHIN: Duration = Duration::from_millis(500);
+/// How often a busy connection checks for timed-out calls and a stalled peer.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a stopping node waits for the client to disconnect, which it does once it has its replies. Closing the
+/// connection at once could lose requests and replies that are in transit.
+const DISCONNECT_GRACE: Duration = Duration::from_millis(500);
 
 pub struct Connection {
     ingress: Arc<IngressState>,
@@ -42,21 +42,21 @@ pub struct Connection {
     steps: FuturesUnordered<Step>,
     input: BytesMut,
     out: BytesMut,
-    /// TLS may still hold back the end of what was written.
+    /// Whether TLS may still be buffering the end of the written data.
     unflushed: bool,
-    /// When something last came in.
-    heard: Instant,
-    /// Since when a frame has been coming in, and since when replies wait to be taken.
+    /// When data was last received.
+    last_received: Instant,
+    /// When the incomplete incoming frame began. `stuck_since` is when the client stopped reading its replies.
     partial_since: Option<Instant>,
     stuck_since: Option<Instant>,
-    /// The client was told to go elsewhere.
+    /// Whether the client has been asked to switch to another node.
     leaving: bool,
     stopping: Option<Instant>,
 }
 
 impl Connection {
-    /// Serves one client until it leaves (`Ok`) or breaks a rule: then the error says which. Its hello, of which `input`
-    /// is the beginning, is to be there by `deadline`.
+    /// Serves one client until it disconnects (`Ok`) or breaks a rule, which the error then names. `input` holds the
+    /// beginning of its hello, which must be complete by `deadline`.
     pub async fn serve(
         mut stream: impl Socket,
         mut input: BytesMut,
@@ -74,7 +74,7 @@ impl Connection {
         };
         let Some(caller) = admitted else { return Ok(()) };
         if stop.is_leaving() {
-            // Its client goes on to another address.
+            // The client will try another address.
             return Ok(());
         }
         let now = Instant::now();
@@ -87,7 +87,7 @@ impl Connection {
             input,
             out: BytesMut::new(),
             unflushed: false,
-            heard: now,
+            last_received: now,
             partial_since: None,
             stuck_since: None,
             leaving: false,
@@ -101,43 +101,43 @@ impl Connection {
         let mut stop_too = stop.clone();
         let mut left = std::pin::pin!(stop_too.wait_to_leave());
         let mut stopped = std::pin::pin!(stop.wait());
-        let mut timer = std::pin::pin!(sleep_until((self.heard + self.limits.idle).into()));
-        // A client may have sent calls right behind its hello.
+        let mut timer = std::pin::pin!(sleep_until((self.last_received + self.limits.idle).into()));
+        // A client may have sent calls immediately after its hello.
         self.take_frames()?;
         loop {
-            let hangs_up = self.stopping.is_some_and(|since| since.elapsed() >= HANGS_UP_WITHIN);
-            if hangs_up && self.table.is_empty() && !self.is_writing() {
+            let may_disconnect = self.stopping.is_some_and(|since| since.elapsed() >= DISCONNECT_GRACE);
+            if may_disconnect && self.table.is_empty() && !self.is_writing() {
                 return Ok(());
             }
-            if self.is_busy() && timer.deadline() > tokio::time::Instant::now() + LOOK {
-                timer.as_mut().reset(tokio::time::Instant::now() + LOOK);
+            if self.is_busy() && timer.deadline() > tokio::time::Instant::now() + CHECK_INTERVAL {
+                timer.as_mut().reset(tokio::time::Instant::now() + CHECK_INTERVAL);
             }
-            let room = self.out.len() < self.limits.unsent;
+            let has_capacity = self.out.len() < self.limits.unsent;
             tokio::select! {
                 biased;
-                // First all that is ready, then one write for it.
-                Some(step) = self.steps.next(), if room && !self.steps.is_empty() => {
+                // Finish all ready steps first, so that one write carries all of their replies.
+                Some(step) = self.steps.next(), if has_capacity && !self.steps.is_empty() => {
                     if let Ok((stream, done)) = step {
                         self.finish_step(stream, done);
                     }
                 }
                 wrote = push(&mut writer, &mut self.out), if self.is_writing() => {
-                    // A peer that went away took its answers with it: nothing to warn about.
+                    // A peer that has disconnected no longer needs its replies, so this is not worth a warning.
                     let Ok(written) = wrote else { return Ok(()) };
                     self.stuck_since = None;
                     self.unflushed = written > 0;
                 }
-                read = reader.read_buf(&mut self.input), if room => {
+                read = reader.read_buf(&mut self.input), if has_capacity => {
                     let Ok(1..) = read else { return self.left() };
-                    self.heard = Instant::now();
+                    self.last_received = Instant::now();
                     self.take_frames()?;
                 }
                 () = timer.as_mut() => {
-                    self.look(Instant::now())?;
-                    if !self.is_busy() && self.heard.elapsed() >= self.limits.idle {
+                    self.check_timeouts(Instant::now())?;
+                    if !self.is_busy() && self.last_received.elapsed() >= self.limits.idle {
                         return Ok(());
                     }
-                    let next = if self.is_busy() { Instant::now() + LOOK } else { self.heard + self.limits.idle };
+                    let next = if self.is_busy() { Instant::now() + CHECK_INTERVAL } else { self.last_received + self.limits.idle };
                     timer.as_mut().reset(next.into());
                 }
                 () = left.as_mut(), if !self.leaving => self.begin_to_leave(),
@@ -168,7 +168,7 @@ impl Connection {
         }
         match self.input.is_empty() {
             true => self.partial_since = None,
-            false => drop(self.partial_since.get_or_insert(self.heard)),
+            false => drop(self.partial_since.get_or_insert(self.last_received)),
         }
         Ok(())
     }
@@ -182,7 +182,7 @@ impl Connection {
             }
             Kind::Credit => {
                 let credit: Credit = codec::decode(&frame.payload).map_err(|why| format!("credit: {why}"))?;
-                // For a stream that ended meanwhile it is late, not wrong.
+                // Credit for a stream that has ended in the meantime is not an error.
                 if let Some(live) = self.table.get(frame.stream) {
                     live.flow.more(credit.items);
                     self.pump(frame.stream);
@@ -207,19 +207,20 @@ impl Connection {
         }
         match self.prepare(&frame, call) {
             Ok((resolved, codec, entering)) => {
-                let (bytes, given_up) = (entering.body.len(), entering.deadline + DEADLINE_GRACE);
+                let (bytes, times_out_at) = (entering.body.len(), entering.deadline + DEADLINE_GRACE);
                 let answer = self.ingress.enter(&resolved, entering);
                 let stream = frame.stream;
                 let abort = self.start(answer.map(move |answer| (stream, Done::Answered(answer))).boxed());
                 let flow = Flow::default();
-                self.table.insert(stream, Live { resolved, codec, given_up: Some(given_up), flow, abort, bytes });
+                self.table
+                    .insert(stream, Live { resolved, codec, times_out_at: Some(times_out_at), flow, abort, bytes });
             }
             Err(error) => self.fail(frame.stream, error),
         }
         Ok(())
     }
 
-    /// What has to be right before a call goes inside.
+    /// Validates a call and builds the request that is dispatched.
     fn prepare(&self, frame: &Frame, call: Call) -> Result<(Arc<ResolvedEndpoint>, Codec, IngressRequest), Error> {
         let resolved = self.ingress.catalogue.find_any_version(&call.service, &call.endpoint)?;
         let named = |error: Error| error.at(&resolved.id);
@@ -284,7 +285,7 @@ impl Connection {
         let Some(live) = self.table.get(stream) else { return };
         let item = match done {
             Done::Answered(Ok(IngressResponse::Items(items))) => {
-                live.given_up = None;
+                live.times_out_at = None;
                 live.flow.begin(items);
                 Frame::new(Kind::Live, stream, Bytes::new()).encode(&mut self.out);
                 return self.pump(stream);
@@ -316,7 +317,7 @@ impl Connection {
         }
     }
 
-    /// The one reply of a call.
+    /// Sends the single reply of a call that is not a stream.
     fn reply(&mut self, stream: u64, bytes: Bytes, stale: bool) {
         let Some(live) = self.table.remove(stream) else { return };
         match reply(&live, bytes, stale) {
@@ -338,7 +339,7 @@ impl Connection {
         }
     }
 
-    fn look(&mut self, now: Instant) -> Result<(), String> {
+    fn check_timeouts(&mut self, now: Instant) -> Result<(), String> {
         for stream in self.table.late(now) {
             if let Some(live) = self.table.remove(stream) {
                 self.fail(stream, too_late(&live.resolved));
@@ -360,7 +361,7 @@ impl Connection {
         Ok(())
     }
 
-    /// Whoever hears it sends new calls to other nodes; what it sent here before is still answered.
+    /// Asks the client to send new calls to other nodes. The calls that it has already sent are still answered.
     fn begin_to_leave(&mut self) {
         self.leaving = true;
         self.fail(0, reasons::STOPPING.refuse("the node is stopping: go on at another").at("v1"));
@@ -381,7 +382,8 @@ impl Connection {
     fn send(&mut self, kind: Kind, stream: u64, payload: &impl Serialize) {
         match codec::encode(payload) {
             Ok(bytes) if bytes.len() + HEADER_BYTES > FRAME_BYTES_MAX => {
-                // Its client would take it for nonsense, and hang up on all calls.
+                // The client would treat an oversized frame as a protocol error and disconnect, which would fail all of
+                // its calls.
                 self.table.remove(stream);
                 let detail = format!("the answer has {} bytes, and {FRAME_BYTES_MAX} fit: ask for less", bytes.len());
                 self.fail(stream, reasons::TOO_LARGE.refuse(detail).with_outcome(Outcome::Ran));

@@ -8,35 +8,36 @@ use sdk::runtime::Taker;
 use std::collections::VecDeque;
 use wire::Error;
 
-/// One step of a call, run beside the others of its connection.
+/// One step of a call. It runs concurrently with the other steps of its connection.
 pub type Step = Abortable<BoxFuture<'static, (u64, Done)>>;
 
-/// What a step came to.
+/// The result of a step.
 pub enum Done {
     Answered(Result<IngressResponse, Error>),
-    /// The next item, or the end; with the stream to go on with.
+    /// The next item or the end of a stream, together with the stream to continue from.
     Item(Option<Result<Bytes, Error>>, Items),
 }
 
 /// The most bytes of items in flight to a reader. The first item may be larger.
 const WINDOW_BYTES: usize = 1 << 20;
 
-/// A reader's credit: in items as it says, in bytes as we think right. An item is asked for only when it may be sent.
+/// A stream's flow control. The reader grants credit in items, and the node also limits the bytes in flight. An item is
+/// requested only when it may be sent.
 #[derive(Default)]
 pub struct Flow {
     credit: u32,
-    /// Waits here while there is no credit.
+    /// The stream, while it waits for credit.
     parked: Option<Items>,
     taker: Option<Taker>,
-    /// What was sent and not taken, item by item.
-    under_way: VecDeque<usize>,
+    /// The size of each item that was sent and is not acknowledged yet.
+    in_flight: VecDeque<usize>,
     bytes: usize,
-    /// The reader has said how many it can have at all.
+    /// Whether the reader has sent its first grant, which sets the size of the window.
     opened: bool,
 }
 
 impl Flow {
-    /// The stream is live.
+    /// Starts flow control for a stream that has become live.
     pub fn begin(&mut self, items: Items) {
         self.taker = Some(items.taker());
         self.parked = Some(items);
@@ -52,7 +53,7 @@ impl Flow {
         if !std::mem::replace(&mut self.opened, true) {
             return;
         }
-        let taken = self.under_way.drain(..self.under_way.len().min(items as usize));
+        let taken = self.in_flight.drain(..self.in_flight.len().min(items as usize));
         let (count, bytes) = taken.fold((0, 0), |(count, bytes), size| (count + 1, bytes + size));
         self.bytes -= bytes;
         if let Some(taker) = &self.taker {
@@ -61,11 +62,11 @@ impl Flow {
     }
 
     pub fn sent(&mut self, bytes: usize) {
-        self.under_way.push_back(bytes);
+        self.in_flight.push_back(bytes);
         self.bytes += bytes;
     }
 
-    /// The stream to ask for its next item, when credit and stream are both here.
+    /// Returns the stream if it is waiting and may send another item, and uses up one credit.
     pub fn next(&mut self) -> Option<Items> {
         if self.credit == 0 || self.bytes >= WINDOW_BYTES {
             return None;

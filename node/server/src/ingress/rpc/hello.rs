@@ -19,10 +19,10 @@ use wire::{Error, Outcome, Reason};
 /// The most bytes that are buffered for an unauthenticated client.
 const HELLO_BYTES_MAX: usize = 4 << 10;
 
-/// This node belongs to another cluster than the client wants.
+/// This node belongs to a different cluster than the client expects.
 const OTHER_CLUSTER: Reason = Reason::conflict("other_cluster");
 
-/// Frames of other machines could be read, and the token in them, on the way.
+/// A client on another machine must use TLS, because its frames and its token could otherwise be read in transit.
 const TLS_NEEDED: Reason = Reason::forbidden("tls_needed");
 
 /// Authenticates the client. A refusal is sent to the client and returned for the log.
@@ -104,25 +104,25 @@ async fn send(stream: &mut impl Socket, frame: Frame) -> io::Result<()> {
     let mut out = BytesMut::new();
     frame.encode(&mut out);
     stream.write_all(&out).await?;
-    // TLS may hold back what the socket did not take at once.
+    // TLS may buffer data that the socket did not accept at once.
     stream.flush().await
 }
 
-/// For a connection too many.
+/// Rejects a connection because too many are open.
 pub async fn turn_away(mut stream: impl Socket) {
     let error = reasons::OVERLOADED.refuse("too many connections: try again shortly").retry_after_ms(500).at("v1");
     assert_eq!(error.outcome, Outcome::NotRun);
     let _ = timeout(Duration::from_secs(1), refuse(&mut stream, &error)).await;
 }
 
-/// For a client of a node that belongs to no cluster yet.
+/// Rejects a client because this node belongs to no cluster yet.
 pub async fn turn_away_waiting(mut stream: impl Socket) {
     let detail = "this node belongs to no cluster yet; its log says whom it waits for";
     let error = reasons::NO_LEADER.refuse(detail).retry_after_ms(500).at("v1");
     let _ = timeout(Duration::from_secs(1), refuse(&mut stream, &error)).await;
 }
 
-/// For plain frames of another machine.
+/// Rejects a client on another machine that connected without TLS.
 pub async fn ask_for_tls(mut stream: impl Socket) {
     let detail =
         "this port speaks TLS to other machines: give the client the cluster's CA certificate, `commons secret ca`";

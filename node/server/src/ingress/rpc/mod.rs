@@ -34,14 +34,14 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use tokio_rustls::server::TlsStream;
 
-/// Takes the connection of another node, until it ends.
+/// A handler that serves the connection of another node until it ends.
 pub type Nodes = Arc<dyn Fn(TlsStream<TcpStream>, SocketAddr) -> BoxFuture<'static, ()> + Send + Sync>;
 
 /// The keys with which the listener authenticates itself and other nodes.
 #[derive(Clone)]
 pub struct Trust {
     pub keyring: Keyring,
-    /// Without one no node comes in.
+    /// The handler for other nodes' connections. Without one, they are rejected.
     pub nodes: Option<Nodes>,
 }
 
@@ -49,18 +49,19 @@ pub struct Trust {
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     pub connections: usize,
-    /// Beyond those, so many are looked at at a time: one of them may be a node, whom clients must not keep out.
+    /// How many connections beyond `connections` are examined at a time. One of them may be a node, and clients must
+    /// not be able to lock nodes out.
     pub spare: usize,
-    /// From the connection to its whole Hello, TLS included.
+    /// The time limit from connecting to receiving the whole hello, including the TLS handshake.
     pub hello_within: Duration,
-    /// From a frame's first byte to its last; a reader that takes nothing.
+    /// The time limit from a frame's first byte to its last, and the longest that a client may not read.
     pub patience: Duration,
     /// How long a connection may be idle before it is closed. The client's session then ends too (P5).
     pub idle: Duration,
     /// The most calls in flight on one connection, and the most bytes of their requests.
     pub calls: usize,
     pub bytes: usize,
-    /// Replies not taken yet, in bytes: beyond it nothing more is read, and streams pause.
+    /// The limit on the bytes of unsent replies. Beyond it, the connection reads nothing more and its streams pause.
     pub unsent: usize,
 }
 
@@ -114,20 +115,20 @@ pub async fn serve_with(
         let accepted = tokio::select! {
             biased;
             () = stop.wait() => break,
-            // Ended ones are taken off as they end, or the set would grow for ever.
+            // Remove finished tasks, or the set would grow without limit.
             Some(_) = connections.join_next(), if !connections.is_empty() => continue,
             accepted = listener.accept() => accepted,
         };
         let (stream, peer) = match accepted {
             Ok(accepted) => accepted,
             Err(error) => {
-                // Out of file descriptors, or a peer gone already: accepting again at once would spin.
+                // The process is out of file descriptors, or the peer is already gone. Retrying at once would spin.
                 tracing::warn!(%error, "cannot accept an RPC connection");
                 sleep_until(Instant::now() + Duration::from_millis(50)).await;
                 continue;
             }
         };
-        if let Err(error) = prepare(&stream) {
+        if let Err(error) = set_socket_options(&stream) {
             tracing::debug!(%peer, %error, "a connection closed before it was set up");
             continue;
         }
@@ -139,10 +140,10 @@ pub async fn serve_with(
                     tracing::warn!(%peer, limit = limits.connections, "refused an RPC connection because too many are open");
                 }
                 // A refusal holds a file descriptor, so the rest of a flood is just closed.
-                if let Ok(turn) = refusals.clone().try_acquire_owned() {
+                if let Ok(refusal_slot) = refusals.clone().try_acquire_owned() {
                     connections.spawn(async move {
                         hello::turn_away(stream).await;
-                        drop(turn);
+                        drop(refusal_slot);
                     });
                 }
                 continue;
@@ -161,10 +162,10 @@ pub async fn serve_with(
     Ok(())
 }
 
-/// What a connection counts as, until it ends or turns out to be a node's.
+/// The slot that a connection holds until it ends or turns out to come from a node.
 enum ConnectionSlot {
     Client(OwnedSemaphorePermit),
-    /// All places of clients are taken.
+    /// A slot for examining a connection while all client slots are taken.
     Spare(OwnedSemaphorePermit),
 }
 
@@ -237,8 +238,8 @@ impl Listener {
     }
 }
 
-/// Small frames leave at once, and a peer that vanished is noticed.
-fn prepare(stream: &TcpStream) -> io::Result<()> {
+/// Sets the socket options that send small frames at once and detect a peer that has vanished.
+fn set_socket_options(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let probe = socket2::TcpKeepalive::new().with_time(Duration::from_secs(30)).with_interval(Duration::from_secs(10));
     socket2::SockRef::from(stream).set_tcp_keepalive(&probe.with_retries(3))

@@ -8,7 +8,8 @@ use tokio_rustls::server::TlsStream;
 
 /// What a [`super::connection::Connection`] runs over.
 pub trait Socket: AsyncRead + AsyncWrite + Unpin + Send {
-    /// Both ways apart. A plain one needs no lock for it, and most calls on a machine come over one.
+    /// Splits the connection into its read and write halves. A plain connection needs no lock for that, and most calls
+    /// within a machine use one.
     fn halves(&mut self) -> (impl AsyncRead + Unpin + Send, impl AsyncWrite + Unpin + Send);
 }
 
@@ -24,7 +25,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Socket for TlsStream<S> {
     }
 }
 
-/// Writes what of `out` the socket takes now; once all is written, waits until TLS holds back nothing of it: then 0.
+/// Writes as much of `out` as the socket accepts now. If `out` is empty, it flushes the data that TLS has buffered and
+/// returns 0.
 pub async fn push(writer: &mut (impl AsyncWrite + Unpin), out: &mut BytesMut) -> io::Result<usize> {
     if out.is_empty() {
         return writer.flush().await.map(|()| 0);

@@ -6,11 +6,14 @@ use crate::ingress::IngressState;
 use serde_json::{Value, json};
 use wire::Error;
 
-/// The service's name; no service of the catalogue can have it.
+/// The name of the system service. No service in the catalogue can have it.
 pub const NAME: &str = actors::system::SERVICE;
 
-/// `Status`: as `GET /status`. `Topology`: what a client needs to go straight to who leads. `Services`: the catalogue with
-/// schemas, as `commons describe` shows it. `None`: none of them.
+/// Answers one of these endpoints, or returns `None` for any other.
+///
+/// - `Status` returns the same as `GET /status`.
+/// - `Topology` returns what a client needs to call leaders directly.
+/// - `Services` returns the catalogue with its schemas, as `commons describe` shows it.
 pub fn answer(ingress: &IngressState, caller: &Caller, service: &str, endpoint: &str) -> Option<Result<Value, Error>> {
     match (service, endpoint) {
         (NAME, "Status") => Some(caller.need_admin().map(|()| ingress.status.status())),
@@ -25,8 +28,9 @@ pub fn answer(ingress: &IngressState, caller: &Caller, service: &str, endpoint: 
     }
 }
 
-/// Of the status: version, how many groups own slots, who leads each where that is known, where the nodes are, those too that
-/// are only heard of, who answers, and whose rows this caller's are.
+/// Extracts the topology from the status: its version, the number of groups that own slots, their known leaders, and
+/// the addresses of the nodes, including those known only from gossip. It also names the answering node and the
+/// caller's account.
 fn topology(status: &Value, me: u64, account: &str) -> Value {
     let list = |name: &str| status[name].as_array().map(Vec::as_slice).unwrap_or_default();
     // Group 0 is meta: it owns no slots.

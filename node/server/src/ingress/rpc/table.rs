@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-/// In which codec a call came, and so its replies leave.
+/// The codec of a call, which its replies use too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Codec {
     Binary,
@@ -19,15 +19,15 @@ pub struct Live {
     pub resolved: Arc<ResolvedEndpoint>,
     pub codec: Codec,
     /// When the listener times the call out. A stream that has started has no such time.
-    pub given_up: Option<Instant>,
+    pub times_out_at: Option<Instant>,
     pub flow: Flow,
-    /// Ends what runs for it.
+    /// Aborts the call's pending step.
     pub abort: AbortHandle,
     /// Bytes of its request.
     pub bytes: usize,
 }
 
-/// By the number the client gave them.
+/// The calls in flight, by the stream number that the client gave them.
 #[derive(Default)]
 pub struct Table {
     live: BTreeMap<u64, Live>,
@@ -61,7 +61,7 @@ impl Table {
         self.live.insert(stream, live);
     }
 
-    /// Takes it off; what ran for it ends.
+    /// Removes a call and aborts its pending step.
     pub fn remove(&mut self, stream: u64) -> Option<Live> {
         let live = self.live.remove(&stream)?;
         self.bytes -= live.bytes;
@@ -71,13 +71,13 @@ impl Table {
 
     /// Returns the calls that have timed out.
     pub fn late(&self, now: Instant) -> Vec<u64> {
-        let late = self.live.iter().filter(|(_, live)| live.given_up.is_some_and(|at| at <= now));
+        let late = self.live.iter().filter(|(_, live)| live.times_out_at.is_some_and(|at| at <= now));
         late.map(|(&stream, _)| stream).collect()
     }
 
-    /// Live streams: they do not end by themselves.
+    /// Returns the live streams, which do not end by themselves.
     pub fn streams(&self) -> Vec<u64> {
-        self.live.iter().filter(|(_, live)| live.given_up.is_none()).map(|(&stream, _)| stream).collect()
+        self.live.iter().filter(|(_, live)| live.times_out_at.is_none()).map(|(&stream, _)| stream).collect()
     }
 }
 

@@ -54,7 +54,7 @@ pub fn credit(amount: i64) -> CreditRequest {
 }
 
 #[tokio::test]
-async fn a_typed_call_and_its_errors() {
+async fn a_typed_call_returns_its_reply_or_its_error() {
     const POOR: Reason = Reason::bad_request("insufficient_credit");
     let fake = Fake::new(|seen| match seen.body["amount"].as_i64() {
         Some(amount) if amount < 0 => Reaction::Fail(POOR.because("has 0")),
@@ -69,7 +69,7 @@ async fn a_typed_call_and_its_errors() {
     assert_eq!(error.answer().unwrap().id, "demo.credit");
     let error = client.call(BalanceRequest::default()).await.unwrap_err();
     assert!(error.is(&reasons::PANICKED), "{error:?}");
-    // The connection lives on.
+    // The connection is still usable.
     assert_eq!(client.call(credit(1)).await.unwrap().balance, 1);
 }
 
@@ -93,7 +93,7 @@ async fn ids_are_made_before_the_call_and_reads_have_none() {
 }
 
 #[tokio::test]
-async fn many_calls_share_a_connection_and_answers_overtake() {
+async fn many_calls_share_a_connection_and_replies_arrive_in_any_order() {
     let (tell, told) = oneshot::channel();
     let first = std::sync::Mutex::new(Some(told));
     let fake = Fake::new(move |seen| match seen.body["amount"].as_i64().unwrap() {
@@ -121,7 +121,7 @@ async fn many_calls_share_a_connection_and_answers_overtake() {
 }
 
 #[tokio::test]
-async fn json_calls_have_the_leniency_and_the_look_of_http() {
+async fn json_calls_are_coerced_and_formatted_as_over_http() {
     let fake = Fake::echo();
     let node = run(fake.clone()).await;
     let client = client(node.at).await;
@@ -153,7 +153,7 @@ async fn a_call_gives_up_at_its_deadline_and_is_cancelled() {
 }
 
 #[tokio::test]
-async fn a_full_node_refuses_at_once_and_the_client_comes_back() {
+async fn an_overloaded_node_rejects_at_once_and_the_client_retries() {
     let (tell, told) = oneshot::channel();
     let first = std::sync::Mutex::new(Some(told));
     let fake = Fake::new(move |_| match first.lock().unwrap().take() {
@@ -174,7 +174,7 @@ async fn a_full_node_refuses_at_once_and_the_client_comes_back() {
     while fake.seen().is_empty() {
         tokio::task::yield_now().await;
     }
-    // Too short for a second try; on a machine that stalls, for the first one too.
+    // The deadline is too short for a retry. On a machine that stalls, it can be too short for the first attempt too.
     let hasty = client.with_deadline(Duration::from_millis(80));
     let mut tries = 0;
     let impatient = loop {
@@ -191,7 +191,7 @@ async fn a_full_node_refuses_at_once_and_the_client_comes_back() {
 }
 
 #[tokio::test]
-async fn who_may_not_come_in_hears_why() {
+async fn a_failed_connection_reports_its_reason() {
     let node = run(Fake::echo()).await;
     let error = Client::builder().node(node.at.to_string()).token("cmn_wrong").connect().await.err().unwrap();
     assert!(error.is(&reasons::UNAUTHORIZED), "{error:?}");
@@ -205,7 +205,7 @@ async fn who_may_not_come_in_hears_why() {
 }
 
 #[tokio::test]
-async fn stopping_answers_what_is_under_way_and_refuses_the_rest() {
+async fn stopping_finishes_calls_in_flight_and_rejects_new_ones() {
     let (tell, told) = oneshot::channel();
     let first = std::sync::Mutex::new(Some(told));
     let fake = Fake::new(move |_| Reaction::Later(first.lock().unwrap().take().unwrap()));
@@ -219,7 +219,8 @@ async fn stopping_answers_what_is_under_way_and_refuses_the_rest() {
         tokio::task::yield_now().await;
     }
     node.stopper.stop();
-    // Until the client has heard it, a second call panics inside; then it looks for another node, and there is none.
+    // Until the client learns that the node is stopping, a second call panics in the fake service. After that the
+    // client looks for another node and finds none.
     let impatient = client.with_deadline(Duration::from_millis(50));
     while impatient.call(credit(2)).await.unwrap_err().outcome() != wire::Outcome::NotRun {
         tokio::task::yield_now().await;
@@ -230,7 +231,7 @@ async fn stopping_answers_what_is_under_way_and_refuses_the_rest() {
 }
 
 #[tokio::test]
-async fn p22_a_read_that_may_be_behind_is_told_so() {
+async fn p22_a_stale_read_is_marked_in_its_reply() {
     let node = run(Fake::new(|_| Reaction::Reply(credited(7)))).await;
     let client = client(node.at).await;
     for (client, stale) in [(client.clone(), false), (client.stale_ok(), true)] {
@@ -243,7 +244,7 @@ async fn p22_a_read_that_may_be_behind_is_told_so() {
 }
 
 #[tokio::test]
-async fn the_topology_is_told_to_who_has_a_token() {
+async fn an_authenticated_client_gets_the_topology() {
     let node = run(Fake::echo()).await;
     let told = client(node.at).await.call_json("_", "Topology", &serde_json::json!({})).await.unwrap();
     let want = serde_json::json!({

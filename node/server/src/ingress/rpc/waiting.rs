@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
-/// Serves until dropped; the listener stays, and so do connections that have not been accepted.
+/// Serves until the future is dropped. The listener stays open, and keeps the connections that were not accepted yet.
 pub async fn serve_waiting(listener: &TcpListener, trust: &Trust) -> Infallible {
     let limits = Limits::default();
     let (capacity, mut connections) = (Arc::new(Semaphore::new(limits.spare)), JoinSet::new());
@@ -22,7 +22,7 @@ pub async fn serve_waiting(listener: &TcpListener, trust: &Trust) -> Infallible 
             accepted = listener.accept() => accepted,
         };
         let Ok((stream, peer)) = accepted else {
-            // Out of file descriptors, perhaps: accepting again at once would spin.
+            // The process may be out of file descriptors. Retrying at once would spin.
             sleep_until(Instant::now() + limits.hello_within / 100).await;
             continue;
         };

@@ -2,7 +2,7 @@
 
 use axum::http::{HeaderMap, header};
 
-/// Browsers name HTML first; curl and programs take anything, which means JSON here.
+/// Returns whether the client prefers HTML, as browsers do. curl and other programs accept anything, and get JSON.
 pub fn prefers_html(headers: &HeaderMap) -> bool {
     let lines = headers.get_all(header::ACCEPT).iter().filter_map(|line| line.to_str().ok());
     let (mut html, mut json) = (0.0, 0.0);
@@ -24,7 +24,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_who_asks_for_html_gets_it() {
+    fn html_is_served_only_to_clients_that_prefer_it() {
         let prefers = |accept: &str| {
             let mut headers = HeaderMap::new();
             headers.insert(header::ACCEPT, accept.parse().unwrap());

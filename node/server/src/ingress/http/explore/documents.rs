@@ -5,7 +5,7 @@ use sdk::describe::openapi::{Key, Options, Paths, document};
 use sdk::describe::{Described, DescribedEndpoint, DescribedExample};
 use serde_json::{Map, Value, json};
 
-/// OpenAPI with paths in the long form below a server `…/v1`.
+/// Returns an OpenAPI document with the long form of each path, relative to the server URL `…/v1`.
 pub fn open_api(service: &Described, server: &str) -> Value {
     let options = Options { server: format!("{server}/v1"), paths: Paths::Long, key: Key::Bearer };
     let mut document = document(std::slice::from_ref(service), VERSION, &options);
@@ -14,16 +14,18 @@ pub fn open_api(service: &Described, server: &str) -> Value {
     document
 }
 
-/// By endpoint, its first letter small: `{"listKeys": [{"title", "run_check", "request", "response"}]}`.
+/// Returns the examples by endpoint name, with a lowercase first letter: `{"listKeys": [{"title", "run_check",
+/// "request", "response"}]}`.
 pub fn examples(service: &Described) -> Value {
     let one = |example: &DescribedExample| json!({"title": example.title, "run_check": false, "request": example.request, "response": reply(example)});
-    let told = service.endpoints.iter().filter(|endpoint| !endpoint.examples.is_empty());
-    let all: Map<String, Value> =
-        told.map(|endpoint| (small(&endpoint.name), endpoint.examples.iter().map(one).collect())).collect();
+    let with_examples = service.endpoints.iter().filter(|endpoint| !endpoint.examples.is_empty());
+    let all: Map<String, Value> = with_examples
+        .map(|endpoint| (lowercase_first(&endpoint.name), endpoint.examples.iter().map(one).collect()))
+        .collect();
     Value::Object(all)
 }
 
-/// M3O shows one object, of a stream as well: its first item.
+/// Returns an example's reply. M3O always shows one object, so for a stream this is the first item.
 fn reply(example: &DescribedExample) -> Value {
     match &example.response {
         Value::Array(items) => items.first().cloned().unwrap_or_else(|| json!({})),
@@ -31,7 +33,7 @@ fn reply(example: &DescribedExample) -> Value {
     }
 }
 
-fn small(name: &str) -> String {
+fn lowercase_first(name: &str) -> String {
     let mut letters = name.chars();
     letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect()
 }

@@ -16,16 +16,16 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Error, Reason};
 
-/// No byte of the file is in the range that was asked for.
+/// The requested range contains no byte of the file.
 pub const NO_SUCH_RANGE: Reason = Reason { code: 416, word: "no_such_range" };
-/// So often a file may change between a look at it and its first byte.
-const CHANGES: usize = 5;
+/// How many times a download starts again because the file changed between reading its version and its first byte.
+const RESTARTS_MAX: usize = 5;
 
 pub(super) async fn get(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> Result<Response, Error> {
     let mut changes = 0;
     loop {
         match answer(ingress, target, parts).await {
-            Err(error) if error.is(&CHANGED) && changes < CHANGES => changes += 1,
+            Err(error) if error.is(&CHANGED) && changes < RESTARTS_MAX => changes += 1,
             answered => return answered,
         }
     }
@@ -49,7 +49,7 @@ async fn answer(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> R
     let mut response = if !conditions.if_none_match_holds(about.version) {
         empty(StatusCode::NOT_MODIFIED)
     } else {
-        // A range of another version than the caller has begun with is of no use to it.
+        // Ignore the range if the file has changed, because a part of another version is useless to the caller.
         let asked = header(header::RANGE)
             .filter(|_| parts.method == Method::GET && header(header::IF_RANGE).is_none_or(|tag| tag.trim() == etag));
         match range::parse(asked, size) {
@@ -72,7 +72,7 @@ async fn answer(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> R
     let headers = response.headers_mut();
     headers.insert(header::ETAG, value(&etag));
     headers.insert(header::ACCEPT_RANGES, HeaderValue::from_static("bytes"));
-    // Whatever somebody has put there is not run on the pages of this node.
+    // Uploaded content must never run as a page of this node's origin.
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox"));
@@ -95,7 +95,7 @@ async fn content(
         false => {
             let (first, items) = open(ingress, target, (from, length), about.version).await?;
             let (out, pieces) = mpsc::channel(1);
-            tokio::spawn(carry(first, items, out));
+            tokio::spawn(forward_pieces(first, items, out));
             Response::new(Body::from_stream(futures::stream::unfold((pieces, length), next)))
         }
     };
@@ -103,7 +103,7 @@ async fn content(
     Ok(response)
 }
 
-/// The first piece, and the others.
+/// Starts a download, and returns its first piece and the stream of the remaining ones.
 async fn open(
     ingress: &IngressState,
     target: &FileTarget,
@@ -122,8 +122,9 @@ async fn open(
     }
 }
 
-/// Brings the pieces to hyper, which does not ask for one that it cannot send: somebody else has to see that a reader takes nothing.
-async fn carry(first: DownloadResponse, mut items: Items, out: mpsc::Sender<io::Result<Bytes>>) {
+/// Passes the pieces to hyper. This runs as a separate task, because hyper stops polling the body while it cannot send,
+/// so the body itself could not time out a reader that has stalled.
+async fn forward_pieces(first: DownloadResponse, mut items: Items, out: mpsc::Sender<io::Result<Bytes>>) {
     let mut piece = Some(Ok(first));
     while let Some(carried) = piece {
         let carried = carried.map(|piece: DownloadResponse| piece.content.0.into()).map_err(io::Error::other);

@@ -18,11 +18,12 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Error, Request};
 
-/// Whoever sends nothing for so long has gone.
-const SENDS_WITHIN: Duration = Duration::from_secs(30);
+/// A client that sends nothing for this long is considered gone.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What is left of a body that was refused is read for so long: who still sends would lose the answer with the connection.
-const DRAINS_FOR: Duration = Duration::from_secs(2);
+/// How long the rest of a rejected body is read. Closing the connection on a client that is still sending would make it
+/// lose the response.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How many compressed bytes are unpacked at a time, and the most that may come out of them. Deflate expands data at
 /// most 1,032 times, so memory stays bounded whatever the body holds.
@@ -34,13 +35,13 @@ struct Upload {
     ingress: Arc<IngressState>,
     target: Arc<FileTarget>,
     name: String,
-    /// Its caller knows the name, and may go on with what has arrived.
+    /// Whether the caller chose the name, and so can resume the upload.
     is_named: bool,
     at: i64,
-    /// [`UploadResponse::digest`] of what is in front.
+    /// The [`UploadResponse::digest`] of the content before `at`.
     digest: String,
     conditions: Conditions,
-    /// There is something to drop, should this end here.
+    /// Whether pieces may be stored that must be discarded if the upload ends now.
     is_begun: bool,
 }
 
@@ -60,9 +61,9 @@ pub(super) async fn put(
     response
 }
 
-/// Reads what is left of a body that was refused.
+/// Reads and discards the rest of a rejected body.
 pub fn drain(mut body: Body) {
-    tokio::spawn(tokio::time::timeout(DRAINS_FOR, async move { while let Some(Ok(_)) = body.frame().await {} }));
+    tokio::spawn(tokio::time::timeout(DRAIN_TIMEOUT, async move { while let Some(Ok(_)) = body.frame().await {} }));
 }
 
 async fn take(
@@ -103,7 +104,7 @@ async fn take(
     *is_reading = true;
     let kept = match resolved.version {
         0 => upload.take(&mut pieces).await?,
-        // Its answer was lost: the same again is not done again.
+        // This is a retry after a lost response. The same content is not stored again.
         _ if at == 0 && pieces.digest().await? == resolved.digest => resolved,
         _ if at == 0 => return Err(reasons::ID_REUSED.refuse("another file came under this key").at("file.upload")),
         _ => return Err(WRONG_PLACE.refuse("the upload has ended").at("file.upload")),
@@ -112,7 +113,7 @@ async fn take(
     Ok(reply::json(StatusCode::OK, &shown.shown(&wire::endpoint::encode(&kept)?)?))
 }
 
-/// A body, piece by piece.
+/// A reader that splits a body into pieces.
 pub struct Pieces<'a> {
     body: &'a mut Body,
     /// Unpacks a body that has a `Content-Encoding`, until the body ends.
@@ -121,7 +122,7 @@ pub struct Pieces<'a> {
     packed: Bytes,
     waiting: BytesMut,
     arrived: i64,
-    /// What `Content-Length` says.
+    /// The value of `Content-Length`.
     length: Option<i64>,
     has_ended: bool,
 }
@@ -141,7 +142,7 @@ impl Pieces<'_> {
         })
     }
 
-    /// The next one, and whether it is the last, which alone may be short or empty.
+    /// Returns the next piece and whether it is the last. Only the last piece may be short or empty.
     pub async fn next(&mut self) -> Result<(Vec<u8>, bool), Error> {
         loop {
             if self.waiting.len() > PIECE_BYTES {
@@ -162,9 +163,9 @@ impl Pieces<'_> {
 
     /// Waits for the next frame of the body.
     async fn receive(&mut self) -> Result<(), Error> {
-        let frame = tokio::time::timeout(SENDS_WITHIN, self.body.frame()).await;
+        let frame = tokio::time::timeout(IDLE_TIMEOUT, self.body.frame()).await;
         let frame = frame.map_err(|_| {
-            let detail = format!("nothing came for {} s: go on with it", SENDS_WITHIN.as_secs());
+            let detail = format!("nothing came for {} s: go on with it", IDLE_TIMEOUT.as_secs());
             TOO_SLOW.refuse(detail).at("file.upload")
         })?;
         let Some(frame) = frame else { return self.end() };
@@ -192,7 +193,7 @@ impl Pieces<'_> {
         Ok(())
     }
 
-    /// That of all of them, as the service has it.
+    /// Reads all pieces and returns their digest, computed as the service does.
     async fn digest(&mut self) -> Result<String, Error> {
         let mut digest = [0; 32];
         loop {
@@ -207,7 +208,7 @@ impl Pieces<'_> {
     }
 }
 
-/// What a `PUT` may say and we do not do.
+/// Rejects the headers of a `PUT` that are not supported.
 fn check(parts: &Parts) -> Result<(), Error> {
     if parts.headers.contains_key(header::CONTENT_RANGE) {
         return Err(bad(
@@ -266,13 +267,13 @@ impl Drop for Upload {
         let (project, path, upload) = (target.project.clone(), target.path.clone(), self.name.clone());
         tokio::spawn(async move {
             let request = DeleteRequest { project, path, upload, ..Default::default() };
-            // If it fails, the upload is dropped in a day.
+            // If this fails, the upload expires after a day.
             let _ = target.call(&ingress, &request, RequestId::None).await;
         });
     }
 }
 
-/// What has arrived of an upload, and whether that is all; 404 when nothing has.
+/// Reports how much of an upload has arrived and whether it is complete. The status is 404 if nothing has arrived.
 pub(super) async fn how_far(ingress: &IngressState, target: &FileTarget, upload: String) -> Result<Response, Error> {
     let request =
         UploadRequest { project: target.project.clone(), path: target.path.clone(), upload, ..Default::default() };

@@ -1,16 +1,17 @@
 //! Parses the `Range` header (RFC 9110, section 14.2). Only a single range is supported.
 
-/// What is sent.
+/// The part of the content to send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wanted {
     All,
-    /// First byte, and how many.
+    /// The offset of the first byte, and the length.
     Part(u64, u64),
-    /// None of its bytes are there.
+    /// The range lies entirely outside the content.
     Nothing,
 }
 
-/// Of a content of `size` bytes. Several ranges, other units and nonsense count as not said, as the RFC allows.
+/// Parses the range for content of `size` bytes. Multiple ranges, other units and malformed values are ignored, as the
+/// RFC allows.
 pub fn parse(range: Option<&str>, size: u64) -> Wanted {
     let span = range.and_then(|range| range.trim().strip_prefix("bytes=")).and_then(|span| span.trim().split_once('-'));
     let Some((first, last)) = span else { return Wanted::All };
@@ -37,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_as_the_rfc_has_them() {
+    fn ranges_are_parsed_as_the_rfc_specifies() {
         let of = |range, size| parse(Some(range), size);
         assert_eq!(
             (parse(None, 5), of("bytes=0-", 5), of("bytes=1-2", 5)),

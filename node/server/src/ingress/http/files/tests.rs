@@ -81,7 +81,7 @@ fn content(bytes: usize) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn what_was_put_is_got_whole_or_in_part() {
+async fn an_uploaded_file_can_be_downloaded_whole_or_by_range() {
     let ingress = files();
     for size in [0, 1, PIECE_BYTES, 2 * PIECE_BYTES, 2 * PIECE_BYTES + 7] {
         let bytes = content(size);
@@ -116,7 +116,7 @@ async fn what_was_put_is_got_whole_or_in_part() {
 }
 
 #[tokio::test]
-async fn an_upload_that_broke_off_goes_on_where_it_was() {
+async fn an_interrupted_upload_can_be_resumed() {
     let ingress = files();
     let bytes = content(3 * PIECE_BYTES + 5);
     let broken = vec![Ok(bytes[..2 * PIECE_BYTES + 99].to_vec()), Err(io::Error::other("gone"))];
@@ -132,7 +132,8 @@ async fn an_upload_that_broke_off_goes_on_where_it_was() {
     let (code, _, told) = send(&ingress, "PUT", path, &[key, ("upload-offset", &at)], rest).await;
     assert_eq!(code, 200, "{}", String::from_utf8_lossy(&told));
     assert!(send(&ingress, "GET", path, &[], "").await.2 == bytes);
-    // Its answer was lost: who asks hears that all is there, and who sends it again does not overwrite what came since.
+    // After a lost response, `HEAD` reports that the upload is complete, and sending it again does not overwrite newer
+    // content.
     assert_eq!(send(&ingress, "HEAD", path, &[key], "").await.1["upload-complete"], "?1");
     send(&ingress, "PUT", path, &[], "newer").await;
     let again = send(&ingress, "PUT", path, &[key], bytes).await.2;
@@ -142,7 +143,7 @@ async fn an_upload_that_broke_off_goes_on_where_it_was() {
 }
 
 #[tokio::test]
-async fn an_upload_without_a_name_goes_with_its_caller() {
+async fn an_interrupted_upload_without_a_key_is_discarded() {
     let files = Arc::new(Files(Sandbox::new(file::service())));
     let dispatch = files.clone();
     let ingress = ingress(Fake::echo(), |ingress| {
@@ -153,7 +154,7 @@ async fn an_upload_without_a_name_goes_with_its_caller() {
     let length = [("content-length", "999999")];
     let body = Body::from_stream(futures::stream::iter(short));
     assert_eq!(send(&ingress, "PUT", "/v1/file/site/big", &length, body).await.0, 400, "it ended before it should");
-    // The timer that drops uploads stays.
+    // The timer that expires uploads remains.
     while files.0.row_count() > 2 {
         tokio::task::yield_now().await;
     }
@@ -180,7 +181,7 @@ async fn a_write_may_have_a_condition() {
 }
 
 #[tokio::test]
-async fn endpoints_are_where_they_were_and_what_is_none_is_a_file() {
+async fn endpoint_paths_are_calls_and_other_paths_are_files() {
     let ingress = files();
     let save = r#"{"file":{"project":"file","path":"a","content":"text"}}"#;
     for path in ["/v1/file/Save", "/v1/file/File/Save", "/v1/file/save"] {
@@ -196,7 +197,7 @@ async fn endpoints_are_where_they_were_and_what_is_none_is_a_file() {
 }
 
 #[tokio::test]
-async fn conditions_take_lists_and_any() {
+async fn conditions_accept_lists_of_tags_and_the_wildcard() {
     let (ingress, path) = (files(), "/v1/file/site/a");
     assert_eq!(send(&ingress, "PUT", path, &[("if-match", "*")], "x").await.0, 412);
     assert_eq!(send(&ingress, "PUT", path, &[("if-none-match", "\"7\"")], "x").await.0, 200);

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use wire::Error;
 
-/// The newest first. All but that one begin with `initialize`.
+/// The supported protocol revisions, newest first. All except the newest begin with `initialize`.
 const REVISIONS: [&str; 4] = ["2026-07-28", "2025-11-25", "2025-06-18", "2025-03-26"];
 const REVISION_HEADER: &str = "mcp-protocol-version";
 const REVISION_META: &str = "io.modelcontextprotocol/protocolVersion";
@@ -35,8 +35,8 @@ const INVALID_PARAMS: i32 = -32602;
 const HEADER_MISMATCH: i32 = -32020;
 const UNSUPPORTED_REVISION: i32 = -32022;
 
-/// An error of the protocol. A service's is a tool's result instead, so that the model reads it.
-struct Fault {
+/// A protocol error. A service's error is returned as the tool's result instead, so that the model can read it.
+struct ProtocolError {
     status: StatusCode,
     code: i32,
     message: String,
@@ -70,8 +70,8 @@ async fn serve(ingress: &IngressState, request: Request) -> Result<Response, Err
     let bytes = body::bytes(&parts.headers, sent, TEXT_BYTES_MAX, &mut arriving).await?;
     let revision = header(&parts.headers, REVISION_HEADER).map(str::to_string);
     let (id, result) = match json::text(&bytes).and_then(json::parse) {
-        Err(error) => (Value::Null, Err(Fault::malformed(PARSE_ERROR, error.detail))),
-        // A notification: none asks for anything that a server without sessions would do.
+        Err(error) => (Value::Null, Err(ProtocolError::malformed(PARSE_ERROR, error.detail))),
+        // This is a notification. None of them requires any action from a server without sessions.
         Ok(message) if message["method"].is_string() && message.get("id").is_none() => {
             return Ok(StatusCode::ACCEPTED.into_response());
         }
@@ -81,7 +81,7 @@ async fn serve(ingress: &IngressState, request: Request) -> Result<Response, Err
         Ok(result) => {
             reply::sensitive(reply::json(StatusCode::OK, &json!({"jsonrpc": "2.0", "id": id, "result": result})))
         }
-        Err(Fault { status, code, message }) => {
+        Err(ProtocolError { status, code, message }) => {
             let mut error = json!({"code": code, "message": message});
             if code == UNSUPPORTED_REVISION {
                 error["data"] = json!({"supported": REVISIONS, "requested": revision});
@@ -91,7 +91,12 @@ async fn serve(ingress: &IngressState, request: Request) -> Result<Response, Err
     })
 }
 
-async fn result(ingress: &IngressState, caller: &Caller, parts: Parts, mut message: Value) -> Result<Value, Fault> {
+async fn result(
+    ingress: &IngressState,
+    caller: &Caller,
+    parts: Parts,
+    mut message: Value,
+) -> Result<Value, ProtocolError> {
     let is_newest = check(&parts.headers, &message)? == Some(REVISIONS[0]);
     let (params, server) = (message["params"].take(), json!({"name": "commons", "version": VERSION}));
     let mut result = match message["method"].as_str().unwrap_or_default() {
@@ -106,13 +111,13 @@ async fn result(ingress: &IngressState, caller: &Caller, parts: Parts, mut messa
         "ping" => json!({}),
         "tools/list" => json!({"tools": tools::list(ingress, caller), "cacheScope": "private", "ttlMs": TTL_MS}),
         "tools/call" => {
-            let fault = |message| Fault { status: StatusCode::OK, code: INVALID_PARAMS, message };
+            let fault = |message| ProtocolError { status: StatusCode::OK, code: INVALID_PARAMS, message };
             tools::call(ingress, parts, params).await.map_err(fault)?
         }
         _ => {
             // To an older client 404 means that its session has ended.
             let status = if is_newest { StatusCode::NOT_FOUND } else { StatusCode::OK };
-            return Err(Fault {
+            return Err(ProtocolError {
                 status,
                 code: METHOD_NOT_FOUND,
                 message: "this server offers tools and nothing else".into(),
@@ -126,24 +131,28 @@ async fn result(ingress: &IngressState, caller: &Caller, parts: Parts, mut messa
     Ok(result)
 }
 
-/// The revision that a well-formed request names.
-fn check<'a>(headers: &'a HeaderMap, message: &Value) -> Result<Option<&'a str>, Fault> {
+/// Validates a request, and returns the revision that it names.
+fn check<'a>(headers: &'a HeaderMap, message: &Value) -> Result<Option<&'a str>, ProtocolError> {
     let (id, params) = (&message["id"], &message["params"]);
     if message["jsonrpc"] != "2.0" || !message["method"].is_string() || !(id.is_string() || id.is_number()) {
-        return Err(Fault::malformed(INVALID_REQUEST, "one JSON-RPC 2.0 request is expected, with a method and an id"));
+        return Err(ProtocolError::malformed(
+            INVALID_REQUEST,
+            "one JSON-RPC 2.0 request is expected, with a method and an id",
+        ));
     }
-    let (revision, said) = (header(headers, REVISION_HEADER), &params["_meta"][REVISION_META]);
-    if revision == Some(REVISIONS[0]) && !(said.is_string() && params["_meta"][CAPABILITIES_META].is_object()) {
+    let (revision, body_revision) = (header(headers, REVISION_HEADER), &params["_meta"][REVISION_META]);
+    if revision == Some(REVISIONS[0]) && !(body_revision.is_string() && params["_meta"][CAPABILITIES_META].is_object())
+    {
         let message = format!("params._meta must hold {REVISION_META} and {CAPABILITIES_META}");
-        return Err(Fault::malformed(INVALID_PARAMS, message));
+        return Err(ProtocolError::malformed(INVALID_PARAMS, message));
     }
-    if !said.is_null() {
-        // A gateway in front decides by these headers: the body must not say something else.
+    if !body_revision.is_null() {
+        // A gateway may make decisions based on these headers, so the body must agree with them.
         for (name, value) in
-            [(REVISION_HEADER, said), ("mcp-method", &message["method"]), ("mcp-name", &params["name"])]
+            [(REVISION_HEADER, body_revision), ("mcp-method", &message["method"]), ("mcp-name", &params["name"])]
         {
             if !value.is_null() && decoded_header(headers, name).as_deref() != value.as_str() {
-                return Err(Fault::malformed(
+                return Err(ProtocolError::malformed(
                     HEADER_MISMATCH,
                     format!("the header {name} must say what the body says"),
                 ));
@@ -152,7 +161,7 @@ fn check<'a>(headers: &'a HeaderMap, message: &Value) -> Result<Option<&'a str>,
     }
     match revision.is_none_or(|revision| REVISIONS.contains(&revision)) {
         true => Ok(revision),
-        false => Err(Fault::malformed(UNSUPPORTED_REVISION, "unsupported protocol version")),
+        false => Err(ProtocolError::malformed(UNSUPPORTED_REVISION, "unsupported protocol version")),
     }
 }
 
@@ -169,8 +178,8 @@ fn decoded_header(headers: &HeaderMap, name: &str) -> Option<String> {
     }
 }
 
-impl Fault {
-    fn malformed(code: i32, message: impl Into<String>) -> Fault {
-        Fault { status: StatusCode::BAD_REQUEST, code, message: message.into() }
+impl ProtocolError {
+    fn malformed(code: i32, message: impl Into<String>) -> ProtocolError {
+        ProtocolError { status: StatusCode::BAD_REQUEST, code, message: message.into() }
     }
 }

@@ -15,10 +15,11 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Error, Kind};
 
-/// An argument of every tool that writes: a model cannot set `Idempotency-Key`.
+/// The request id argument of every tool that writes. It exists because a model cannot set `Idempotency-Key`.
 const REQUEST_ID: &str = "_request_id";
 
-/// What the operator has opened to agents, whoever calls. Neither `_` nor `account` is among the described services.
+/// Returns the endpoints that the operator has opened to agents, regardless of the caller. Neither `_` nor `account` is
+/// among the described services.
 fn offered(ingress: &IngressState) -> impl Iterator<Item = (&Arc<ResolvedEndpoint>, &DescribedEndpoint)> {
     let all = ingress
         .catalogue
@@ -30,7 +31,7 @@ fn offered(ingress: &IngressState) -> impl Iterator<Item = (&Arc<ResolvedEndpoin
         .filter(|(resolved, _)| scope::allow(&ingress.mcp, &resolved.endpoint).is_ok())
 }
 
-/// Those of them that this caller may use.
+/// Returns the offered tools that this caller may use.
 pub fn list(ingress: &IngressState, caller: &Caller) -> Vec<Value> {
     let allowed = offered(ingress).filter(|(resolved, _)| ingress.authorize(caller, &resolved.endpoint).is_ok());
     allowed.map(|(resolved, described)| tool(resolved, described)).collect()
@@ -51,7 +52,8 @@ fn tool(ResolvedEndpoint { endpoint, .. }: &ResolvedEndpoint, described: &Descri
     })
 }
 
-/// The tool's result, good or bad. An error: there is no such tool.
+/// Calls a tool and returns its result, which may describe a failed call. Returns an error only if there is no such
+/// tool.
 pub async fn call(ingress: &IngressState, parts: Parts, mut params: Value) -> Result<Value, String> {
     let name = params["name"].as_str().and_then(|name| name.rsplit_once('_'));
     let found =

@@ -21,27 +21,27 @@ use wire::rpc::RequestId;
 use wire::{Error, Reason};
 
 const CHANGED: Reason = Reason { code: 412, word: "content_changed" };
-/// What hyper is given at a time: it keeps that for as long as a reader who takes nothing stays.
-const HANDED_BYTES_MAX: usize = 32 << 10;
+/// The most bytes passed to hyper at a time. hyper holds them for as long as a stalled reader stays connected.
+const CHUNK_BYTES_MAX: usize = 32 << 10;
 
 pub async fn get(mut route_call: RouteCall, parts: &Parts, held: &Arc<Semaphore>) -> Result<Response, Error> {
-    // Once only: a visit may count, or use something up.
+    // Do not retry, because a visit may be counted or use something up.
     let served = route_call.ask(RequestId::None).await?;
     if !served.location.is_empty() {
         return redirect(&served.location);
     }
     let etag = format!("\"{}\"", served.etag);
-    if said(parts, header::IF_MATCH).is_some_and(|tags| !names(tags, &etag)) {
+    if header_text(parts, header::IF_MATCH).is_some_and(|tags| !has_matching_tag(tags, &etag)) {
         return Err(CHANGED.refuse("If-Match: the content has another ETag by now"));
     }
     let mut response = described(&route_call, &served, &etag)?;
-    if said(parts, header::IF_NONE_MATCH).is_some_and(|tags| names(&tags.replace("W/", ""), &etag)) {
+    if header_text(parts, header::IF_NONE_MATCH).is_some_and(|tags| has_matching_tag(&tags.replace("W/", ""), &etag)) {
         *response.status_mut() = StatusCode::NOT_MODIFIED;
         response.headers_mut().insert(header::CONTENT_LENGTH, served.size.into());
         return Ok(response);
     }
-    let goes_on = !route_call.visit.is_head && said(parts, header::IF_RANGE).is_none_or(|tag| tag == etag);
-    let span = match range::parse(said(parts, header::RANGE).filter(|_| goes_on), served.size) {
+    let uses_range = !route_call.visit.is_head && header_text(parts, header::IF_RANGE).is_none_or(|tag| tag == etag);
+    let span = match range::parse(header_text(parts, header::RANGE).filter(|_| uses_range), served.size) {
         Wanted::All => 0..served.size,
         Wanted::Nothing => return no_such_range(served.size),
         Wanted::Part(from, length) => {
@@ -59,11 +59,11 @@ pub async fn get(mut route_call: RouteCall, parts: &Parts, held: &Arc<Semaphore>
     Ok(response)
 }
 
-fn said(parts: &Parts, name: HeaderName) -> Option<&str> {
+fn header_text(parts: &Parts, name: HeaderName) -> Option<&str> {
     parts.headers.get(name).map(|value| value.to_str().unwrap_or_default())
 }
 
-fn names(tags: &str, etag: &str) -> bool {
+fn has_matching_tag(tags: &str, etag: &str) -> bool {
     tags.split(',').map(str::trim).any(|tag| tag == etag || tag == "*")
 }
 
@@ -82,7 +82,7 @@ fn no_such_range(size: u64) -> Result<Response, Error> {
 
 fn described(route_call: &RouteCall, served: &Served, etag: &str) -> Result<Response, Error> {
     let cached = match served.max_age {
-        // A cache would answer after the link has expired.
+        // A cache would keep serving the content after the link has expired.
         _ if route_call.found.routed.route.is_signed() => "private, no-cache".into(),
         0 => "private, no-cache".into(),
         secs => format!("public, max-age={secs}{}", if served.immutable { ", immutable" } else { "" }),
@@ -109,7 +109,7 @@ fn body(route_call: RouteCall, first: Served, span: Range<u64>, held: &Arc<Semap
     let (out, carried) = mpsc::channel(1);
     tokio::spawn(async move {
         // The length was declared, so a client notices a body that ends early.
-        if let Err(why) = carry(route_call, first, span, &out).await {
+        if let Err(why) = forward_pieces(route_call, first, span, &out).await {
             tracing::debug!(%why, "a public download was interrupted");
         }
         drop(permit);
@@ -117,7 +117,7 @@ fn body(route_call: RouteCall, first: Served, span: Range<u64>, held: &Arc<Semap
     Ok(Body::from_stream(futures::stream::unfold((carried, length), next)))
 }
 
-async fn carry(
+async fn forward_pieces(
     mut route_call: RouteCall,
     mut piece: Served,
     mut span: Range<u64>,
@@ -138,9 +138,9 @@ async fn carry(
     Ok(())
 }
 
-/// The first bytes of `span`, if the piece has them.
+/// Returns the first bytes of `span`, if the piece contains them.
 fn leading_bytes<'a>(piece: &'a Served, span: &Range<u64>) -> &'a [u8] {
     let rest =
         span.start.checked_sub(piece.at).and_then(|from| piece.content.0.get(from as usize..)).unwrap_or_default();
-    &rest[..rest.len().min(HANDED_BYTES_MAX).min((span.end - span.start) as usize)]
+    &rest[..rest.len().min(CHUNK_BYTES_MAX).min((span.end - span.start) as usize)]
 }

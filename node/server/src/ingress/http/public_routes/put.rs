@@ -18,7 +18,7 @@ pub async fn put(mut route_call: RouteCall, parts: &Parts, body: &mut Body) -> R
     let length = number(parts, header::CONTENT_LENGTH)?;
     let completes = completes(parts, length)?;
     let _permit = route_call.ingress.gate.enter(Counted::Upload, 0)?;
-    // Before the body is asked for: who waits for `100 Continue` sends nothing in vain.
+    // Check the upload before reading the body, so that a client that waits for `100 Continue` sends nothing in vain.
     route_call.visit.at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
     route_call.ask(RequestId::None).await?;
     let mut pieces = Pieces::of(body, parts, length)?;
@@ -38,12 +38,12 @@ pub async fn put(mut route_call: RouteCall, parts: &Parts, body: &mut Body) -> R
     }
 }
 
-/// Whether the upload ends with this request.
+/// Returns whether this request completes the upload.
 fn completes(parts: &Parts, length: Option<i64>) -> Result<bool, Error> {
     if parts.headers.contains_key(header::CONTENT_RANGE) {
         return Err(BAD_BODY.refuse("Content-Range: to send a part, say Upload-Offset"));
     }
-    // There a request that is taken back looks like one that has ended.
+    // Over HTTP/2, a cancelled request looks like a complete one unless its length is known.
     if parts.version == Version::HTTP_2 && length.is_none() {
         return Err(BAD_BODY.refuse("Content-Length: must be given over HTTP/2"));
     }
@@ -61,7 +61,7 @@ pub async fn how_far(route_call: RouteCall) -> Result<Response, Error> {
     progress(&route_call.ask(RequestId::None).await?)
 }
 
-/// Only what is complete has a tag.
+/// Reports the progress of an upload. Only a complete upload has an ETag.
 fn progress(served: &Served) -> Result<Response, Error> {
     let mut response = empty(StatusCode::OK);
     let headers = response.headers_mut();

@@ -15,18 +15,19 @@ const UNKNOWN: &str = "application/octet-stream";
 pub fn every_reply(headers: &mut HeaderMap) {
     headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    // An address may hold a signature or a token.
+    // The URL may contain a signature or a token.
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
 }
 
-/// `Content-Type` and `Content-Disposition` of what a service calls `said`.
-pub fn describe(said: &str, origin: Origin) -> (String, &'static str) {
-    let said = said.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
-    // Of a list, browsers believe the last.
+/// Returns a safe `Content-Type` and `Content-Disposition` for the content type that a service declared.
+pub fn describe(declared: &str, origin: Origin) -> (String, &'static str) {
+    let declared = declared.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+    // Reject a list of types, because browsers would use its last entry.
     let is_word =
         |part: &str| !part.is_empty() && part.bytes().all(|c| c.is_ascii_alphanumeric() || b".+-".contains(&c));
-    let Some((kind, subtype)) = said.split_once('/').filter(|(kind, subtype)| is_word(kind) && is_word(subtype)) else {
+    let Some((kind, subtype)) = declared.split_once('/').filter(|(kind, subtype)| is_word(kind) && is_word(subtype))
+    else {
         return (UNKNOWN.into(), "attachment");
     };
     if origin == Origin::Node && subtype.contains("script") {
@@ -35,10 +36,10 @@ pub fn describe(said: &str, origin: Origin) -> (String, &'static str) {
     let is_passive = match kind {
         "image" | "audio" | "video" => !subtype.contains("xml"),
         "text" => matches!(subtype, "plain" | "css" | "csv" | "markdown" | "vtt"),
-        _ => said == "application/json",
+        _ => declared == "application/json",
     };
     let charset = if kind == "text" { "; charset=utf-8" } else { "" };
-    (format!("{said}{charset}"), if is_passive || origin == Origin::Route { "inline" } else { "attachment" })
+    (format!("{declared}{charset}"), if is_passive || origin == Origin::Route { "inline" } else { "attachment" })
 }
 
 #[cfg(test)]
@@ -46,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_passive_is_shown_on_the_nodes_origin() {
+    fn only_passive_content_is_shown_inline_on_the_nodes_origin() {
         let rows = [
             ("image/png", "image/png", "inline"),
             ("image/png;,text/html", "image/png", "inline"),
@@ -56,8 +57,8 @@ mod tests {
             (" TEXT/HTML", "text/html; charset=utf-8", "attachment"),
             ("application/x-ecmascript", "text/plain; charset=utf-8", "inline"),
         ];
-        for (said, told, disposition) in rows {
-            assert_eq!(describe(said, Origin::Node), (told.into(), disposition), "{said}");
+        for (declared, expected, disposition) in rows {
+            assert_eq!(describe(declared, Origin::Node), (expected.into(), disposition), "{declared}");
         }
     }
 }

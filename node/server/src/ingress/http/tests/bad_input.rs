@@ -15,7 +15,7 @@ async fn at(path: &str, body: impl Into<Body>) -> (u16, Value) {
 }
 
 #[tokio::test]
-async fn wrong_fields() {
+async fn invalid_fields_are_rejected_with_their_name_and_rule() {
     let rows = [
         (r#"{"amount":"abc"}"#, r#"amount: "abc" is not a 64-bit integer"#),
         (r#"{"amount":true}"#, "amount: true is not a 64-bit integer"),
@@ -52,12 +52,12 @@ async fn wrong_fields() {
 }
 
 #[tokio::test]
-async fn bytes_that_are_no_text_or_too_many() {
+async fn non_utf8_oversized_and_deeply_nested_bodies_are_rejected() {
     let (code, error) = refused(b"{\"id\":\"\xff\"}".to_vec()).await;
     assert_eq!((code, &error["detail"]), (400, &json!("the body is not UTF-8: bad byte at 7")));
     let (code, error) = refused(format!(r#"{{"id":"{}"}}"#, "x".repeat(1 << 20))).await;
     assert_eq!((code, &error["reason"], &error["id"]), (413, &json!("too_large"), &json!("demo.credit")));
-    // Without a length said before.
+    // The body is too large and has no declared length.
     let chunks =
         futures::stream::iter((0..8193).map(|_| Ok::<_, std::io::Error>(bytes::Bytes::from(vec![b' '; 1024]))));
     assert_eq!(refused(Body::from_stream(chunks)).await.0, 413);
@@ -66,7 +66,7 @@ async fn bytes_that_are_no_text_or_too_many() {
 }
 
 #[tokio::test]
-async fn unknown_names_are_told_the_nearest() {
+async fn an_unknown_name_gets_the_nearest_as_a_suggestion() {
     let rows = [
         ("/v1/dmo/Credit", r#"No such API: there is no service "dmo"; did you mean "demo"?"#, "no_such_service"),
         ("/v1/something/Credit", r#"No such API: there is no service "something""#, "no_such_service"),
@@ -100,7 +100,7 @@ async fn unknown_names_are_told_the_nearest() {
 }
 
 #[tokio::test]
-async fn methods_and_media_we_do_not_read() {
+async fn unsupported_methods_and_encodings_are_rejected() {
     let server = ingress(Fake::echo(), |_| {});
     let token = format!("Bearer {TOKEN}");
     let reply = send(&server, request("TRACE", "/v1/demo/Credit", &[("authorization", &token)], "")).await;

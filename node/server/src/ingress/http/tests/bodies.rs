@@ -29,7 +29,7 @@ fn form(file: &[u8]) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn a_form_with_a_file_is_fitted_by_the_schema() {
+async fn a_form_with_a_file_is_coerced_to_the_schema() {
     let (reply, seen) = weigh(&[FORM], form(&[0, 255, 1])).await;
     assert_eq!((reply.code, seen), (200, vec![json!({"file": "AP8B", "label": "17"})]), "{}", reply.text);
     let (reply, seen) = weigh(&[FORM, ("content-encoding", "gzip")], gzip(&form(&[0, 255, 1]))).await;
@@ -41,7 +41,7 @@ async fn a_form_with_a_file_is_fitted_by_the_schema() {
 }
 
 #[tokio::test]
-async fn packed_bodies_are_unpacked() {
+async fn compressed_bodies_are_decompressed() {
     let body = br#"{"label":"x"}"#;
     for (name, sent) in [("gzip", gzip(body)), ("identity", body.to_vec())] {
         let (reply, seen) = weigh(&[("content-encoding", name)], sent).await;
@@ -52,17 +52,17 @@ async fn packed_bodies_are_unpacked() {
 }
 
 #[tokio::test]
-async fn as_text_and_in_binary_a_request_has_its_own_bound() {
+async fn the_text_and_binary_sizes_of_a_request_have_separate_limits() {
     let label = |length: usize| format!(r#"{{"label":"{}"}}"#, "x".repeat(length));
     let id = |length: usize| format!(r#"{{"id":"{}"}}"#, "x".repeat(length));
     let spaces = |length: usize| " ".repeat(length) + "{}";
     let rows: [(&str, String, u16); 7] = [
-        // Wordy text that says little is fine.
+        // A long text is accepted if its binary encoding is small.
         ("/v1/demo/Credit", spaces((8 << 20) - 2), 200),
         ("/v1/demo/Credit", spaces(8 << 20), 413),
         ("/v1/demo/Credit", id((1 << 20) - 64), 200),
         ("/v1/demo/Credit", id((1 << 20) + 1), 413),
-        // This one has declared 10 MiB.
+        // This endpoint declares a limit of 10 MiB.
         ("/v1/demo/Weigh", label((10 << 20) - 64), 200),
         ("/v1/demo/Weigh", label((10 << 20) + 1), 413),
         ("/v1/demo/Weigh", spaces(20 << 20), 413),
@@ -85,7 +85,7 @@ async fn as_text_and_in_binary_a_request_has_its_own_bound() {
 }
 
 #[tokio::test]
-async fn only_what_json_calls_blank_says_nothing() {
+async fn only_json_whitespace_counts_as_an_empty_body() {
     let server = ingress(Fake::echo(), |_| {});
     for (body, code) in [("", 200), (" \t\r\n", 200), ("\u{c}", 400), ("\u{a0}", 400)] {
         assert_eq!(send(&server, post("/v1/demo/Credit", body)).await.code, code, "{body:?}");
@@ -93,7 +93,7 @@ async fn only_what_json_calls_blank_says_nothing() {
 }
 
 #[tokio::test]
-async fn a_bomb_is_stopped_where_a_long_body_is() {
+async fn a_gzip_bomb_is_rejected_like_a_large_body() {
     let bomb = gzip(&vec![b' '; 200 << 20]);
     assert!(bomb.len() < 1 << 20);
     let (reply, seen) = weigh(&[("content-encoding", "gzip")], bomb).await;
@@ -101,7 +101,7 @@ async fn a_bomb_is_stopped_where_a_long_body_is() {
 }
 
 #[tokio::test]
-async fn bodies_under_way_are_counted_and_the_count_ends_with_them() {
+async fn bodies_count_against_the_byte_limit_only_while_in_flight() {
     let server = ingress(Fake::echo(), |ingress| {
         ingress.gate = AdmissionLimiter::new(Bounds { bytes: 1000, ..Bounds::default() })
     });
@@ -112,7 +112,7 @@ async fn bodies_under_way_are_counted_and_the_count_ends_with_them() {
     }
 }
 
-/// A byte every so often.
+/// Returns a body that sends one byte at each interval.
 fn trickle(every: Duration) -> Body {
     let next = move |at: Instant| async move {
         tokio::time::sleep_until(at).await;
@@ -122,7 +122,7 @@ fn trickle(every: Duration) -> Body {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_body_arrives_within_30_s_or_is_given_up() {
+async fn a_slow_body_times_out_after_30_s() {
     for every in [Duration::from_millis(100), Duration::from_secs(5), Duration::from_secs(3600)] {
         let begun = Instant::now();
         let (reply, seen) = weigh(&[], trickle(every)).await;

@@ -12,7 +12,7 @@ async fn code(method: &str, path: &str, host: &str, headers: &[(&str, &str)]) ->
 const HERE: &str = "localhost:8080";
 
 #[tokio::test]
-async fn programs_and_pages_of_this_machine_are_welcome() {
+async fn local_programs_and_pages_need_no_token() {
     for host in [HERE, "127.0.0.1:8080", "[::1]:8080"] {
         assert_eq!(code("POST", "/v1/demo/Credit", host, &[]).await, 200, "{host}");
     }
@@ -64,7 +64,7 @@ async fn a_get_from_another_page_changes_nothing() {
 }
 
 #[tokio::test]
-async fn the_right_key_enters_from_anywhere_and_a_wrong_one_never() {
+async fn a_valid_token_works_from_any_origin_and_an_invalid_one_never_does() {
     let key = format!("Bearer {TOKEN}");
     let foreign = [("authorization", key.as_str()), ("origin", "http://evil.example")];
     assert_eq!(code("POST", "/v1/demo/Credit", "node.example", &foreign).await, 200);
@@ -72,7 +72,7 @@ async fn the_right_key_enters_from_anywhere_and_a_wrong_one_never() {
 }
 
 #[tokio::test]
-async fn another_machine_needs_the_key() {
+async fn a_caller_on_another_machine_needs_a_token() {
     let server = ingress(Fake::echo(), |ingress| ingress.access = Access::dev(TOKEN, "local"));
     let mut asked = request("POST", "/v1/demo/Credit", &[], "");
     asked.extensions_mut().insert(Peer(([10, 0, 0, 7], 5000).into()));

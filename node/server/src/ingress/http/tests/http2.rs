@@ -23,7 +23,7 @@ fn asking(method: &str, path: &str) -> Request<()> {
     request.header("authorization", format!("Bearer {TOKEN}")).body(()).unwrap()
 }
 
-/// One exchange: the status and the whole body.
+/// Makes one request, and returns the status and the whole body.
 async fn exchange(client: &SendRequest<Bytes>, path: &str, body: &'static str) -> (u16, String) {
     let mut client = client.clone().ready().await.unwrap();
     let (response, mut out) = client.send_request(asking("POST", path), false).unwrap();
@@ -39,7 +39,7 @@ async fn exchange(client: &SendRequest<Bytes>, path: &str, body: &'static str) -
 }
 
 #[tokio::test]
-async fn calls_streams_and_errors() {
+async fn calls_streams_and_errors_work_over_http2() {
     let items = Fake::new(|seen| match seen.endpoint {
         "Watch" => Reaction::Items(vec![json!({"n": 1}), json!({"n": 2})], Some(Ok(()))),
         _ => Reaction::Reply(credited(seen.body["amount"].as_i64().unwrap_or_default())),
@@ -82,7 +82,7 @@ async fn a_web_socket_is_an_extended_connect() {
     out.send_data(Bytes::from_static(b"\x81\x82\0\0\0\0{}"), false).unwrap();
     let mut input = response.into_body();
     let mut heard = vec![];
-    // A ping says that the stream is live; an item, then a close with 1000.
+    // Expect a ping that signals a live stream, an item, and a close frame with code 1000.
     let want = b"\x89\0\x81\x09{\"n\":\"1\"}\x88\x02\x03\xe8";
     while heard.len() < want.len() {
         heard.extend_from_slice(&input.data().await.unwrap().unwrap());
@@ -123,9 +123,9 @@ async fn read_frame(pipe: &mut DuplexStream) -> Option<(u8, u8, Vec<u8>)> {
     Some((head[3], head[4], payload))
 }
 
-/// It answers pings, so it lives; but it never makes room for more of its stream.
+/// The client answers pings, so it is alive, but it never opens its flow control window.
 #[tokio::test(start_paused = true)]
-async fn a_stream_nobody_reads_is_held_back_and_then_cut() {
+async fn an_unread_stream_is_paused_and_then_closed() {
     let many = || (0..100_000).map(|n| json!({ "n": n })).collect();
     let server = ingress(Fake::new(move |_| Reaction::Items(many(), Some(Ok(())))), |_| {});
     let (mut pipe, _held) = raw(&server).await;
@@ -151,12 +151,12 @@ async fn a_stream_nobody_reads_is_held_back_and_then_cut() {
         }
     }
     let cut = cut.expect("reset before its time");
-    // Seen at the first ping after it.
+    // The cut is noticed at the first ping after it.
     assert!(cut >= TAKES_WITHIN && cut <= TAKES_WITHIN + Duration::from_secs(20), "{cut:?}");
     assert!(bytes < 200 << 10, "{bytes} bytes were held for it");
 }
 
-/// Writes until the node hangs up: how often.
+/// Writes until the node disconnects, and returns the number of writes.
 async fn write_until_hung_up(pipe: DuplexStream, tries: usize, mut next: impl FnMut(usize) -> Vec<u8>) -> usize {
     let (mut input, mut output) = tokio::io::split(pipe);
     let hung_up = async move {
@@ -176,7 +176,7 @@ async fn write_until_hung_up(pipe: DuplexStream, tries: usize, mut next: impl Fn
 }
 
 #[tokio::test]
-async fn headers_without_end_are_hung_up_on() {
+async fn a_client_that_sends_endless_headers_is_disconnected() {
     let server = ingress(Fake::echo(), |_| {});
     let (mut pipe, _held) = raw(&server).await;
     pipe.write_all(&frame(HEADERS, END_STREAM, 1, GET)).await.unwrap();
@@ -187,7 +187,7 @@ async fn headers_without_end_are_hung_up_on() {
 }
 
 #[tokio::test]
-async fn streams_that_are_opened_and_reset_without_end_are_hung_up_on() {
+async fn a_client_that_keeps_opening_and_resetting_streams_is_disconnected() {
     let server = ingress(Fake::echo(), |_| {});
     let (pipe, _held) = raw(&server).await;
     let batch = |n: usize| {

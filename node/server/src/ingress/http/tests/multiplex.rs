@@ -4,7 +4,7 @@ use super::web_sockets::{Held, Socket, counting, hear, open};
 use super::*;
 use crate::ingress::http::connection_guard::TAKES_WITHIN;
 use crate::ingress::http::multiplex::STREAMS_MAX;
-use crate::ingress::http::socket::ASKS_WITHIN;
+use crate::ingress::http::socket::REQUEST_TIMEOUT;
 use crate::limiter::Counted;
 use actors::call::{Answer, Call, Dispatch, Pending};
 use futures::{SinkExt, StreamExt};
@@ -182,5 +182,5 @@ async fn a_socket_without_a_live_stream_is_closed() {
     let mut client = Client::connect(&ingress(endless(0), |_| {}), &[]).await;
     let opened = Instant::now();
     assert_eq!(client.next().await["reason"], "request_too_slow");
-    assert!((ASKS_WITHIN..2 * ASKS_WITHIN).contains(&opened.elapsed()));
+    assert!((REQUEST_TIMEOUT..2 * REQUEST_TIMEOUT).contains(&opened.elapsed()));
 }

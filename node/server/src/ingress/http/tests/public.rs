@@ -42,7 +42,7 @@ async fn browsers_get_the_page_and_programs_the_version() {
 }
 
 #[tokio::test]
-async fn the_page_runs_only_the_nodes_own_files_and_makes_markup_of_nothing() {
+async fn the_console_page_is_static_and_has_a_strict_content_security_policy() {
     let server = with(&services::all());
     let reply = page(&server, "localhost\"><b>").await;
     assert_eq!(reply.text, include_str!("../../../../../console/index.html"), "nothing is written into it");
@@ -61,7 +61,7 @@ async fn the_page_runs_only_the_nodes_own_files_and_makes_markup_of_nothing() {
 }
 
 #[tokio::test]
-async fn the_console_is_told_of_services_and_given_calls_as_code() {
+async fn the_console_gets_service_descriptions_and_code_snippets() {
     let server = with(&services::all());
     let wallet = send(&server, request("GET", "/console/catalogue/wallet", &[], "")).await;
     assert!(wallet.text.contains("Add to a wallet.") && wallet.header("x-content-type-options") == "nosniff");
@@ -76,7 +76,7 @@ async fn the_console_is_told_of_services_and_given_calls_as_code() {
 }
 
 #[tokio::test]
-async fn the_document_is_for_the_address_asked() {
+async fn the_openapi_document_names_the_requested_host() {
     let server = with(&services::all());
     let reply = send(&server, request("GET", "/openapi.json", &[("x-forwarded-proto", "https")], "")).await;
     assert_eq!((reply.code, reply.header("content-type")), (200, "application/json"));
@@ -123,10 +123,10 @@ async fn the_catalogue_is_listed_and_searched_as_m3o_does() {
 }
 
 #[tokio::test]
-async fn names_come_before_endpoints_and_those_before_descriptions() {
+async fn search_ranks_names_before_endpoints_before_descriptions() {
     use crate::testing::{BalanceRequest, WatchRequest};
     let by_summary = Service::new("aaa", "keeps a demo");
-    // Its endpoint is Demo.Watch in the catalogue's words: found by "watch" alone.
+    // Its endpoint is listed as `Demo.Watch`, which the term "watch" alone must find.
     let by_endpoint = Service::new("demo", "x").not_yet::<WatchRequest>("y").not_yet::<BalanceRequest>("y");
     let by_name = Service::new("watchers", "z");
     let server = with(&[by_summary, by_endpoint, by_name, Service::new("bbb", "to watch")]);
@@ -164,7 +164,7 @@ async fn a_services_documents_are_json_in_strings() {
 }
 
 #[tokio::test]
-async fn no_foreign_page_reads_a_developers_node() {
+async fn a_foreign_page_cannot_read_a_node_in_dev_mode() {
     let server = ingress(Fake::echo(), |ingress| ingress.access = Access::dev(TOKEN, "local"));
     let (wrong, right) = ("Bearer cmn_wrong", format!("Bearer {TOKEN}"));
     let origin = ("origin", "http://evil.example");

@@ -39,7 +39,7 @@ async fn talk(at: SocketAddr, text: &str) -> String {
 }
 
 #[tokio::test]
-async fn the_slow_and_the_silent_are_let_go() {
+async fn slow_and_silent_clients_are_disconnected() {
     let node = run(Fake::echo(), |limits| limits.timeout = Duration::from_millis(300)).await;
     for begun in
         ["", "P", "PRI * HTT", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "POST /v1/demo/Credit HTTP/1.1\r\nHost: x\r\nX-"]
@@ -58,7 +58,7 @@ async fn an_idle_connection_is_closed_by_its_own_limit() {
 }
 
 #[tokio::test]
-async fn nonsense_and_huge_heads_are_answered_or_closed() {
+async fn malformed_and_oversized_heads_get_an_error_status() {
     let node = run(Fake::echo(), |_| {}).await;
     assert!(talk(node.at, "\x00\x01\x02 nonsense\r\n\r\n").await.starts_with("HTTP/1.1 400"));
     let huge = format!("GET / HTTP/1.1\r\nHost: x\r\nX: {}\r\n\r\n", "x".repeat(64 << 10));
@@ -71,7 +71,7 @@ async fn nonsense_and_huge_heads_are_answered_or_closed() {
 }
 
 #[tokio::test]
-async fn one_connection_too_many_is_told() {
+async fn a_connection_over_the_limit_gets_a_503() {
     let node = run(Fake::echo(), |limits| limits.connections = 1).await;
     let mut held = TcpStream::connect(node.at).await.unwrap();
     held.write_all(b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
@@ -83,7 +83,7 @@ async fn one_connection_too_many_is_told() {
 }
 
 #[tokio::test]
-async fn a_web_socket_keeps_its_connections_place_and_ends_when_the_node_stops() {
+async fn a_web_socket_keeps_its_connection_slot_and_closes_when_the_node_stops() {
     let node = run(Fake::new(|_| Reaction::Items(vec![], None)), |limits| limits.connections = 1).await;
     let request = format!(
         "GET /v1/demo/Watch HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {TOKEN}\r\nConnection: Upgrade\r\n\
@@ -97,21 +97,21 @@ async fn a_web_socket_keeps_its_connections_place_and_ends_when_the_node_stops()
     }
     let head = String::from_utf8(head).unwrap();
     assert!(head.starts_with("HTTP/1.1 101") && head.contains("s3pPLMBiTxaQ9kYGzzhZRbK+xOo="), "{head}");
-    // A masked `{}`; then hyper has nothing to do with the connection any more.
+    // Send a masked `{}`. From here on, hyper no longer handles the connection.
     held.write_all(b"\x81\x82\0\0\0\0{}").await.unwrap();
     assert!(talk(node.at, "").await.starts_with("HTTP/1.1 503"));
     node.stopper.stop();
     let mut said = [0; 6];
     held.read_exact(&mut said).await.unwrap();
     assert_eq!(said, [0x89, 0, 0x88, 2, 0x03, 0xe9], "a ping when it was live, and a close with 1001");
-    // Ours in return.
+    // Reply with the client's close frame.
     held.write_all(b"\x88\x82\0\0\0\0\x03\xe9").await.unwrap();
     drop(held);
     node.task.await.unwrap().unwrap();
 }
 
 #[tokio::test]
-async fn what_follows_a_refused_body_is_no_request() {
+async fn the_bytes_of_a_rejected_body_are_not_parsed_as_a_request() {
     let node = run(Fake::echo(), |_| {}).await;
     let text = format!(
         "POST /v1/demo/Credit HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {TOKEN}\r\nContent-Length: {}\r\n\r\n\
@@ -123,7 +123,7 @@ async fn what_follows_a_refused_body_is_no_request() {
 }
 
 #[tokio::test]
-async fn a_live_stream_over_http_ends_with_a_word_when_the_node_stops() {
+async fn a_live_http_stream_ends_with_an_error_when_the_node_stops() {
     let node = run(Fake::new(|_| Reaction::Items(vec![json!({"n": 1})], None)), |_| {}).await;
     let text = format!(
         "POST /v1/demo/Watch HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {TOKEN}\r\nContent-Length: 0\r\n\r\n"

@@ -12,7 +12,7 @@ use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
-/// Nothing is kept on disk: a failure prints what it found.
+/// Returns a runner that stores nothing on disk. A failure prints its input instead.
 fn runner(cases: u32) -> TestRunner {
     TestRunner::new(ProptestConfig { cases, failure_persistence: None, ..ProptestConfig::default() })
 }
@@ -23,7 +23,7 @@ fn each<S: Strategy>(cases: u32, given: S, check: impl AsyncFn(S::Value) -> Test
     runner(cases).run(&given, |value| runtime.block_on(check(value))).unwrap();
 }
 
-/// The error object, or a reply.
+/// Checks that the response is a JSON reply or an error object, and not a server error.
 fn is_an_answer(reply: &Reply) -> TestCaseResult {
     prop_assert!(reply.code < 500, "{}: {}", reply.code, reply.text);
     prop_assert_eq!(reply.header("content-type"), "application/json");
@@ -37,7 +37,7 @@ fn is_an_answer(reply: &Reply) -> TestCaseResult {
 }
 
 /// Fragments of valid requests in any order, mixed with noise.
-fn crooked() -> impl Strategy<Value = Vec<u8>> {
+fn malformed() -> impl Strategy<Value = Vec<u8>> {
     let resolved = proptest::sample::select(vec![
         &b"{"[..],
         b"}",
@@ -92,7 +92,7 @@ fn media() -> impl Strategy<Value = &'static str> {
 fn any_body_gets_an_answer() {
     let server = ingress(Fake::echo(), |_| {});
     let path = proptest::sample::select(vec!["/v1/demo/Credit", "/v1/demo/Weigh", "/v1/demo/Balance"]);
-    each(1_500, (path, media(), crooked()), async |(path, media, body)| {
+    each(1_500, (path, media(), malformed()), async |(path, media, body)| {
         let token = format!("Bearer {TOKEN}");
         let headers = [("authorization", token.as_str()), ("content-type", media)];
         is_an_answer(&send(&server, request("POST", path, &headers, body)).await)
@@ -148,7 +148,7 @@ fn any_headers_get_an_answer() {
 fn any_query_is_an_object_or_an_error() {
     runner(3_000)
         .run(
-            &prop_oneof![any::<String>(), crooked().prop_map(|bytes| String::from_utf8_lossy(&bytes).into())],
+            &prop_oneof![any::<String>(), malformed().prop_map(|bytes| String::from_utf8_lossy(&bytes).into())],
             |text| {
                 match query::parse(&text) {
                     Ok(value) => prop_assert!(value.is_object()),
@@ -161,7 +161,7 @@ fn any_query_is_an_object_or_an_error() {
 }
 
 #[test]
-fn an_object_of_texts_printed_as_a_query_comes_back() {
+fn an_object_of_strings_survives_a_round_trip_through_a_query() {
     let name = "[^. \\t\\r\\n]{1,6}".prop_filter("trimmed away", |name| name.trim() == name);
     let objects = proptest::collection::btree_map(name, any::<String>(), 0..8);
     runner(1_000)
@@ -179,7 +179,7 @@ fn an_object_of_texts_printed_as_a_query_comes_back() {
 fn any_multipart_body_is_a_form_or_an_error() {
     let mut headers = HeaderMap::new();
     headers.insert(header::CONTENT_TYPE, "multipart/form-data; boundary=b".parse().unwrap());
-    each(1_500, crooked(), async |body| {
+    each(1_500, malformed(), async |body| {
         let body = [b"--b\r\nContent-Disposition: form-data; name=\"a\"", &body[..], b"\r\n--b--\r\n"].concat();
         match multipart::parse(&headers, body.into(), &Value::Null).await {
             Ok(value) => prop_assert!(value.is_object()),
@@ -192,46 +192,46 @@ fn any_multipart_body_is_a_form_or_an_error() {
 #[test]
 fn any_first_frame_is_answered_and_closed() {
     let frame = prop_oneof![
-        crooked().prop_map(|bytes| Message::text(String::from_utf8_lossy(&bytes).into_owned())),
-        crooked().prop_map(Message::binary),
+        malformed().prop_map(|bytes| Message::text(String::from_utf8_lossy(&bytes).into_owned())),
+        malformed().prop_map(Message::binary),
         any::<String>().prop_map(Message::text),
     ];
     let server = ingress(Fake::echo(), |_| {});
     each(300, frame, async |frame| {
-        let said = conversation(&server, frame).await.map_err(TestCaseError::fail)?;
-        prop_assert_eq!(said.len(), 1, "{:?}", said);
-        prop_assert!(serde_json::from_str::<Value>(&said[0]).unwrap().is_object());
+        let texts = conversation(&server, frame).await.map_err(TestCaseError::fail)?;
+        prop_assert_eq!(texts.len(), 1, "{:?}", texts);
+        prop_assert!(serde_json::from_str::<Value>(&texts[0]).unwrap().is_object());
         Ok(())
     });
 }
 
-/// The text frames that answer this first one, up to the close.
+/// Sends `first`, and returns the text frames that arrive before the close frame.
 async fn conversation(server: &Arc<IngressState>, first: Message) -> Result<Vec<String>, String> {
     let (pipe, _held) = pipe(server, 64 << 10);
     let mut request = "ws://localhost:8080/v1/demo/Credit".into_client_request().unwrap();
     request.headers_mut().insert(header::AUTHORIZATION, format!("Bearer {TOKEN}").parse().unwrap());
     let (mut socket, _) = client_async(request, pipe).await.expect("an upgrade is always accepted");
     socket.send(first).await.unwrap();
-    let mut said = vec![];
+    let mut texts = vec![];
     while let Some(Ok(message)) = socket.next().await {
         match message {
-            Message::Text(text) => said.push(text.to_string()),
-            Message::Close(_) => return Ok(said),
+            Message::Text(text) => texts.push(text.to_string()),
+            Message::Close(_) => return Ok(texts),
             _ => {}
         }
     }
-    Err(format!("no close after {said:?}"))
+    Err(format!("no close after {texts:?}"))
 }
 
 /// M3O's JavaScript client sends this when its user gives no request.
 #[tokio::test]
 async fn an_empty_binary_frame_is_an_empty_request() {
-    let said = conversation(&ingress(Fake::echo(), |_| {}), Message::binary(vec![])).await.unwrap();
-    assert_eq!(said, [r#"{"balance":"0","note":"","part":null}"#]);
+    let texts = conversation(&ingress(Fake::echo(), |_| {}), Message::binary(vec![])).await.unwrap();
+    assert_eq!(texts, [r#"{"balance":"0","note":"","part":null}"#]);
 }
 
 #[tokio::test]
-async fn a_method_that_calls_nothing_is_told_which_do() {
+async fn an_unsupported_method_gets_a_405_with_the_allowed_methods() {
     let server = ingress(Fake::echo(), |_| {});
     for method in ["TRACE", "PROPFIND", "HEAD"] {
         let reply = send(&server, request(method, "/v1/demo/Credit", &[], "")).await;
@@ -242,7 +242,7 @@ async fn a_method_that_calls_nothing_is_told_which_do() {
 }
 
 #[tokio::test]
-async fn more_time_than_any_call_may_take_is_the_most_it_may_take() {
+async fn a_timeout_above_the_maximum_is_accepted_and_an_invalid_one_is_not() {
     let server = ingress(Fake::echo(), |_| {});
     let token = format!("Bearer {TOKEN}");
     for (time, code) in
@@ -254,7 +254,7 @@ async fn more_time_than_any_call_may_take_is_the_most_it_may_take() {
 }
 
 #[tokio::test]
-async fn a_path_that_is_no_text_is_told_in_the_error_object() {
+async fn a_path_that_is_not_utf8_gets_a_json_error() {
     let server = ingress(Fake::echo(), |_| {});
     for path in ["/v1/_/outcome/%ff", "/v1/%ff/Credit", "/v1/demo/demo/%c0%ae", "/publicapi/explore/%ff"] {
         let reply = send(&server, request("GET", path, &[("authorization", &format!("Bearer {TOKEN}"))], "")).await;

@@ -3,7 +3,7 @@
 use super::*;
 use crate::ingress::http::connection::{Limits, connection};
 use crate::ingress::http::connection_guard::ConnectionGuard;
-use crate::ingress::http::socket::{ASKS_WITHIN, GIVES_UP_AFTER, PING_EVERY};
+use crate::ingress::http::socket::{PING_EVERY, PONG_TIMEOUT, REQUEST_TIMEOUT};
 use crate::limiter::Counted;
 use crate::shutdown;
 use futures::{SinkExt, StreamExt};
@@ -21,7 +21,7 @@ use tokio_tungstenite::{WebSocketStream, client_async};
 
 pub type Socket = WebSocketStream<DuplexStream>;
 
-/// What holds a connection's node up. Dropped, it stops.
+/// Keeps the node's side of a connection running. Dropping it stops the node.
 pub struct Held {
     pub stopper: shutdown::Stopper,
     _graceful: GracefulShutdown,
@@ -61,7 +61,7 @@ fn http_name(name: &str) -> axum::http::HeaderName {
     name.parse().unwrap()
 }
 
-/// All text frames up to the close, and its code.
+/// Returns all text frames before the close frame, and the close code.
 pub async fn hear(socket: &mut Socket) -> (Vec<String>, Option<CloseCode>) {
     let mut texts = vec![];
     loop {
@@ -74,7 +74,7 @@ pub async fn hear(socket: &mut Socket) -> (Vec<String>, Option<CloseCode>) {
     }
 }
 
-/// One conversation with the token.
+/// Makes one authenticated call over a WebSocket.
 async fn talk(ingress: &Arc<IngressState>, path: &str, request: &str) -> (Vec<String>, Option<CloseCode>) {
     let token = format!("Bearer {TOKEN}");
     let (mut socket, _, _held) = open(ingress, path, &[("authorization", &token)]).await;
@@ -116,7 +116,7 @@ async fn an_endpoint_without_a_stream_answers_once() {
 }
 
 #[tokio::test]
-async fn what_is_wrong_is_one_error_frame_after_the_request_and_a_close() {
+async fn a_failed_call_sends_one_error_frame_and_closes() {
     let poor = Reason::bad_request("insufficient_credit").because("has 1, needs 2");
     let fake = Fake::new(move |_| Reaction::Fail(poor.clone()));
     let server = ingress(fake.clone(), |_| {});
@@ -151,7 +151,7 @@ async fn what_is_wrong_is_one_error_frame_after_the_request_and_a_close() {
 }
 
 #[tokio::test]
-async fn a_browser_has_its_key_in_the_protocol_which_comes_back() {
+async fn a_browser_sends_its_token_as_a_subprotocol_which_is_echoed() {
     let ingress = ingress(Fake::echo(), |_| {});
     for (offered, key) in [(TOKEN.to_string(), TOKEN), (format!("bearer, {TOKEN}"), TOKEN)] {
         let (mut socket, response, _held) =
@@ -165,13 +165,13 @@ async fn a_browser_has_its_key_in_the_protocol_which_comes_back() {
     assert_eq!(response.headers()["sec-websocket-protocol"], "something");
     socket.send(Message::text("{}")).await.unwrap();
     assert!(hear(&mut socket).await.0[0].contains("Unauthorized"));
-    // Beside the key only where a WebSocket is asked for.
+    // The subprotocol counts as a token only in a WebSocket handshake.
     let plain = request("POST", "/v1/demo/Credit", &[("sec-websocket-protocol", TOKEN)], "{}");
     assert_eq!(send(&ingress, plain).await.code, 401);
 }
 
 #[tokio::test]
-async fn later_frames_mean_nothing_and_only_text_is_a_request() {
+async fn later_frames_are_ignored_and_the_request_must_be_text() {
     let (tell, told) = tokio::sync::oneshot::channel();
     let told = std::sync::Mutex::new(Some(told));
     let fake = Fake::new(move |_| Reaction::Later(told.lock().unwrap().take().unwrap()));
@@ -192,13 +192,13 @@ async fn later_frames_mean_nothing_and_only_text_is_a_request() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_asks_nothing_is_let_go() {
+async fn a_client_that_sends_no_request_is_disconnected() {
     let server = ingress(Fake::echo(), |_| {});
     let begun = Instant::now();
     let (mut socket, _, _held) = open(&server, "/v1/demo/Watch", &[]).await;
     let (texts, code) = hear(&mut socket).await;
     assert!(texts[0].contains("request_too_slow"), "{texts:?}");
-    assert_eq!((code, begun.elapsed().as_secs()), (Some(CloseCode::Policy), ASKS_WITHIN.as_secs()));
+    assert_eq!((code, begun.elapsed().as_secs()), (Some(CloseCode::Policy), REQUEST_TIMEOUT.as_secs()));
     assert_eq!(server.gate.inside(Counted::Socket), 0);
 }
 
@@ -207,7 +207,7 @@ fn endless() -> Arc<Fake> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_client_that_answers_pings_stays_and_one_that_does_not_is_given_up() {
+async fn a_client_stays_connected_only_while_it_answers_pings() {
     let server = ingress(endless(), |_| {});
     let token = format!("Bearer {TOKEN}");
     let (mut socket, _, _held) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
@@ -215,7 +215,7 @@ async fn a_client_that_answers_pings_stays_and_one_that_does_not_is_given_up() {
     let mut pings = vec![];
     let begun = Instant::now();
     while pings.len() < 8 {
-        // Reading makes the pong, and flushing sends it.
+        // Reading queues the pong, and flushing sends it.
         match socket.next().await.unwrap().unwrap() {
             Message::Ping(_) => pings.push(begun.elapsed().as_secs()),
             other => panic!("{other:?}"),
@@ -223,20 +223,20 @@ async fn a_client_that_answers_pings_stays_and_one_that_does_not_is_given_up() {
         socket.flush().await.unwrap();
     }
     let every = PING_EVERY.as_secs();
-    // The first one says that the stream is live.
+    // The first ping signals that the stream is live.
     assert_eq!(pings, (0..8).map(|n| n * every).collect::<Vec<_>>());
     assert_eq!(server.gate.inside(Counted::Stream), 1);
-    // From here on nobody reads.
+    // From here on the client does not read.
     let silent = Instant::now();
     while server.gate.inside(Counted::Stream) > 0 {
         tokio::time::sleep_until(Instant::now() + Duration::from_secs(1)).await;
     }
     let took = silent.elapsed().as_secs();
-    assert!((GIVES_UP_AFTER.as_secs()..GIVES_UP_AFTER.as_secs() + 2).contains(&took), "{took} s");
+    assert!((PONG_TIMEOUT.as_secs()..PONG_TIMEOUT.as_secs() + 2).contains(&took), "{took} s");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reader_that_takes_nothing_is_held_back_and_then_cut() {
+async fn a_stalled_reader_pauses_its_stream_and_is_then_disconnected() {
     let server = ingress(counting(100_000), |_| {});
     let token = format!("Bearer {TOKEN}");
     let (mut socket, _, _held) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
@@ -249,13 +249,13 @@ async fn a_reader_that_takes_nothing_is_held_back_and_then_cut() {
         tokio::time::sleep_until(Instant::now() + Duration::from_secs(1)).await;
     }
     let took = begun.elapsed();
-    assert!(took >= Duration::from_secs(20) && took <= GIVES_UP_AFTER + Duration::from_secs(1), "{took:?}");
+    assert!(took >= Duration::from_secs(20) && took <= PONG_TIMEOUT + Duration::from_secs(1), "{took:?}");
     let (texts, code) = hear(&mut socket).await;
     assert!(texts.len() < 10_000 && code.is_none(), "{} items were held for it", texts.len());
 }
 
 #[tokio::test]
-async fn a_leaving_client_ends_its_stream() {
+async fn a_client_that_disconnects_ends_its_stream() {
     let server = ingress(endless(), |_| {});
     let token = format!("Bearer {TOKEN}");
     for polite in [true, false] {
@@ -295,7 +295,7 @@ async fn a_stopping_node_closes_as_going_away() {
 }
 
 #[tokio::test]
-async fn more_than_the_node_takes_is_told() {
+async fn a_socket_over_the_limit_gets_an_error() {
     let bounds = Bounds { sockets: 1, ..Bounds::default() };
     let server = ingress(endless(), |ingress| ingress.gate = AdmissionLimiter::new(bounds));
     let token = format!("Bearer {TOKEN}");
@@ -313,7 +313,7 @@ async fn more_than_the_node_takes_is_told() {
 }
 
 #[tokio::test]
-async fn a_request_that_is_too_long_or_no_text_is_told() {
+async fn an_oversized_or_non_utf8_request_gets_an_error() {
     let server = ingress(Fake::echo(), |_| {});
     let token = format!("Bearer {TOKEN}");
     let rows = [
@@ -338,7 +338,7 @@ async fn a_request_that_is_too_long_or_no_text_is_told() {
 }
 
 #[tokio::test]
-async fn in_dev_mode_another_site_gets_no_call() {
+async fn in_dev_mode_another_site_cannot_make_calls() {
     let fake = Fake::echo();
     let server = ingress(fake.clone(), |ingress| ingress.access = Access::dev(TOKEN, "local"));
     let foreign: &[&[(&str, &str)]] = &[
@@ -369,7 +369,7 @@ async fn a_bad_handshake_is_an_ordinary_error() {
         let (pipe, _held) = pipe(&server, 64 << 10);
         let mut request = "ws://localhost:8080/v1/demo/Credit".into_client_request().unwrap();
         request.headers_mut().insert(http_name(name), value.parse().unwrap());
-        // The client's own check of its headers is not what is tested.
+        // This tests the node's check of the headers, not the client's.
         match client_async(request, pipe).await {
             Err(tungstenite::Error::Http(response)) => {
                 assert_eq!(response.status(), 400, "{name}");

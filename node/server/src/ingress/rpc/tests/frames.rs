@@ -20,7 +20,7 @@ impl Raw {
         Raw { stream: TcpStream::connect(at).await.unwrap(), input: BytesMut::new() }
     }
 
-    /// Through the handshake.
+    /// Connects and completes the handshake.
     async fn admitted(at: SocketAddr) -> Raw {
         let mut raw = Raw::new(at).await;
         raw.send(&[hello(TOKEN)]).await;
@@ -36,7 +36,7 @@ impl Raw {
         self.stream.write_all(&out).await.unwrap();
     }
 
-    /// The next frame; `None` once the node has closed.
+    /// Returns the next frame, or `None` once the node has closed the connection.
     async fn frame(&mut self) -> Option<Frame> {
         let read = async {
             loop {
@@ -75,7 +75,7 @@ fn json(text: &str) -> Body {
 }
 
 #[tokio::test]
-async fn nonsense_before_and_after_the_hello_ends_the_connection() {
+async fn invalid_data_before_or_after_the_hello_closes_the_connection() {
     let fake = Fake::echo();
     let node = run(fake.clone()).await;
     let mut rng = rand::rngs::SmallRng::seed_from_u64(1);
@@ -110,7 +110,7 @@ async fn nonsense_before_and_after_the_hello_ends_the_connection() {
 }
 
 #[tokio::test]
-async fn a_bad_token_is_told_then_the_listener_closes() {
+async fn a_bad_token_gets_an_error_and_the_connection_is_closed() {
     let node = run(Fake::echo()).await;
     for token in ["", "cmn_wrong"] {
         let mut raw = Raw::new(node.at).await;
@@ -121,8 +121,8 @@ async fn a_bad_token_is_told_then_the_listener_closes() {
 }
 
 #[tokio::test]
-async fn silence_and_half_frames_are_not_waited_for() {
-    // A node of its own: the hellos below must not have to be quick.
+async fn silent_clients_and_partial_frames_time_out() {
+    // Use a separate node, so that the hellos below do not have to be quick.
     let hasty = run_with(Fake::echo(), |_| {}, |limits| limits.hello_within = Duration::from_millis(100)).await;
     assert!(Raw::new(hasty.at).await.frame().await.is_none());
     let short = |limits: &mut Limits| {
@@ -137,7 +137,7 @@ async fn silence_and_half_frames_are_not_waited_for() {
 }
 
 #[tokio::test]
-async fn calls_right_behind_the_hello_are_answered_and_a_number_is_used_once() {
+async fn calls_sent_with_the_hello_are_answered_and_stream_numbers_must_be_unique() {
     let node = run(Fake::new(|seen| match seen.endpoint {
         "Balance" => Reaction::Later(oneshot::channel().1),
         _ => Reaction::Reply(credited(1)),
@@ -155,7 +155,7 @@ async fn calls_right_behind_the_hello_are_answered_and_a_number_is_used_once() {
 }
 
 #[tokio::test]
-async fn what_is_sent_in_a_row_goes_inside_in_that_order() {
+async fn calls_are_dispatched_in_the_order_in_which_they_were_sent() {
     let fake = Fake::echo();
     let node = run(fake.clone()).await;
     let mut raw = Raw::admitted(node.at).await;
@@ -169,7 +169,7 @@ async fn what_is_sent_in_a_row_goes_inside_in_that_order() {
 }
 
 #[tokio::test]
-async fn bodies_that_do_not_fit() {
+async fn invalid_bodies_are_rejected() {
     let node = run(Fake::echo()).await;
     let mut raw = Raw::admitted(node.at).await;
     let rows = [
@@ -194,7 +194,7 @@ async fn bodies_that_do_not_fit() {
 }
 
 #[tokio::test]
-async fn too_many_on_one_connection_are_refused_not_held() {
+async fn calls_over_the_connection_limit_are_rejected_not_queued() {
     let node = run_with(Fake::new(|_| Reaction::Later(oneshot::channel().1)), |_| {}, |limits| limits.calls = 2).await;
     let mut raw = Raw::admitted(node.at).await;
     let frames: Vec<Frame> = (1..=3).map(|n| call(n, "Credit", json("{}"))).collect();
@@ -209,7 +209,7 @@ async fn too_many_on_one_connection_are_refused_not_held() {
 }
 
 #[tokio::test]
-async fn a_late_call_is_answered_by_the_listener() {
+async fn the_listener_times_out_a_call_that_gets_no_reply() {
     let node = run(Fake::new(|_| Reaction::Later(oneshot::channel().1))).await;
     let mut raw = Raw::admitted(node.at).await;
     raw.send(&[Frame { time_left_ms: 50, ..call(1, "Credit", json("{}")) }]).await;
@@ -241,7 +241,7 @@ async fn a_stream_sends_no_more_than_its_credit() {
 }
 
 #[tokio::test]
-async fn a_peer_that_does_not_read_is_let_go() {
+async fn a_peer_that_does_not_read_is_disconnected() {
     let item = || serde_json::json!({"balance": 1, "note": "x".repeat(100_000), "part": null});
     let node = run_with(
         Fake::new(move |_| Reaction::Reply(item())),
@@ -254,7 +254,7 @@ async fn a_peer_that_does_not_read_is_let_go() {
     let mut raw = Raw::admitted(node.at).await;
     let frames: Vec<Frame> = (1..=400).map(|n| call(n, "Credit", json("{}"))).collect();
     raw.send(&frames).await;
-    // It reads nothing until the node has given up; then what was sent so far comes, and the end.
+    // The client reads nothing and keeps writing until the node closes the connection.
     let gone = async {
         while raw.stream.write_all(&[0; 1024]).await.is_ok() {
             tokio::task::yield_now().await;

@@ -9,7 +9,7 @@ use tokio::sync::{Notify, watch};
 pub struct Proxy {
     pub at: SocketAddr,
     cut: Arc<Notify>,
-    /// Where it leads; a node that comes back has another port.
+    /// The target address. It can change, because a restarted node has a new port.
     to: watch::Sender<SocketAddr>,
 }
 
@@ -29,7 +29,7 @@ impl Proxy {
         Proxy { at, cut, to }
     }
 
-    /// Breaks every connection there is.
+    /// Breaks all current connections.
     pub fn cut(&self) {
         self.cut.notify_waiters();
     }

@@ -5,7 +5,7 @@ use super::*;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Hangs the first call, answers the others; like a runtime, it knows a request id again.
+/// Returns a fake that never answers the first call and answers all others, as a runtime answers a retried request id.
 fn hang_once() -> Arc<Fake> {
     let calls = AtomicUsize::new(0);
     Fake::new(move |_| match calls.fetch_add(1, Ordering::SeqCst) {
@@ -35,7 +35,7 @@ async fn a_connection_lost_mid_call_is_tried_again_under_the_same_id() {
     assert_eq!(call.await.unwrap().unwrap().balance, 5);
     let ids: Vec<RequestId> = fake.seen().into_iter().map(|seen| seen.request_id).collect();
     assert_eq!((ids.len(), &ids[0]), (2, &ids[1]));
-    // The next call is the next number: none was used up by the retry.
+    // The next call has the next sequence number, so the retry did not use one up.
     client.call(credit(6)).await.unwrap();
     assert!(matches!(fake.seen()[2].request_id, RequestId::Session { n: 2, low: 2, .. }));
 }
@@ -56,7 +56,7 @@ async fn when_no_retry_is_left_the_outcome_is_unknown() {
     proxy.cut();
     let error = call.await.unwrap().unwrap_err();
     assert_eq!(error.outcome(), Outcome::Unknown, "{error:?}");
-    // A call that never left is another matter.
+    // A call that was never sent has the outcome `NotRun`.
     let error = client.call(credit(6)).await.unwrap_err();
     assert_eq!(error.outcome(), Outcome::NotRun, "{error:?}");
     proxy.lead_to(node.at);
@@ -64,7 +64,7 @@ async fn when_no_retry_is_left_the_outcome_is_unknown() {
 }
 
 #[tokio::test]
-async fn what_the_cluster_could_not_do_just_now_is_tried_again() {
+async fn temporary_cluster_errors_are_retried() {
     let failures = Mutex::new(vec![
         reasons::LEADER_LOST.refuse("lost").with_outcome(Outcome::Unknown),
         reasons::NO_LEADER.refuse("none").retry_after_ms(10),
@@ -81,7 +81,7 @@ async fn what_the_cluster_could_not_do_just_now_is_tried_again() {
 }
 
 #[tokio::test]
-async fn what_ran_or_is_refused_is_not_tried_again() {
+async fn service_errors_and_final_rejections_are_not_retried() {
     for error in [
         Reason::unavailable("closed").because("the service says so"),
         Reason::too_many("limit").because("the service says so"),
@@ -101,7 +101,7 @@ async fn what_ran_or_is_refused_is_not_tried_again() {
 }
 
 #[tokio::test]
-async fn an_unknown_try_is_not_made_undone_by_a_later_refusal() {
+async fn an_unknown_outcome_stays_unknown_after_a_rejected_retry() {
     let calls = AtomicUsize::new(0);
     let fake = Fake::new(move |_| match calls.fetch_add(1, Ordering::SeqCst) {
         0 => Reaction::Fail(reasons::LEADER_LOST.refuse("lost").with_outcome(Outcome::Unknown)),
@@ -114,7 +114,7 @@ async fn an_unknown_try_is_not_made_undone_by_a_later_refusal() {
 
 #[tokio::test]
 async fn types_of_another_version_travel_as_json() {
-    // The same endpoint, as an older client knew it: a field less in each direction.
+    // The same endpoint as an older client knew it, with different fields in the request and the response.
     mod older {
         use schemars::JsonSchema;
         use serde::{Deserialize, Serialize};
@@ -138,7 +138,7 @@ async fn types_of_another_version_travel_as_json() {
         let reply = client.call(older::CreditRequest { amount, ..Default::default() }).await.unwrap();
         assert_eq!((reply.balance, reply.gone), (amount, vec![]));
     }
-    // The first one was asked in binary, refused, and not counted twice.
+    // The first call was sent in binary and rejected, and its retry did not use another sequence number.
     assert!(matches!(fake.seen()[1].request_id, RequestId::Session { n: 2, .. }), "{:?}", fake.seen());
 }
 

@@ -35,13 +35,13 @@ async fn an_error_ends_a_stream() {
     assert!(stream.next().await.is_none());
 }
 
-/// Sends for ever, and counts what it could send.
-struct Fountain {
+/// A stream that sends items forever and counts those that were accepted.
+struct EndlessStream {
     sent: Arc<AtomicI64>,
     closed: mpsc::UnboundedSender<()>,
 }
 
-impl Dispatch for Fountain {
+impl Dispatch for EndlessStream {
     fn call(&self, call: Call) -> Pending {
         let (out, items) = pipe(1);
         let (sent, closed, encode) = (self.sent.clone(), self.closed.clone(), call.endpoint.response_from_json);
@@ -59,32 +59,32 @@ impl Dispatch for Fountain {
     }
 }
 
-async fn fountain() -> (Running, Arc<AtomicI64>, mpsc::UnboundedReceiver<()>) {
+async fn endless_stream() -> (Running, Arc<AtomicI64>, mpsc::UnboundedReceiver<()>) {
     let sent = Arc::new(AtomicI64::new(0));
     let (closed, closing) = mpsc::unbounded_channel();
-    let dispatch = Arc::new(Fountain { sent: sent.clone(), closed });
+    let dispatch = Arc::new(EndlessStream { sent: sent.clone(), closed });
     (run_with(Fake::echo(), move |ingress| ingress.dispatch = dispatch, |_| {}).await, sent, closing)
 }
 
 #[tokio::test]
-async fn a_slow_reader_holds_the_stream_back_and_others_go_on() {
-    let (node, sent, _closing) = fountain().await;
+async fn a_slow_reader_pauses_only_its_own_stream() {
+    let (node, sent, _closing) = endless_stream().await;
     let client = client(node.at).await;
     let mut slow = client.stream(watch()).await.unwrap();
     let mut quick = client.stream(watch()).await.unwrap();
     for _ in 0..2_000 {
         quick.next().await.unwrap().unwrap();
     }
-    // `sent` counts both: of the slow one no more than its window, what waits in its channel, and one in a hand.
+    // `sent` counts both streams. The slow one gets at most its window, the items in its channel, and one being sent.
     let held = sent.load(Ordering::SeqCst) - 2_000;
     assert!(held <= 2 * (64 + 3), "{held} items went to a reader that takes none");
     slow.next().await.unwrap().unwrap();
 }
 
-/// A stream whose code tells what its reader has taken.
-struct Takes(mpsc::UnboundedSender<u64>);
+/// A stream that reports how many items its reader has taken.
+struct TakenReporter(mpsc::UnboundedSender<u64>);
 
-impl Dispatch for Takes {
+impl Dispatch for TakenReporter {
     fn call(&self, call: Call) -> Pending {
         let (mut out, items) = pipe(16);
         let (told, encode) = (self.0.clone(), call.endpoint.response_from_json);
@@ -110,7 +110,7 @@ impl Dispatch for Takes {
 #[tokio::test]
 async fn an_item_is_taken_when_its_reader_asks_for_another() {
     let (told, mut taken) = mpsc::unbounded_channel();
-    let node = run_with(Fake::echo(), move |ingress| ingress.dispatch = Arc::new(Takes(told)), |_| {}).await;
+    let node = run_with(Fake::echo(), move |ingress| ingress.dispatch = Arc::new(TakenReporter(told)), |_| {}).await;
     let mut stream = client(node.at).await.stream(watch()).await.unwrap();
     stream.next().await.unwrap().unwrap();
     stream.next().await.unwrap().unwrap();
@@ -125,13 +125,13 @@ async fn an_item_is_taken_when_its_reader_asks_for_another() {
 
 #[tokio::test]
 async fn a_reader_that_leaves_ends_the_stream() {
-    let (node, _sent, mut closing) = fountain().await;
+    let (node, _sent, mut closing) = endless_stream().await;
     let client = client(node.at).await;
     let mut stream = client.stream(watch()).await.unwrap();
     stream.next().await.unwrap().unwrap();
     drop(stream);
     closing.recv().await.unwrap();
-    // And one that leaves with its whole connection.
+    // A reader that closes its whole connection ends the stream too.
     let mut stream = client.stream(watch()).await.unwrap();
     stream.next().await.unwrap().unwrap();
     drop((stream, client));
@@ -140,7 +140,7 @@ async fn a_reader_that_leaves_ends_the_stream() {
 
 #[tokio::test]
 async fn a_stopping_node_ends_its_streams() {
-    let (node, _sent, _closing) = fountain().await;
+    let (node, _sent, _closing) = endless_stream().await;
     let mut stream = client(node.at).await.stream(watch()).await.unwrap();
     stream.next().await.unwrap().unwrap();
     node.stopper.stop();

@@ -13,7 +13,7 @@ fn keyring() -> Keyring {
     Keyring::new(Secret::random()).unwrap()
 }
 
-/// Says to a node whatever it says.
+/// Returns a handler that echoes everything that a node sends.
 fn echo() -> Nodes {
     Arc::new(|stream, _| {
         Box::pin(async move {
@@ -41,8 +41,8 @@ async fn trusting(at: SocketAddr, ca_pem: &str) -> Result<Client, client::Error>
     Client::builder().node(at.to_string()).token(TOKEN).ca(ca_pem).connect().await
 }
 
-/// A node's first words over TLS, and what comes back; an error when there is no connection.
-async fn say(at: SocketAddr, config: Arc<ClientConfig>) -> std::io::Result<u8> {
+/// Connects as a node over TLS, sends one byte and returns the echo. Fails if the connection is rejected.
+async fn echo_as_node(at: SocketAddr, config: Arc<ClientConfig>) -> std::io::Result<u8> {
     let stream = TcpStream::connect(at).await?;
     let name = ServerName::try_from(SERVER_NAME).unwrap();
     let mut stream = TlsConnector::from(config).connect(name, stream).await?;
@@ -52,7 +52,7 @@ async fn say(at: SocketAddr, config: Arc<ClientConfig>) -> std::io::Result<u8> {
 }
 
 #[tokio::test]
-async fn a_client_with_the_certificate_calls_as_ever() {
+async fn calls_and_streams_work_over_tls() {
     let ours = keyring();
     let items = (0..500).map(|n| serde_json::json!({ "n": n })).collect::<Vec<_>>();
     let fake = Fake::new(move |seen| match seen.body["amount"].as_i64() {
@@ -61,7 +61,7 @@ async fn a_client_with_the_certificate_calls_as_ever() {
     });
     let node = run_trusting(fake, &ours, |_| {}).await;
     let client = trusting(node.at, &ours.ca_pem()).await.unwrap();
-    // More at once than TLS takes in one piece: what it holds back has to leave as well.
+    // Send more than TLS accepts in one write, so that its buffered data must be flushed too.
     let many = (0..5_000).map(|n| {
         let client = client.clone();
         async move { client.call(credit(n)).await.unwrap().balance }
@@ -72,12 +72,12 @@ async fn a_client_with_the_certificate_calls_as_ever() {
         assert_eq!(stream.next().await.unwrap().unwrap().n, n);
     }
     assert!(stream.next().await.is_none());
-    // On this machine a client may do without.
+    // A client on this machine may connect without TLS.
     assert_eq!(super::client(node.at).await.call(credit(1)).await.unwrap().balance, 1);
 }
 
 #[tokio::test]
-async fn a_reply_larger_than_buffers_comes_whole() {
+async fn a_reply_larger_than_the_buffers_arrives_complete() {
     let ours = keyring();
     let note = "x".repeat(300 << 10);
     let sent = note.clone();
@@ -89,13 +89,13 @@ async fn a_reply_larger_than_buffers_comes_whole() {
 }
 
 #[tokio::test]
-async fn what_tls_holds_back_leaves_as_well() {
+async fn data_buffered_by_tls_is_flushed() {
     use crate::ingress::rpc::connection::Connection;
     use tokio_rustls::TlsAcceptor;
     use wire::codec;
     use wire::frame::{Frame, Kind};
     let ours = keyring();
-    // TLS takes a reply of 20 KiB in one piece, and gets it through this pipe in twenty.
+    // TLS accepts a reply of 20 KiB in one write, but needs twenty writes to pass it through this pipe.
     let (near, far) = tokio::io::duplex(1 << 10);
     let note = "x".repeat(20 << 10);
     let fake = Fake::new(move |_| Reaction::Reply(serde_json::json!({"balance": 1, "note": note, "part": null})));
@@ -136,7 +136,7 @@ fn at() -> SocketAddr {
 }
 
 #[tokio::test]
-async fn a_client_of_another_cluster_is_told_what_to_do() {
+async fn a_client_with_another_clusters_certificate_gets_a_helpful_error() {
     let (ours, theirs) = (keyring(), keyring());
     let fake = Fake::echo();
     let node = run_trusting(fake.clone(), &ours, |_| {}).await;
@@ -145,21 +145,22 @@ async fn a_client_of_another_cluster_is_told_what_to_do() {
     assert!(error.outcome() == Outcome::NotRun && error.to_string().contains("commons secret ca"), "{error}");
     let error = trusting(node.at, "no certificate").await.err().unwrap();
     assert!(matches!(error, client::Error::Unsendable(_)), "{error:?}");
-    // The certificate lets nobody in by itself.
+    // Trusting the certificate does not authenticate a client.
     let keyless = Client::builder().node(node.at.to_string()).token("cmn_wrong").ca(ours.ca_pem()).connect().await;
     assert!(keyless.err().unwrap().is(&reasons::UNAUTHORIZED));
     assert!(fake.seen().is_empty());
 }
 
 #[tokio::test]
-async fn a_client_lives_through_a_change_of_the_secret() {
+async fn clients_can_connect_during_a_rotation_of_the_secret() {
     let (old, new) = (Secret::random(), Secret::random());
     let ours = Keyring::new(old.clone()).unwrap();
     let node = run_trusting(Fake::echo(), &ours, |_| {}).await;
     let of_old = ours.ca_pem();
     ours.replace(new.clone(), vec![old]).unwrap();
     let (of_both, of_new) = (ours.ca_pem(), Keyring::new(new.clone()).unwrap().ca_pem());
-    // In the window each certificate will do; after it only the new one, and both.
+    // During the rotation either certificate works. Afterwards only the new one does, alone or in a bundle with the old
+    // one.
     for pem in [&of_old, &of_both, &of_new] {
         trusting(node.at, pem).await.unwrap().call(credit(1)).await.unwrap();
     }
@@ -171,24 +172,24 @@ async fn a_client_lives_through_a_change_of_the_secret() {
 }
 
 #[tokio::test]
-async fn nodes_are_handed_on_and_strangers_are_not() {
+async fn only_nodes_of_this_cluster_reach_the_node_handler() {
     let secret = Secret::random();
     let (ours, same, theirs) = (Keyring::new(secret.clone()).unwrap(), Keyring::new(secret).unwrap(), keyring());
     let node = run_trusting(Fake::echo(), &ours, |_| {}).await;
-    assert_eq!(say(node.at, same.node_client()).await.unwrap(), b'?');
-    say(node.at, theirs.node_client()).await.unwrap_err();
-    // It trusts our certificate, and shows its own.
+    assert_eq!(echo_as_node(node.at, same.node_client()).await.unwrap(), b'?');
+    echo_as_node(node.at, theirs.node_client()).await.unwrap_err();
+    // This peer trusts the cluster's certificate, but presents one of another cluster.
     let mut stranger = ClientConfig::clone(&same.node_client());
     stranger.client_auth_cert_resolver = theirs.node_client().client_auth_cert_resolver.clone();
-    say(node.at, Arc::new(stranger)).await.unwrap_err();
+    echo_as_node(node.at, Arc::new(stranger)).await.unwrap_err();
     for protocols in [vec![b"h2".to_vec()], Vec::new()] {
         let mut config = ClientConfig::clone(&same.node_client());
         config.alpn_protocols = protocols;
-        let refused = say(node.at, Arc::new(config)).await.unwrap_err().to_string();
+        let refused = echo_as_node(node.at, Arc::new(config)).await.unwrap_err().to_string();
         assert!(refused.contains("NoApplicationProtocol"), "{refused}");
     }
     let deaf = run_for(Fake::echo(), Trust { keyring: ours, nodes: None }, |_| {}).await;
-    let refused = say(deaf.at, same.node_client()).await.unwrap_err().to_string();
+    let refused = echo_as_node(deaf.at, same.node_client()).await.unwrap_err().to_string();
     assert!(refused.contains("NoApplicationProtocol"), "{refused}");
 }
 
@@ -199,9 +200,9 @@ async fn clients_do_not_keep_nodes_out() {
     for client in [trusting(node.at, &ours.ca_pem()).await, Client::connect(node.at.to_string()).await] {
         assert!(client.err().unwrap().is(&reasons::OVERLOADED));
     }
-    assert_eq!(say(node.at, ours.node_client()).await.unwrap(), b'?');
+    assert_eq!(echo_as_node(node.at, ours.node_client()).await.unwrap(), b'?');
     let full = run_trusting(Fake::echo(), &ours, |limits| (limits.connections, limits.spare) = (0, 0)).await;
-    say(full.at, ours.node_client()).await.unwrap_err();
+    echo_as_node(full.at, ours.node_client()).await.unwrap_err();
 }
 
 #[tokio::test]
@@ -220,7 +221,7 @@ async fn a_node_link_outlives_the_listener() {
 }
 
 #[tokio::test]
-async fn plain_frames_of_other_machines_are_told_to_come_with_tls() {
+async fn a_plain_connection_from_another_machine_is_asked_to_use_tls() {
     use crate::ingress::rpc::{ConnectionSlot, Listener};
     let (_stopper, stop) = shutdown::channel();
     let trust = Some(Trust { keyring: keyring(), nodes: None });
@@ -244,7 +245,7 @@ async fn plain_frames_of_other_machines_are_told_to_come_with_tls() {
 }
 
 #[tokio::test]
-async fn half_a_handshake_is_not_waited_for() {
+async fn an_incomplete_handshake_times_out() {
     let node = run_trusting(Fake::echo(), &keyring(), |limits| limits.hello_within = Duration::from_millis(100)).await;
     for begun in [&[22][..], &[22, 3, 1, 2, 0, 1], &[22, 3, 1, 0, 5, 1, 0, 0, 1, 9, 9], &[200, 0]] {
         let mut stream = TcpStream::connect(node.at).await.unwrap();
