@@ -19,16 +19,16 @@ pub enum ClientAction {
     Transfer,
 }
 
-/// What the clients remember.
+/// The state of the simulated clients.
 #[derive(Default)]
 pub struct Clients {
     next_ticket: u64,
     writes: BTreeMap<Ticket, (usize, GroupId)>,
     reads: BTreeMap<Ticket, (usize, GroupId, Index)>,
     changes: BTreeMap<Ticket, usize>,
-    /// Placed, and not yet a member.
+    /// Replicas that have been created but are not members yet.
     waiting: BTreeSet<(GroupId, ReplicaId)>,
-    /// Members no more, and since which index.
+    /// Former members, each with the index at which it was removed.
     removed: BTreeMap<(GroupId, ReplicaId), Index>,
     pub quiet: bool,
     pub refused: u64,
@@ -40,7 +40,7 @@ impl Clients {
         Ticket(self.next_ticket)
     }
 
-    /// An applied change, seen by meta.
+    /// Records an applied membership change, as the meta group would observe it.
     pub fn membership(&mut self, group: GroupId, before: &Conf, after: &Conf, index: Index) {
         let members = |conf: &Conf| -> BTreeSet<ReplicaId> {
             [&conf.voters, &conf.voters_outgoing, &conf.learners, &conf.learners_next]
@@ -60,7 +60,7 @@ impl Clients {
 }
 
 impl World {
-    /// Sets all clients going.
+    /// Schedules the first action of every client.
     pub fn start_clients(&mut self) {
         for act in [
             ClientAction::Write,
@@ -69,11 +69,11 @@ impl World {
             ClientAction::Change,
             ClientAction::Transfer,
         ] {
-            self.again(act);
+            self.schedule_action(act);
         }
     }
 
-    fn again(&mut self, act: ClientAction) {
+    fn schedule_action(&mut self, act: ClientAction) {
         let plan = &self.plan;
         let every_us = match act {
             ClientAction::Write => plan.write_every_us,
@@ -92,7 +92,7 @@ impl World {
         let group = GroupId(self.rng.below(self.plan.groups));
         match act {
             ClientAction::Write => {
-                if let Some(node) = self.someone(group) {
+                if let Some(node) = self.pick_node(group) {
                     self.write(node, group);
                 }
             }
@@ -103,7 +103,7 @@ impl World {
                 }
             }
             ClientAction::LeaseRead => {
-                if let Some(node) = self.someone(group) {
+                if let Some(node) = self.pick_node(group) {
                     self.lease_read_at(node, group);
                 }
             }
@@ -119,7 +119,7 @@ impl World {
                 }
             }
         }
-        self.again(act);
+        self.schedule_action(act);
         Ok(())
     }
 
@@ -131,26 +131,26 @@ impl World {
         (0..self.nodes.len()).filter(|node| self.view(*node, group).is_some()).collect()
     }
 
-    /// All nodes that believe they lead; two may, in different terms.
+    /// Returns all nodes that believe that they lead the group. There may be several, in different terms.
     pub fn leaders(&self, group: GroupId) -> Vec<usize> {
         let leads = |node: &usize| self.view(*node, group).is_some_and(|view| view.role == Role::Leader);
         (0..self.nodes.len()).filter(leads).collect()
     }
 
-    /// The newest leader.
+    /// Returns the leader with the highest term.
     pub fn leader(&self, group: GroupId) -> Option<(usize, GroupView)> {
         let views = self.leaders(group).into_iter().filter_map(|node| Some((node, self.view(node, group)?)));
         views.max_by_key(|(_, view)| view.term)
     }
 
-    /// A leader if there is one, else anybody.
-    fn someone(&mut self, group: GroupId) -> Option<usize> {
+    /// Picks a leader if there is one, and otherwise any node with a replica of the group.
+    fn pick_node(&mut self, group: GroupId) -> Option<usize> {
         let leaders = self.leaders(group);
         let nodes = if leaders.is_empty() { self.holders(group) } else { leaders };
         self.rng.pick(&nodes).copied()
     }
 
-    /// Proposes a new value at a node, in the term it is in.
+    /// Proposes a new value at a node, in that node's current term.
     pub fn write(&mut self, node: usize, group: GroupId) -> Option<Ticket> {
         let term = self.view(node, group)?.term;
         let ticket = self.clients.ticket();
@@ -171,7 +171,7 @@ impl World {
         ticket
     }
 
-    /// A read that hopes for a lease at a node.
+    /// Starts a read that a node serves only if it holds a lease.
     pub fn lease_read_at(&mut self, node: usize, group: GroupId) {
         let floor = self.checkers.reads.floor(group);
         self.arrive(node, Item::LeaseRead { group, floor });
@@ -192,7 +192,8 @@ impl World {
             return Ok(());
         }
         if let Some((_, group, floor)) = self.clients.reads.remove(&ticket) {
-            // A replica may be destroyed in the turn that answers: like the router, this reader then reads nothing.
+            // The replica may be destroyed in the same turn that answers the read. Like the router, this client then
+            // reads nothing.
             if let Outcome::ReadAt(index) = outcome
                 && let Some(applied) = self.place(node, group).map(|place| place.live.applied)
             {
@@ -212,7 +213,7 @@ impl World {
         Err(format!("{ticket:?} is answered {outcome:?}, nobody asked"))
     }
 
-    /// The node died: its tickets will never be answered.
+    /// Forgets the tickets of a crashed node, because they will never be answered.
     pub fn client_node_lost(&mut self, node: usize) {
         let Clients { writes, reads, changes, .. } = &mut self.clients;
         for (ticket, _) in writes.extract_if(.., |_, (at, _)| *at == node) {
@@ -229,7 +230,7 @@ impl World {
         ticket
     }
 
-    /// A new replica on a node that has none, ready to be added.
+    /// Creates a replica on a node that has none of this group, ready to be added as a member.
     pub fn join(&mut self, node: usize, group: GroupId) -> ReplicaId {
         let replica = self.new_replica(node);
         self.nodes[node].place(group, replica, State::default());
@@ -289,9 +290,9 @@ impl World {
             self.clients.removed.iter().map(|((group, replica), at)| (*group, *replica, *at)).collect();
         for (group, replica, at) in removed {
             let Some(home) = self.homes.get(&replica).copied() else { continue };
-            let there = self.nodes[home].core.is_some();
-            let there = there && self.place(home, group).is_some_and(|place| place.replica == replica);
-            if !there || !(self.flushed_by_quorum(group, at) || self.plan.sabotaged(Sabotage::StopRemoved)) {
+            let is_present = self.nodes[home].core.is_some();
+            let is_present = is_present && self.place(home, group).is_some_and(|place| place.replica == replica);
+            if !is_present || !(self.flushed_by_quorum(group, at) || self.plan.sabotaged(Sabotage::StopRemoved)) {
                 continue;
             }
             self.input(home, Input::Destroy { group, replica });
@@ -308,7 +309,7 @@ impl World {
         conf.voters_outgoing.is_empty() && 2 * conf.voters.iter().filter(flushed).count() > conf.voters.len()
     }
 
-    /// The world's time in `ms` milliseconds.
+    /// Returns the virtual time `ms` milliseconds from now.
     pub fn in_ms(&self, ms: u64) -> u64 {
         self.now + ms * MS
     }

@@ -36,14 +36,15 @@ impl LogDisk {
         self.queue.push_back(Queued { id, batch, sync, reported: false });
     }
 
-    /// Begins one write of everything queued; false if there is nothing to write.
+    /// Begins one write of all queued batches. Returns false if there is nothing to write.
     pub fn begin(&mut self) -> bool {
         let needed = self.queue.iter().any(|queued| !queued.reported);
         self.writing = if needed { self.queue.len() } else { 0 };
         needed
     }
 
-    /// The write is done: what needed an fsync (and all before it) is durable; what did not is merely written.
+    /// Completes the write. Batches that needed an fsync, and all batches before them, become durable. The others are
+    /// written but not synced.
     pub fn finish(&mut self) -> Option<BatchId> {
         let covered = std::mem::take(&mut self.writing);
         let last = self.queue.get(covered.checked_sub(1)?)?.id;
@@ -67,7 +68,7 @@ impl LogDisk {
         }
     }
 
-    /// A crash: some first part of what was queued reached the platter, the rest is gone.
+    /// Simulates a crash in which a random prefix of the queued batches survives.
     pub fn crash(&mut self, rng: &mut Rng) {
         let survivors = rng.below(self.queue.len() as u64 + 1);
         for _ in 0..survivors {
@@ -77,7 +78,7 @@ impl LogDisk {
         self.writing = 0;
     }
 
-    /// A crash that takes everything unsynced.
+    /// Simulates a crash that loses all unsynced batches.
     pub fn crash_losing_all(&mut self) {
         self.queue.clear();
         self.writing = 0;
@@ -117,7 +118,7 @@ fn write(log: &mut LogSeed, append: ReplicaAppend, stale_tails: bool) {
     }
 }
 
-/// What a replica's rows amount to: a running hash over every entry, in order.
+/// A model of a replica's rows: a running hash over all applied entries, in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct State {
     pub applied: Index,
@@ -152,9 +153,9 @@ impl State {
 #[derive(Clone, Debug, Default)]
 pub struct StoredReplica {
     pub replica: ReplicaId,
-    /// What reads see.
+    /// The state that reads see.
     pub live: State,
-    /// What a crash leaves.
+    /// The state that survives a crash.
     pub flushed: State,
     pub staged: BTreeMap<Generation, State>,
 }

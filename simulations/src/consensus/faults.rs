@@ -4,7 +4,7 @@ use super::plan::Sabotage;
 use super::world::{Event, MS, World};
 use wire::ids::GroupId;
 
-/// A kind of fault that comes back at random.
+/// A kind of fault that recurs at random times.
 #[derive(Clone, Copy)]
 pub enum Fault {
     Crash,
@@ -15,14 +15,14 @@ pub enum Fault {
 }
 
 impl World {
-    /// Sets all faults of the plan going.
+    /// Schedules the first occurrence of every fault in the plan.
     pub fn start_faults(&mut self) {
         for fault in [Fault::Crash, Fault::Pause, Fault::Cut, Fault::Blackout] {
-            self.again_fault(fault);
+            self.schedule_fault(fault);
         }
     }
 
-    fn again_fault(&mut self, fault: Fault) {
+    fn schedule_fault(&mut self, fault: Fault) {
         let every = match fault {
             Fault::Crash => self.plan.crash_every_ms,
             Fault::Pause => self.plan.pause_every_ms,
@@ -39,7 +39,7 @@ impl World {
         if self.network.perfect {
             return;
         }
-        self.again_fault(fault);
+        self.schedule_fault(fault);
         let node = self.victim();
         match fault {
             Fault::Crash => self.crash_for_a_while(node),
@@ -47,12 +47,12 @@ impl World {
                 let ms = self.rng.between(1, self.plan.pause_ms_max);
                 self.pause_for_ms(node, ms);
             }
-            Fault::Cut => self.cut_something(node),
+            Fault::Cut => self.partition_randomly(node),
             Fault::Blackout => (0..self.nodes.len()).for_each(|node| self.crash_for_a_while(node)),
         }
     }
 
-    /// A leader as often as anybody.
+    /// Picks the node for a fault: a leader half of the time, and otherwise any node.
     fn victim(&mut self) -> usize {
         let group = GroupId(self.rng.below(self.plan.groups));
         let leaders = self.leaders(group);
@@ -73,7 +73,7 @@ impl World {
         self.at(self.now + ms * MS, Event::Restart { node });
     }
 
-    /// A new disk under the old ids.
+    /// Erases a node's disk but keeps its replica ids.
     pub fn wipe(&mut self, node: usize) {
         for place in self.nodes[node].places.values_mut() {
             place.live = Default::default();
@@ -89,7 +89,7 @@ impl World {
         self.nodes[node].paused_until = self.now + ms * MS;
     }
 
-    fn cut_something(&mut self, node: usize) {
+    fn partition_randomly(&mut self, node: usize) {
         let until = self.now + self.rng.between(50, self.plan.cut_ms_max) * MS;
         let how = self.rng.below(5);
         self.cuts += 1;
@@ -116,7 +116,7 @@ impl World {
         }
     }
 
-    /// Nothing passes to or from the node.
+    /// Drops all messages to and from the node until the given time.
     pub fn isolate(&mut self, node: usize, until: u64) {
         for other in (0..self.nodes.len()).filter(|other| *other != node) {
             self.network.cut(node, other, until);

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use wire::ids::GroupId;
 
 impl World {
-    /// Runs without faults until all is well, or the plan's time is over.
+    /// Runs without faults until every group has recovered, and fails if that takes longer than the plan allows.
     pub fn heal(&mut self) -> Result<(), Violation> {
         self.end_faults()?;
         self.clients.quiet = true;
@@ -17,26 +17,26 @@ impl World {
         loop {
             self.run_for_ms(250)?;
             self.destroy_removed();
-            let mut unwell = Vec::new();
+            let mut unrecovered = Vec::new();
             for group in (0..self.plan.groups).map(GroupId) {
-                if let Err(why) = self.is_well(group, &mut probes) {
-                    unwell.push(format!("{group}: {why}"));
+                if let Err(why) = self.check_recovered(group, &mut probes) {
+                    unrecovered.push(format!("{group}: {why}"));
                 }
             }
-            if unwell.is_empty() {
+            if unrecovered.is_empty() {
                 return Ok(());
             }
             if self.now >= deadline {
                 return Err(format!(
                     "liveness: {} s after the last fault {}",
                     self.plan.healing_ms / 1000,
-                    unwell.join("; ")
+                    unrecovered.join("; ")
                 ));
             }
         }
     }
 
-    fn is_well(&mut self, group: GroupId, probes: &mut BTreeMap<GroupId, Ticket>) -> Result<(), String> {
+    fn check_recovered(&mut self, group: GroupId, probes: &mut BTreeMap<GroupId, Ticket>) -> Result<(), String> {
         let Some((node, view)) = self.leader(group) else { return Err("no leader".into()) };
         let probe = probes.get(&group).copied();
         if let Some(ticket) = probe.filter(|ticket| self.is_waiting(*ticket)) {

@@ -49,7 +49,7 @@ pub struct Report {
     pub virtual_ms: u64,
 }
 
-/// Runs one plan through both phases. A panic in the core is a failure like any other.
+/// Runs one plan through both phases. A panic in the core counts as a failure.
 pub fn run(plan: Plan, trace: Trace) -> Result<Report, String> {
     let caught = catch_unwind(AssertUnwindSafe(|| {
         let faulty_ms = plan.faulty_ms;
@@ -63,14 +63,14 @@ pub fn run(plan: Plan, trace: Trace) -> Result<Report, String> {
     caught.unwrap_or_else(|panic| Err(format!("panic: {}", panic_text(&*panic))))
 }
 
-/// What a panic said.
+/// Returns the message of a panic.
 pub fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().cloned();
     text.or_else(|| panic.downcast_ref::<&str>().map(|text| text.to_string())).unwrap_or_else(|| "(no text)".into())
 }
 
 impl World {
-    /// The run so far.
+    /// Returns the statistics of the run so far.
     pub fn report(&self) -> Report {
         let checkers::Checkers { outcomes, reads, leaders, .. } = &self.checkers;
         Report {

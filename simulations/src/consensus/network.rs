@@ -13,13 +13,13 @@ pub struct Network {
 }
 
 impl Network {
-    /// Nothing passes from `from` to `to` until then.
+    /// Drops all messages from `from` to `to` until the given time.
     pub fn cut(&mut self, from: usize, to: usize, until: u64) {
         let end = self.cut_until.entry((from, to)).or_default();
         *end = (*end).max(until);
     }
 
-    /// Everything passes again.
+    /// Ends all partitions.
     pub fn heal(&mut self) {
         self.cut_until.clear();
     }
@@ -28,7 +28,7 @@ impl Network {
         self.cut_until.get(&(from, to)).is_some_and(|until| now < *until)
     }
 
-    /// When copies of a message sent now arrive: none, one or two times.
+    /// Returns the arrival times of a message that is sent now. It may arrive once, twice or not at all.
     pub fn deliveries(&self, from: usize, to: usize, now: u64, plan: &Plan, rng: &mut Rng) -> Vec<u64> {
         let usual = rng.between(plan.delay_us.0, plan.delay_us.1) * 1000;
         if self.perfect {

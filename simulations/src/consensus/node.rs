@@ -10,34 +10,34 @@ use std::time::Duration;
 use storage::log::Start;
 use wire::ids::{GroupId, Index, ReplicaId};
 
-/// What waits in a node's inbox.
+/// An item in a node's inbox.
 #[derive(Clone, Debug)]
 pub enum Item {
     Input(Input),
-    /// A read that hopes for a lease; began when `floor` was the newest index shown.
+    /// A read that needs a lease. `floor` is the newest index that clients had seen when it began.
     LeaseRead {
         group: GroupId,
         floor: Index,
     },
 }
 
-/// What waits for a group's rows, in order.
+/// A job in the ordered queue of a group's state machine.
 pub enum Job {
     Apply(Vec<Committed>),
     Flip { generation: Generation, applied: Start, conf: Conf },
 }
 
-/// A simulated node. Down while `core` is `None`.
+/// A simulated node. It is down while `core` is `None`.
 pub struct Node {
     pub core: Option<Core>,
     pub life: u64,
     pub inbox: Vec<Item>,
     pub turn_due: bool,
-    /// When the oldest item of the inbox came (for the mutant that reads the clock then).
+    /// When the oldest item in the inbox arrived. [`Sabotage::OldNow`] uses this as the current time.
     pub inbox_since: u64,
     pub paused_until: u64,
     pub log: LogDisk,
-    /// No fsync ends before this.
+    /// No fsync completes before this time.
     pub stalled_until: u64,
     pub places: BTreeMap<GroupId, StoredReplica>,
     pub jobs: BTreeMap<GroupId, VecDeque<Job>>,
@@ -65,20 +65,20 @@ impl Node {
         }
     }
 
-    /// This node's clock when the world's says `now`.
+    /// Returns this node's clock reading at the virtual time `now`.
     pub fn clock(&self, now: u64) -> Duration {
         Duration::from_nanos(now.saturating_add_signed(now as i64 / 1_000_000 * self.drift_ppm))
     }
 
-    /// The world's time when this node's clock will say `clock`, or a little later.
+    /// Returns the virtual time at which this node's clock reaches `clock`, or a little later.
     pub fn world_time(&self, clock: Duration) -> u64 {
         let clock = clock.as_nanos() as u64;
         let off = clock as i64 / 1_000_000 * self.drift_ppm;
-        // The inverse only to first order: a hundredth of the drift, squared, is what may be missing.
+        // This inverts the drift only to first order. The margin covers the error, which is the square of a 1 % drift.
         clock.saturating_add_signed(-off) + clock / 10_000 + 20_000
     }
 
-    /// What the node's disks say of its replicas.
+    /// Recovers the node's replicas from its disks.
     fn seeds(&self, plan: &Plan, newer: &BTreeMap<GroupId, Conf>) -> Vec<ReplicaSeed> {
         let seed = |(group, place): (&GroupId, &StoredReplica)| {
             let mut log = self.log.recover(place.replica);
@@ -127,7 +127,7 @@ impl Node {
         self.places.iter().map(|(group, place)| (*group, place.live.conf.clone())).collect()
     }
 
-    /// Everything in memory is gone. The disks keep what they had; the state rolls back when the node starts again.
+    /// Discards everything in memory. The disks keep their content, and the state rolls back when the node restarts.
     pub fn crash(&mut self) {
         self.core = None;
         self.life += 1;
@@ -137,7 +137,7 @@ impl Node {
         self.snapshots.clear();
     }
 
-    /// Puts a replica here: durable at once.
+    /// Creates a replica on this node. It is durable at once.
     pub fn place(&mut self, group: GroupId, replica: ReplicaId, state: State) {
         self.places
             .insert(group, StoredReplica { replica, live: state.clone(), flushed: state, staged: BTreeMap::new() });
@@ -149,7 +149,7 @@ impl Node {
     }
 }
 
-/// One line for a trace.
+/// Formats an effect as one line for the trace.
 pub fn brief(effect: &Effect) -> String {
     use super::trace::checksum;
     match effect {

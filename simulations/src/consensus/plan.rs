@@ -4,24 +4,24 @@ use super::rng::Rng;
 use cluster::consensus::{Mutant, Mutants};
 use std::fmt;
 
-/// Which shape of world.
+/// The kind of cluster that a run simulates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// One voter, alone.
+    /// A single voter.
     Alone,
-    /// Three voters that stay.
+    /// Three voters, without membership changes.
     Three,
-    /// Five voters that stay.
+    /// Five voters, without membership changes.
     Five,
     /// A group of one that grows to three and shrinks again.
     Growth,
-    /// Five nodes; learners, promotions, swaps, demotions, removals, transfers.
+    /// Five nodes, with learners, promotions, swaps, demotions, removals and leadership transfers.
     Membership,
-    /// Three voters, leases on, clocks that drift.
+    /// Three voters with leases and drifting clocks.
     Leases,
 }
 
-/// Rules the *driver* would break, as opposed to [`Mutant`], which the core breaks.
+/// A deliberate bug in the *driver*. A [`Mutant`] is a deliberate bug in the core.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sabotage {
     /// The vote is forgotten at restart.
@@ -49,7 +49,7 @@ pub struct Plan {
     pub kind: Kind,
     pub nodes: usize,
     pub groups: u64,
-    /// Milliseconds of faults, then of healing.
+    /// The duration of the phase with faults. `healing_ms` limits the recovery phase after it.
     pub faulty_ms: u64,
     pub healing_ms: u64,
     pub write_every_us: u64,
@@ -57,7 +57,7 @@ pub struct Plan {
     pub lease_read_every_us: u64,
     pub entry_bytes_max: u64,
     pub delay_us: (u64, u64),
-    /// Now and then a message is this late.
+    /// The largest extra delay of a late message. Fields that end in `_pm` are probabilities per mille.
     pub late_us_max: u64,
     pub late_pm: u64,
     pub drop_pm: u64,
@@ -71,7 +71,7 @@ pub struct Plan {
     pub stream_lost_pm: u64,
     pub flush_every_ms: u64,
     pub turn_us_max: u64,
-    /// 0 = never, for each of these.
+    /// The mean interval between crashes. For this and the following intervals, 0 means never.
     pub crash_every_ms: u64,
     pub down_ms_max: u64,
     pub pause_every_ms: u64,
@@ -91,7 +91,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// The plan a seed stands for.
+    /// Expands a seed into its plan.
     pub fn of(seed: u64) -> Plan {
         let kinds = [
             Kind::Three,
@@ -106,7 +106,7 @@ impl Plan {
         Plan::of_kind(seed, kinds[(seed % kinds.len() as u64) as usize])
     }
 
-    /// The plan a seed stands for in a given kind of world.
+    /// Expands a seed into its plan for a given kind of cluster.
     pub fn of_kind(seed: u64, kind: Kind) -> Plan {
         let mut rng = Rng::new(seed);
         let membership = matches!(kind, Kind::Growth | Kind::Membership);
@@ -162,14 +162,14 @@ impl Plan {
         }
     }
 
-    /// The same world with one rule left out of the core.
+    /// Returns the same plan with one rule removed from the core.
     pub fn with_mutant(mut self, mutant: Mutant) -> Plan {
         self.mutants = self.mutants.with(mutant);
         self.mutant = Some(mutant);
         self
     }
 
-    /// The same world with one rule left out of the driver.
+    /// Returns the same plan with one rule removed from the driver.
     pub fn with_sabotage(mut self, sabotage: Sabotage) -> Plan {
         self.sabotage = Some(sabotage);
         self

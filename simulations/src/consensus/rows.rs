@@ -7,7 +7,7 @@ use super::world::{Event, MS, World};
 use cluster::consensus::{EntryPayload, Input, SnapshotHandle, SnapshotId};
 use wire::ids::{GroupId, ReplicaId};
 
-/// The value in an entry's bytes.
+/// Decodes the value at the start of an entry.
 pub fn value_of(bytes: &[u8]) -> u64 {
     bytes.iter().take(8).fold(0, |value, byte| value << 8 | u64::from(*byte))
 }
@@ -81,7 +81,7 @@ impl World {
         self.at(when, Event::Flush { node, life: self.nodes[node].life, group, again: true });
     }
 
-    /// Begins a flush of what the state shows now.
+    /// Begins a flush of the current state.
     pub fn flush(&mut self, node: usize, group: GroupId, again: bool) {
         let Some(place) = self.nodes[node].places.get(&group) else { return };
         let (replica, state) = (place.replica, place.live.clone());
@@ -110,7 +110,7 @@ impl World {
         self.input(node, Input::SnapshotBuilt(handle));
     }
 
-    /// The replica is destroyed: its rows and what waited for them go.
+    /// Discards the rows and the queued jobs of a destroyed replica.
     pub fn clear_place(&mut self, node: usize, group: GroupId, replica: ReplicaId) {
         if self.nodes[node].places.get(&group).is_some_and(|place| place.replica == replica) {
             self.nodes[node].places.remove(&group);

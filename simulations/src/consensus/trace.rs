@@ -12,7 +12,7 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// Keeps the text too, for byte-by-byte comparison.
+    /// Returns a trace that also stores its text, for byte-by-byte comparison.
     pub fn kept() -> Trace {
         Trace { kept: Some(String::new()), ..Trace::default() }
     }
@@ -51,7 +51,7 @@ pub fn mix(a: u64, b: u64) -> u64 {
     z ^ (z >> 31)
 }
 
-/// A checksum of bytes, eight at a time.
+/// Computes a checksum, reading eight bytes at a time.
 pub fn checksum(bytes: &[u8]) -> u64 {
     let mut words = bytes.chunks_exact(8);
     let mut hash = bytes.len() as u64;

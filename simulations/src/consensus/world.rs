@@ -83,7 +83,7 @@ pub struct World {
     pub checkers: Checkers,
     pub clients: Clients,
     pub trace: Trace,
-    /// Where each replica lives.
+    /// The node that holds each replica.
     pub homes: BTreeMap<ReplicaId, usize>,
     pub next_replica: u64,
     queue: BTreeMap<(u64, u64), Event>,
@@ -94,12 +94,12 @@ pub struct World {
     pub installs: u64,
     pub changes: u64,
     pub turns: u64,
-    /// Lost streams are never noticed by the sender.
+    /// Whether the sender never notices a lost snapshot stream.
     pub silent_losses: bool,
 }
 
 impl World {
-    /// Nodes with founded groups, all up, no client and no fault yet.
+    /// Creates running nodes with bootstrapped groups. Clients and faults are not started yet.
     pub fn new(plan: Plan, trace: Trace) -> World {
         let mut rng = Rng::new(plan.seed.wrapping_mul(31).wrapping_add(17));
         let drift = |rng: &mut Rng| rng.between(0, 2 * plan.drift_ppm_max) as i64 - plan.drift_ppm_max as i64;
@@ -125,14 +125,14 @@ impl World {
             silent_losses: false,
             plan,
         };
-        world.found_groups();
+        world.bootstrap_groups();
         for node in 0..world.nodes.len() {
             world.restart(node).expect("a founded node opens");
         }
         world
     }
 
-    fn found_groups(&mut self) {
+    fn bootstrap_groups(&mut self) {
         for group in 0..self.plan.groups {
             let first = match self.plan.kind {
                 super::plan::Kind::Growth => 1,
@@ -147,7 +147,7 @@ impl World {
         }
     }
 
-    /// A replica id never used before, living on `node`.
+    /// Allocates a new replica id on `node`.
     pub fn new_replica(&mut self, node: usize) -> ReplicaId {
         let replica = ReplicaId(self.next_replica);
         self.next_replica += 1;
@@ -165,7 +165,7 @@ impl World {
         while let Some(first) = self.queue.first_entry().filter(|first| first.key().0 <= until) {
             let ((when, _), event) = first.remove_entry();
             self.now = when;
-            self.happen(event)?;
+            self.handle_event(event)?;
         }
         self.now = until;
         Ok(())
@@ -175,7 +175,7 @@ impl World {
         self.run_until(self.now + ms * MS)
     }
 
-    fn happen(&mut self, event: Event) -> Result<(), Violation> {
+    fn handle_event(&mut self, event: Event) -> Result<(), Violation> {
         match event {
             Event::Turn { node, life } if self.nodes[node].life == life => self.turn(node)?,
             Event::Wake { node, life } if self.nodes[node].life == life => self.wake(node),
@@ -214,14 +214,14 @@ impl World {
             self.nodes[node].inbox_since = self.now;
         }
         self.nodes[node].inbox.push(item);
-        self.want_turn(node);
+        self.schedule_turn(node);
     }
 
     pub fn input(&mut self, node: usize, input: Input) {
         self.arrive(node, Item::Input(input));
     }
 
-    fn want_turn(&mut self, node: usize) {
+    fn schedule_turn(&mut self, node: usize) {
         if !std::mem::replace(&mut self.nodes[node].turn_due, true) {
             let cost = self.rng.between(1, self.plan.turn_us_max) * 1000;
             let when = (self.now + cost).max(self.nodes[node].paused_until);
@@ -234,7 +234,7 @@ impl World {
     }
 
     fn turn(&mut self, node: usize) -> Result<(), Violation> {
-        // Paused while the turn was due: nothing runs.
+        // The node was paused after this turn was scheduled, so postpone the turn.
         if self.now < self.nodes[node].paused_until {
             let (when, life) = (self.nodes[node].paused_until, self.nodes[node].life);
             self.at(when, Event::Turn { node, life });
@@ -268,7 +268,7 @@ impl World {
         }
         let next = core.next_tick();
         for effect in effects {
-            self.carry_out(node, effect)?;
+            self.execute_effect(node, effect)?;
         }
         if ticks {
             let when = self.nodes[node].world_time(next);
@@ -290,7 +290,7 @@ impl World {
         let core = self.nodes[node].core.as_ref().expect("only a running node serves reads");
         let Some(index) = core.lease(group, clock) else { return Ok(()) };
         let Some(applied) = self.nodes[node].places.get(&group).map(|place| place.live.applied) else { return Ok(()) };
-        // A real reader waits until `index` is applied; this one is content with those that need not.
+        // A real reader waits until `index` is applied. This one serves only the reads that need not wait.
         if applied >= index {
             self.checkers.reads.lease_served += 1;
             self.checkers.reads.read(group, floor, applied, "lease")?;
@@ -298,7 +298,7 @@ impl World {
         Ok(())
     }
 
-    fn carry_out(&mut self, node: usize, effect: Effect) -> Result<(), Violation> {
+    fn execute_effect(&mut self, node: usize, effect: Effect) -> Result<(), Violation> {
         self.trace.line(self.now, format_args!("n{node}   {}", brief(&effect)));
         match effect {
             Effect::Send { group, to, bytes } => {
@@ -364,7 +364,7 @@ impl World {
         if !self.network.perfect
             && (self.rng.chance(self.plan.stream_lost_pm) || self.network.is_cut(node, home, self.now))
         {
-            // Half of the lost ones are noticed, the others only by the deadline.
+            // The sender is notified of half of the lost streams, and detects the others only by its deadline.
             if !self.silent_losses && self.rng.chance(500) {
                 self.input(node, Input::SnapshotSent { group, to, ok: false });
             }
@@ -402,7 +402,7 @@ impl World {
         self.nodes[node].places.get(&group)
     }
 
-    /// Kills the node; a random part of what it had not synced survives.
+    /// Crashes the node. A random prefix of its unsynced batches survives.
     pub fn crash(&mut self, node: usize) {
         if self.nodes[node].core.is_none() {
             return;
@@ -415,7 +415,7 @@ impl World {
         self.client_node_lost(node);
     }
 
-    /// Kills the node; nothing unsynced survives.
+    /// Crashes the node and loses all of its unsynced batches.
     pub fn crash_losing_all(&mut self, node: usize) {
         self.nodes[node].log.crash_losing_all();
         self.crash(node);
@@ -437,7 +437,7 @@ impl World {
         Ok(())
     }
 
-    /// Batches a node waits for have this as their newest id; only for tests that watch the disk.
+    /// Returns whether the node's log has no batch left to write. It is meant for tests that watch the disk.
     pub fn log_is_idle(&self, node: usize) -> bool {
         self.nodes[node].log.is_idle()
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use wire::ids::{GroupId, Index, ReplicaId};
 
-/// Who was first at each index, and a digest `D` of what it had.
+/// The first replica that reached each index, and a digest `D` of its state there.
 pub struct EqualReplicas<D>(BTreeMap<(GroupId, Index), (ReplicaId, D)>);
 
 impl<D> Default for EqualReplicas<D> {
@@ -20,7 +20,7 @@ impl<D: Copy + Debug + PartialEq> EqualReplicas<D> {
         self.0.retain(|(of, _), _| *of != group);
     }
 
-    /// A replica stands at `index`.
+    /// Checks a replica's state at `index` against that of the first replica to reach it.
     pub fn has(&mut self, group: GroupId, replica: ReplicaId, index: Index, digest: D) -> Result<(), Violation> {
         let (first, known) = *self.0.entry((group, index)).or_insert((replica, digest));
         if known == digest {

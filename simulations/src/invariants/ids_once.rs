@@ -4,12 +4,12 @@ use cluster::meta::Meta;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
-/// A replica id is on one disk, of one group, for ever.
+/// Checks that a replica id always belongs to the same disk and the same group.
 #[derive(Default)]
 pub struct Ids {
     placed: BTreeMap<ReplicaId, (GroupId, NodeId)>,
     opened: BTreeMap<ReplicaId, (usize, u64)>,
-    /// Nodes that were removed, as the newest meta had it.
+    /// The version of the newest meta state seen so far, and its removed nodes.
     removed: (u64, BTreeSet<NodeId>),
 }
 
@@ -37,7 +37,7 @@ impl Ids {
         Ok(())
     }
 
-    /// On which machine and which of its disks.
+    /// Checks that a replica is always opened on the same disk. `disk` is the machine and the number of its disk.
     pub fn opened(&mut self, replica: ReplicaId, disk: (usize, u64)) -> Result<(), String> {
         let first = *self.opened.entry(replica).or_insert(disk);
         if first == disk { Ok(()) } else { Err(format!("{replica} is made on {disk:?} and was on {first:?}")) }

@@ -13,7 +13,7 @@ const MESSAGE: u8 = 5;
 const CHAIN: u8 = 9;
 const TIMER: u8 = 10;
 
-/// What is left of rows that had an end.
+/// Returns the keys of all remaining rows that should have expired or been cleaned up.
 pub fn leftovers(store: &ReplicaStore) -> Result<Vec<String>, String> {
     let mut left = Vec::new();
     let visited = store.view(|rows| {

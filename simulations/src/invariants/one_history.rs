@@ -11,37 +11,37 @@ use storage::log::{self, EntryKind};
 use storage::state::Op;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// What an entry of a client is known by: group, writer, epoch, n.
+/// The identity of a client's entry: its group, writer, epoch and sequence number.
 pub type EntryId = (GroupId, String, u64, u64);
 
-/// Every entry that anybody applied.
+/// Every entry that any replica has applied.
 #[derive(Default)]
 pub struct History {
     entries: BTreeMap<(GroupId, Index), (Term, EntryPayload)>,
     groups: BTreeMap<GroupId, Model>,
-    /// Which of them had their effect.
+    /// The entries that took effect.
     pub ledger: Ledger<EntryId>,
-    /// Where each group's membership last changed.
+    /// The index of each group's last membership change.
     changed: BTreeMap<GroupId, Index>,
-    /// How far each replica's rows are on its disk.
+    /// The index up to which each replica's rows are flushed.
     flushed: BTreeMap<ReplicaId, Index>,
     /// The first replica of each rebuilt group. Earlier replicas no longer count.
     rebuilt: BTreeMap<GroupId, ReplicaId>,
-    /// What the next rebuild of each group must keep.
+    /// The index up to which the next rebuild of each group must keep the history.
     kept: BTreeMap<GroupId, Index>,
 }
 
-/// What a group's rows must be, by the entries alone.
+/// The expected rows of a group, computed from its entries alone.
 pub struct Model {
     pub applied: Index,
     pub rows: BTreeMap<Bytes, Bytes>,
-    /// Each writer's open view, how far it is, and its clock.
+    /// Each writer's current epoch, last sequence number and clock.
     views: BTreeMap<String, (u64, u64, i64)>,
 }
 
 impl Default for Model {
     fn default() -> Model {
-        // A group is founded with its first index applied.
+        // A group is bootstrapped with its first index already applied.
         Model { applied: Index(1), rows: BTreeMap::new(), views: BTreeMap::new() }
     }
 }
@@ -137,7 +137,8 @@ impl History {
         self.flushed.insert(replica, index);
     }
 
-    /// It would start again under the newest membership that was applied, and that has these voters.
+    /// Returns whether the newest applied membership has exactly these voters, and the replica has flushed it and so
+    /// would restart with it.
     pub fn keeps_voters(&self, group: GroupId, replica: ReplicaId, voters: &[ReplicaId]) -> bool {
         let Some(index) = self.changed.get(&group) else { return false };
         let Some((_, EntryPayload::Members(conf))) = self.entries.get(&(group, *index)) else { return false };

@@ -4,7 +4,7 @@ use super::Violation;
 use std::collections::BTreeMap;
 use wire::ids::{GroupId, ReplicaId, Term};
 
-/// Who led when.
+/// The leader of each group in each term.
 #[derive(Default)]
 pub struct OneLeaderATerm {
     leaders: BTreeMap<(GroupId, Term), ReplicaId>,
@@ -16,7 +16,7 @@ impl OneLeaderATerm {
         cluster::invariants::one_leader(group, term, first, replica)
     }
 
-    /// How often a group's next leader was another replica.
+    /// Returns how often a group's leadership moved to a different replica.
     pub fn failovers(&self) -> u64 {
         let pairs = self.leaders.iter().zip(self.leaders.iter().skip(1));
         pairs.filter(|(((group, _), old), ((next, _), new))| group == next && old != new).count() as u64

@@ -8,17 +8,17 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub struct Counter {
     highest: i64,
-    /// Each value it was raised to, and by how much.
+    /// The size of each increment, by the value that it produced.
     steps: BTreeMap<i64, i64>,
 }
 
 impl Counter {
-    /// What a call that begins now must find at least.
+    /// Returns the lowest value that a call that begins now may see.
     pub fn floor(&self) -> i64 {
         self.highest
     }
 
-    /// A call that began at `floor` and added `by` (a read: 0) was answered with `value`.
+    /// Checks the reply `value` to a call that began at `floor` and added `by`, which is 0 for a read.
     pub fn told(&mut self, value: i64, by: i64, floor: i64) -> Result<(), Violation> {
         if value < floor + by {
             return Err(format!("counts {by} to {value} after {floor} was known"));
@@ -30,7 +30,7 @@ impl Counter {
         Ok(())
     }
 
-    /// Every increment has its answer.
+    /// Checks that the increments have no gap or overlap. Call it once every increment has its reply.
     pub fn at_rest(&self) -> Result<(), Violation> {
         let mut before = 0;
         for (value, by) in &self.steps {

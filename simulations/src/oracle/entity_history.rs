@@ -9,19 +9,19 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct EntityHistory {
     /// The hash that clients have seen at each length.
     hashes: BTreeMap<u64, u64>,
-    /// The longest history seen whole.
+    /// The longest history that a client has read in full.
     longest: Vec<u64>,
     tokens: BTreeSet<u64>,
     floor: u64,
 }
 
 impl EntityHistory {
-    /// How many items a call that begins now must find at least.
+    /// Returns the lowest number of items that a call that begins now may see.
     pub fn floor(&self) -> u64 {
         self.floor
     }
 
-    /// The call that was seen as item `len`, counted from 1.
+    /// Returns the call that was seen as item number `len`, counted from 1.
     pub fn item(&self, len: u64) -> Option<u64> {
         self.longest.get(len.checked_sub(1)? as usize).copied()
     }
@@ -45,7 +45,7 @@ impl EntityHistory {
         }
     }
 
-    /// A call that began at `floor` saw every item.
+    /// Checks the reply to a call that read all items and began when the known length was `floor`.
     pub fn whole(&mut self, floor: u64, seen: &Seen) -> Result<(), String> {
         if seen.items.len() as u64 != seen.len {
             return Err(format!("the head counts {} items, there are {}", seen.len, seen.items.len()));

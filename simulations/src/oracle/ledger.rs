@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use wire::ids::Index;
 
-/// What became of each write.
+/// The outcome of each write.
 #[derive(Default)]
 pub struct Ledger<Id> {
     landed: BTreeMap<Id, Index>,
@@ -14,7 +14,7 @@ pub struct Ledger<Id> {
 }
 
 impl<Id: Ord + Debug> Ledger<Id> {
-    /// It has its effect on some replica.
+    /// Records that a write took effect at `index` on some replica.
     pub fn landed(&mut self, id: Id, index: Index) -> Result<(), Violation> {
         if self.never.contains(&id) {
             return Err(format!("{id:?} has its effect at {index}, and somebody was told that it never will"));
@@ -46,7 +46,7 @@ impl<Id: Ord + Debug> Ledger<Id> {
         self.never.retain(|id| !is_lost(id));
     }
 
-    /// Where it had its effect.
+    /// Returns the index at which a write took effect.
     pub fn place_of(&self, id: &Id) -> Option<Index> {
         self.landed.get(id).copied()
     }

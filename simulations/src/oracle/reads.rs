@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use wire::ids::{GroupId, Index};
 
-/// The lowest index each group's next read may show.
+/// The lowest index that each group's next read may return.
 #[derive(Default)]
 pub struct ReadsNeverGoBack {
     floor: BTreeMap<GroupId, Index>,
@@ -15,23 +15,23 @@ pub struct ReadsNeverGoBack {
 }
 
 impl ReadsNeverGoBack {
-    /// A write was acknowledged, or a read served, at this index.
+    /// Records that a write was acknowledged, or a read was served, at this index.
     pub fn shown(&mut self, group: GroupId, index: Index) {
         let floor = self.floor.entry(group).or_default();
         *floor = (*floor).max(index);
     }
 
-    /// Forgets what was shown of a group whose history starts again.
+    /// Forgets the observed index of a group whose history starts again.
     pub fn forget(&mut self, group: GroupId) {
         self.floor.remove(&group);
     }
 
-    /// What a read that begins now must show at least.
+    /// Returns the lowest index that a read that begins now may return.
     pub fn floor(&self, group: GroupId) -> Index {
         self.floor.get(&group).copied().unwrap_or_default()
     }
 
-    /// A read that began at `floor` is served from `state`.
+    /// Checks a read that began at `floor` and is served from the state at index `state`.
     pub fn read(&mut self, group: GroupId, floor: Index, state: Index, how: impl Display) -> Result<(), Violation> {
         self.served += 1;
         if state < floor {

@@ -11,12 +11,12 @@ const WIDTH: f64 = 760.0;
 const HEIGHT: f64 = 420.0;
 const LEFT: f64 = 60.0;
 const TOP: f64 = 40.0;
-/// Where lines end and their names begin.
+/// The x coordinate at which the lines end and their labels begin.
 const RIGHT: f64 = 540.0;
 const BOTTOM: f64 = 380.0;
 const COLOURS: [&str; 4] = ["#2563eb", "#d97706", "#059669", "#9ca3af"];
 
-/// Decades that hold all of them.
+/// Returns the exponents of the powers of ten that enclose all positive values.
 fn decades(values: impl Iterator<Item = f64>) -> (i32, i32) {
     let (mut low, mut high) = (i32::MAX, i32::MIN);
     for value in values.filter(|value| *value > 0.0) {
@@ -74,7 +74,7 @@ pub fn draw(title: &str, lines: &[Series]) -> String {
     svg
 }
 
-/// A power of ten.
+/// Formats a power of ten as a short label.
 fn short(decade: i32) -> String {
     match decade {
         0..=2 => format!("{}", 10i64.pow(decade as u32)),

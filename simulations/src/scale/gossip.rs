@@ -14,30 +14,30 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, sleep};
 
-/// The largest datagram of UDP, bytes.
+/// The size of the largest UDP datagram, in bytes.
 pub const DATAGRAM: f64 = 65_507.0;
-/// As `cluster::gossip::Tuning` has it.
-const ROUND: Duration = Duration::from_millis(200);
-/// What chitchat says of one node in every digest, with an IPv4 address.
+/// The gossip interval, as in `cluster::gossip::Tuning`.
+const GOSSIP_INTERVAL: Duration = Duration::from_millis(200);
+/// The bytes that one node with an IPv4 address takes in every chitchat digest.
 const DIGEST: f64 = 44.0;
-/// How long traffic is counted.
-const COUNTED: Duration = Duration::from_secs(2);
+/// The period over which traffic is measured.
+const MEASURED_PERIOD: Duration = Duration::from_secs(2);
 
 pub struct Gossip {
-    /// What one node sends.
+    /// The traffic that one node sends.
     pub bytes_a_second: f64,
-    /// Until all know a node that just started.
+    /// The time until all nodes know of a node that has just started.
     pub spread_ms: u64,
 }
 
-/// A digest of all nodes: the smallest message there is.
+/// Returns the size of a digest of all nodes, which is the smallest gossip message.
 pub fn digest_bytes(nodes: usize) -> f64 {
     DIGEST * nodes as f64
 }
 
 type Inbox = UnboundedSender<(SocketAddr, ChitchatMessage)>;
 
-/// A network without loss; it counts.
+/// A lossless network that counts the bytes sent.
 #[derive(Clone, Default)]
 struct Net {
     inboxes: Arc<Mutex<BTreeMap<SocketAddr, Inbox>>>,
@@ -64,7 +64,7 @@ impl Socket for SimulatedSocket {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> anyhow::Result<()> {
         self.net.bytes.fetch_add(message.serialized_len() as u64, Ordering::Relaxed);
         let inboxes = self.net.inboxes.lock().unwrap_or_else(PoisonError::into_inner);
-        // Whoever is gone hears nothing.
+        // A message to a node that is gone is dropped.
         if let Some(inbox) = inboxes.get(&to) {
             let _ = inbox.send((self.here, message));
         }
@@ -83,24 +83,24 @@ pub fn measure(nodes: usize) -> Gossip {
         for node in 0..nodes {
             all.push(start(&net, node).await);
         }
-        knows(&all, nodes).await;
+        wait_until_all_know(&all, nodes).await;
         let before = net.bytes.load(Ordering::Relaxed);
         // tidy: sleep because traffic is counted over time, which is virtual
-        sleep(COUNTED).await;
+        sleep(MEASURED_PERIOD).await;
         let sent = net.bytes.load(Ordering::Relaxed) - before;
         let began = Instant::now();
         all.push(start(&net, nodes).await);
-        knows(&all, nodes + 1).await;
+        wait_until_all_know(&all, nodes + 1).await;
         let spread_ms = began.elapsed().as_millis() as u64;
-        Gossip { bytes_a_second: sent as f64 / COUNTED.as_secs_f64() / nodes as f64, spread_ms }
+        Gossip { bytes_a_second: sent as f64 / MEASURED_PERIOD.as_secs_f64() / nodes as f64, spread_ms }
     })
 }
 
-/// Everybody has the state of so many nodes.
-async fn knows(all: &[ChitchatHandle], nodes: usize) {
+/// Waits until every instance has the state of `nodes` nodes.
+async fn wait_until_all_know(all: &[ChitchatHandle], nodes: usize) {
     for chitchat in all {
         while chitchat.with_chitchat(|chitchat| chitchat.node_states().len()).await < nodes {
-            // tidy: sleep because chitchat tells of the living only, and this is about what is known
+            // tidy: sleep because chitchat notifies only of live nodes, and this waits for all known ones
             sleep(Duration::from_millis(20)).await;
         }
     }
@@ -111,10 +111,10 @@ async fn start(net: &Net, node: usize) -> ChitchatHandle {
     let config = ChitchatConfig {
         chitchat_id: ChitchatId::new(node.to_string(), 1, address(node)),
         cluster_id: "cluster".into(),
-        gossip_interval: ROUND,
+        gossip_interval: GOSSIP_INTERVAL,
         listen_addr: address(node),
         seed_nodes: vec![address(0).to_string()],
-        failure_detector_config: FailureDetectorConfig { initial_interval: ROUND, ..Default::default() },
+        failure_detector_config: FailureDetectorConfig { initial_interval: GOSSIP_INTERVAL, ..Default::default() },
         marked_for_deletion_grace_period: Duration::from_secs(3600),
         catchup_callback: None,
         extra_liveness_predicate: None,

@@ -10,14 +10,15 @@ use std::path::Path;
 
 const NODES: [usize; 7] = [10, 30, 100, 300, 1_000, 3_000, 10_000];
 
-/// Gossip is simulated up to here: work rises with more than the square of nodes, and 1,000 take minutes.
-const GOSSIPED: usize = 300;
+/// The largest cluster for which gossip is simulated. The work grows faster than the square of the number of nodes, and
+/// 1,000 nodes take minutes.
+const GOSSIP_NODES_MAX: usize = 300;
 
-/// Prints the table, and leaves the plots in `folder`.
+/// Prints the table, and writes the plots to `folder`.
 pub fn run(folder: &Path) -> std::io::Result<()> {
     let placed: Vec<_> = NODES.iter().map(|nodes| placement::measure(*nodes)).collect();
     let gossiped: Vec<_> =
-        NODES.iter().filter(|nodes| **nodes <= GOSSIPED).map(|nodes| gossip::measure(*nodes)).collect();
+        NODES.iter().filter(|nodes| **nodes <= GOSSIP_NODES_MAX).map(|nodes| gossip::measure(*nodes)).collect();
     println!(
         "| nodes | gossip a node | all know a new node | datagram | topology | replicas a node | replicas that one more node moves | one dies: groups without a leader | plan |"
     );

@@ -7,16 +7,16 @@ use std::time::Instant;
 use wire::Formats;
 use wire::ids::{Incarnation, NodeId};
 
-/// A cluster of so many nodes, with as many groups as there can be.
+/// The measurements for one cluster size, with the maximum number of groups.
 pub struct Placement {
-    /// The fewest replicas on a node, and the most.
+    /// The fewest replicas on any node. `most` is the highest number.
     pub least: usize,
     pub most: usize,
-    /// Replicas that go elsewhere when one more node joins.
+    /// The number of replicas that move when one more node joins.
     pub moved: usize,
-    /// The share of groups that the busiest node leads: they wait for an election when it dies.
+    /// The share of groups that the busiest node leads. They wait for an election if it dies.
     pub leaderless: f64,
-    /// What every node is sent when anything changes.
+    /// The size of the meta state, which every node receives after any change.
     pub meta_bytes: usize,
     pub plan_ms: f64,
 }
@@ -48,7 +48,7 @@ fn join(meta: &mut Meta) {
     controller::register(meta, row(node.0)).expect("it was let in");
 }
 
-/// All moves are over.
+/// Plans and completes moves until none are left.
 fn settle(meta: &mut Meta) {
     for _ in 0..10 {
         let before = meta.topology.placed.len();

@@ -13,7 +13,7 @@ use wire::ids::{GroupId, Term};
 /// All checkers of a world.
 #[derive(Default)]
 pub struct Checkers {
-    /// By term, hash and count.
+    /// Compares replicas by their term, hash and entry count.
     replicas: EqualReplicas<(Term, u64, u64)>,
     pub leaders: OneLeaderATerm,
     pub outcomes: Outcomes,
@@ -21,7 +21,7 @@ pub struct Checkers {
 }
 
 impl Checkers {
-    /// A replica's state has moved.
+    /// Checks a replica's state after it has applied an entry or installed a snapshot.
     pub fn applied(
         &mut self,
         group: GroupId,

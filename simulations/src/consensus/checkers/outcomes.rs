@@ -11,7 +11,7 @@ use wire::ids::{GroupId, Index};
 #[derive(Default)]
 pub struct Outcomes {
     open: BTreeMap<Ticket, GroupId>,
-    /// By group and value, which is the ticket that proposed it.
+    /// The writes by group and value. A write's value is the number of the ticket that proposed it.
     ledger: Ledger<(GroupId, u64)>,
     pub committed: u64,
     pub not_run: u64,
@@ -23,7 +23,7 @@ impl Outcomes {
         self.open.insert(ticket, group);
     }
 
-    /// A replica applied `value` at `index`; `ticket` is what its own core said of it.
+    /// Records that a replica applied `value` at `index`. `ticket` is the ticket that its core attached to the entry.
     pub fn applied(
         &mut self,
         group: GroupId,
@@ -65,7 +65,7 @@ impl Outcomes {
         self.open.remove(&ticket);
     }
 
-    /// Where the value of a ticket was applied.
+    /// Returns the index at which a ticket's value was applied.
     pub fn place_of(&self, group: GroupId, ticket: Ticket) -> Option<Index> {
         self.ledger.place_of(&(group, ticket.0))
     }

@@ -12,7 +12,8 @@ fn the_same_seed_gives_the_same_trace_byte_for_byte() {
     }
 }
 
-/// Raft §7: the library's own election time-outs come from the thread's randomness; with them a seed means nothing.
+/// Raft §7: the library's own election timeouts use the thread's random generator, so with them a seed is not
+/// reproducible.
 #[cfg(feature = "mutants")]
 #[test]
 fn without_our_own_election_timeouts_no_seed_repeats() {

@@ -2,27 +2,31 @@
 //!
 //! Each scenario passes with all rules in place. With its rule removed (feature `mutants`), the checkers must fail it.
 
-use super::scenario::{GROUP, quiet, tell};
+use super::scenario::{GROUP, quiet, run_scenario};
 use crate::consensus::checkers::Violation;
 use crate::consensus::{Kind, Plan, Sabotage, World};
 use cluster::consensus::{Change, Input, Mutant};
 
-/// The story holds; without the rule, it does not.
-fn traps(plan: &Plan, without: impl Fn(Plan) -> Plan, story: impl Fn(&mut World) -> Result<(), Violation> + Copy) {
-    if let Err(why) = tell(plan.clone(), story) {
+/// Asserts that the scenario passes with all rules, and fails without the rule that `without` removes.
+fn assert_detects(
+    plan: &Plan,
+    without: impl Fn(Plan) -> Plan,
+    scenario: impl Fn(&mut World) -> Result<(), Violation> + Copy,
+) {
+    if let Err(why) = run_scenario(plan.clone(), scenario) {
         panic!("with all rules on: {why}");
     }
     let wrong = without(plan.clone());
     if wrong.mutant.is_none() || cfg!(feature = "mutants") {
-        assert!(tell(wrong, story).is_err(), "nobody noticed that the rule is missing");
+        assert!(run_scenario(wrong, scenario).is_err(), "nobody noticed that the rule is missing");
     }
 }
 
-/// Raft §4, P27: a sole voter wins and speaks in one ready; the crash takes its vote, it leads the same term again with
-/// other entries, and the learner takes them for the same.
+/// Raft §4, P27: a sole voter wins an election and sends entries in the same `Ready`. A crash loses its vote, it leads
+/// the same term again with different entries, and the learner mistakes them for those that it has.
 #[test]
 fn sole_voter_leaks_an_unsynced_term_when_a_group_grows_from_one_to_two() {
-    traps(
+    assert_detects(
         &quiet(1, Kind::Growth),
         |plan| plan.with_mutant(Mutant::SoleVoterSends),
         |world| {
@@ -51,7 +55,7 @@ fn sole_voter_leaks_an_unsynced_term_when_a_group_grows_from_one_to_two() {
 #[test]
 fn a_follower_left_as_sole_voter_campaigns_over_its_unsynced_tail() {
     let plan = Plan { leader_may_leave: true, apply_us_max: 1, ..quiet(2, Kind::Growth) };
-    traps(
+    assert_detects(
         &plan,
         |plan| plan.with_mutant(Mutant::SoleVoterTicks),
         |world| {
@@ -62,8 +66,8 @@ fn a_follower_left_as_sole_voter_campaigns_over_its_unsynced_tail() {
             world.run_for_ms(500)?;
             let first = world.replica(0);
             world.change(0, GROUP, Change::Remove(first));
-            // Until the removal is on the follower's disk; what follows it will not be.
-            // An empty entry goes ahead of it.
+            // Run until the removal is on the follower's disk. Later entries will not be synced. An empty entry
+            // precedes the removal.
             let removal = world.view(0, GROUP).map(|view| view.last.0 + 2);
             while world.view(1, GROUP).map(|view| view.last.0) < removal || !world.log_is_idle(1) {
                 world.run_until(world.now + 50_000)?;
@@ -78,7 +82,7 @@ fn a_follower_left_as_sole_voter_campaigns_over_its_unsynced_tail() {
 /// Raft §4, P26: a leader demoted so that one other voter remains answers reads at once, without a quorum.
 #[test]
 fn a_demoted_leader_reads_without_a_quorum() {
-    let story = |world: &mut World| {
+    let scenario = |world: &mut World| {
         world.lead(0)?;
         let second = world.join(1, GROUP);
         world.change_until(0, Change::AddLearner(second))?;
@@ -100,18 +104,18 @@ fn a_demoted_leader_reads_without_a_quorum() {
     let mut found = 0;
     for seed in 0..20 {
         let plan = Plan { leader_may_leave: true, ..quiet(seed, Kind::Growth) };
-        tell(plan.clone(), story).expect("it steps down by itself");
-        let wrong = tell(plan.with_mutant(Mutant::NonVoterLeads), story);
+        run_scenario(plan.clone(), scenario).expect("it steps down by itself");
+        let wrong = run_scenario(plan.with_mutant(Mutant::NonVoterLeads), scenario);
         found += usize::from(wrong.is_err_and(|why| why.contains("stale read")));
     }
     assert!(found > 0 || cfg!(not(feature = "mutants")), "{found} of 20");
 }
 
-/// Raft §3: a snapshot is lost on the way and nobody says so.
+/// Raft §3: a snapshot is lost in transit, and the sender is never notified.
 #[test]
-fn a_lost_snapshot_leaves_its_follower_behind_for_ever() {
+fn a_lost_snapshot_blocks_its_follower_without_a_deadline() {
     let plan = Plan { healing_ms: 12_000, ..quiet(4, Kind::Three) };
-    traps(
+    assert_detects(
         &plan,
         |plan| plan.with_mutant(Mutant::NoSnapshotDeadline),
         |world| {
@@ -129,11 +133,12 @@ fn a_lost_snapshot_leaves_its_follower_behind_for_ever() {
     );
 }
 
-/// Raft §4: two become one; the removed replica is stopped at once; the crash forgets the commit; nobody is left to ask.
+/// Raft §4: a group shrinks from two voters to one, and the removed replica is stopped at once. A crash then loses the
+/// leader's commit index, so it needs the vote of a replica that no longer exists.
 #[test]
 fn a_removed_replica_is_still_needed_after_a_crash() {
     let plan = Plan { flush_every_ms: 60_000, ..quiet(5, Kind::Growth) };
-    traps(
+    assert_detects(
         &plan,
         |plan| plan.with_sabotage(Sabotage::StopRemoved),
         |world| {
@@ -145,7 +150,8 @@ fn a_removed_replica_is_still_needed_after_a_crash() {
             world.run_for_ms(500)?;
             world.nodes[1].stalled_until = 0;
             world.change(0, GROUP, Change::Remove(second));
-            // Committed and applied; neither the commit nor the state is on the leader's disk.
+            // Run until the change is committed and applied. Neither the commit index nor the state is on the leader's
+            // disk yet.
             while world.view(0, GROUP).is_some_and(|view| view.conf.voters.len() == 2) {
                 world.run_until(world.now + 20_000)?;
             }
@@ -161,12 +167,13 @@ fn a_removed_replica_is_still_needed_after_a_crash() {
     );
 }
 
-/// Raft §2: the commit index is lost at every restart; in the end someone campaigns under a membership two steps old.
-/// Random membership worlds find it; this one shows that the kept commit alone forbids the campaign.
+/// Raft §2: if every restart loses the commit index, a replica eventually campaigns under a membership that is two
+/// changes old. Random membership runs find that bug. This test shows that the stored commit index alone prevents the
+/// campaign.
 #[test]
 fn a_lost_commit_lets_an_old_membership_campaign() {
     let plan = quiet(6, Kind::Growth);
-    let story = |world: &mut World| {
+    let scenario = |world: &mut World| {
         world.lead(0)?;
         let second = world.join(1, GROUP);
         world.change_until(0, Change::AddLearner(second))?;
@@ -176,14 +183,15 @@ fn a_lost_commit_lets_an_old_membership_campaign() {
         let applied = world.place(0, GROUP).expect("a place").flushed.applied;
         if kept < applied { Err(format!("commit {kept} was not kept, {applied} was applied")) } else { Ok(()) }
     };
-    tell(plan, story).expect("the commit is kept");
+    run_scenario(plan, scenario).expect("the commit is kept");
 }
 
-/// Raft §4: ids are used once. A wiped voter under its old id has forgotten what it promised.
+/// Raft §4: a replica id must be used only once. A wiped voter that keeps its id has forgotten the entries that it
+/// acknowledged.
 #[test]
 fn a_wiped_replica_under_its_old_id_forgets_what_it_acknowledged() {
     let plan = quiet(7, Kind::Three);
-    let story = |world: &mut World| {
+    let scenario = |world: &mut World| {
         world.lead(0)?;
         world.run_for_ms(1_000)?;
         world.isolate(2, world.in_ms(60_000));
@@ -203,18 +211,19 @@ fn a_wiped_replica_under_its_old_id_forgets_what_it_acknowledged() {
         }
         Ok(())
     };
-    tell(plan.clone(), story).expect("with its log it remembers");
-    assert!(tell(plan.with_sabotage(Sabotage::ReuseIds), story).is_err());
+    run_scenario(plan.clone(), scenario).expect("with its log it remembers");
+    assert!(run_scenario(plan.with_sabotage(Sabotage::ReuseIds), scenario).is_err());
 }
 
-/// Raft §2: a vote forgotten over a restart elects two leaders in one term. The refusal window is no cure: it only delays.
+/// Raft §2: a vote that is forgotten in a restart elects two leaders in one term. Refusing to vote for a while after a
+/// restart only delays that.
 #[test]
 fn a_forgotten_vote_elects_two_leaders_in_one_term() {
-    let story = |world: &mut World| {
+    let scenario = |world: &mut World| {
         world.lead(0)?;
         world.run_for_ms(1_500)?;
         let (term, far) = (world.view(0, GROUP).map(|view| view.term), world.in_ms(60_000));
-        // 1 asks for votes in the next term; 0 never hears of that term.
+        // Node 1 requests votes in the next term, and node 0 never learns of that term.
         world.network.cut(1, 0, far);
         let to = world.replica(1);
         world.input(0, Input::Transfer { group: GROUP, to });
@@ -226,7 +235,7 @@ fn a_forgotten_vote_elects_two_leaders_in_one_term() {
         while world.view(2, GROUP).map(|view| view.term) == term || !world.log_is_idle(2) {
             world.run_until(world.now + 10_000)?;
         }
-        // 2 has voted, durably; its answer is on the way, and 1 will lead alone.
+        // Node 2 has durably voted. Its reply is in transit, and node 1 will become an isolated leader.
         world.run_until(world.now + 100_000)?;
         world.isolate(1, far);
         world.run_for_ms(10)?;
@@ -239,18 +248,19 @@ fn a_forgotten_vote_elects_two_leaders_in_one_term() {
     };
     let mut found = 0;
     for seed in 0..30 {
-        tell(quiet(seed, Kind::Three), story).expect("with its vote it remembers");
-        let wrong = tell(quiet(seed, Kind::Three).with_sabotage(Sabotage::ForgetVote), story);
+        run_scenario(quiet(seed, Kind::Three), scenario).expect("with its vote it remembers");
+        let wrong = run_scenario(quiet(seed, Kind::Three).with_sabotage(Sabotage::ForgetVote), scenario);
         found += usize::from(wrong.is_err_and(|why| why.contains("election safety")));
     }
     assert!(found > 0, "in {found} of 30");
     println!("found in {found} of 30");
 }
 
-/// Storm 535: of three one has just died for good, and the living follower is to go.
+/// Found by seed 535 of `storm`: one of three voters has just died permanently, and the surviving follower is
+/// then to be removed.
 #[test]
 fn a_group_shrinks_to_its_leader_and_a_dead_replica() {
-    traps(
+    assert_detects(
         &quiet(8, Kind::Three),
         |plan| plan.with_mutant(Mutant::ShrinkUnasked),
         |world| {
@@ -265,10 +275,11 @@ fn a_group_shrinks_to_its_leader_and_a_dead_replica() {
     );
 }
 
-/// Raft §1.2, P27: a follower refuses a write and passes it on all the same, as the library would. Ours never does: the story does.
+/// Raft §1.2, P27: a follower rejects a write but still forwards it, as the library would. Our follower never does
+/// that, so the scenario injects the message.
 #[test]
-fn a_proposal_passed_on_by_a_peer_runs_though_its_caller_was_refused() {
-    traps(
+fn a_forwarded_proposal_runs_although_its_caller_was_rejected() {
+    assert_detects(
         &quiet(9, Kind::Three),
         |plan| plan.with_mutant(Mutant::PeersPropose),
         |world| {

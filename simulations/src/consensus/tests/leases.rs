@@ -1,7 +1,7 @@
 //! Searches for stale lease reads (Raft §6). Each case needs its own scenario, run over many seeds, because random
 //! faults find almost none. The clocks here do not drift, and only the rules shorten a lease.
 
-use super::scenario::{GROUP, quiet, tell};
+use super::scenario::{GROUP, quiet, run_scenario};
 use crate::consensus::checkers::Violation;
 use crate::consensus::{Kind, Plan, Sabotage, World};
 use cluster::consensus::{Input, Mutant};
@@ -12,16 +12,19 @@ fn plan(seed: u64) -> Plan {
     Plan { leases: true, turn_us_max: 20, flush_every_ms: 1_000, ..quiet(seed, Kind::Leases) }
 }
 
-/// All seeds are clean with the rules on; left out, at least one is not.
-fn hunt(without: impl Fn(Plan) -> Plan, story: impl Fn(&mut World) -> Result<(), Violation> + Copy) {
+/// Asserts that every seed passes with all rules, and that at least one finds a stale read without the rule.
+fn assert_finds_stale_read(
+    without: impl Fn(Plan) -> Plan,
+    scenario: impl Fn(&mut World) -> Result<(), Violation> + Copy,
+) {
     let mut found = 0;
     for seed in 0..SEEDS {
-        if let Err(why) = tell(plan(seed), story) {
+        if let Err(why) = run_scenario(plan(seed), scenario) {
             panic!("seed {seed}, with all rules on: {why}");
         }
         let wrong = without(plan(seed));
         if wrong.mutant.is_none() || cfg!(feature = "mutants") {
-            found += u64::from(tell(wrong, story).is_err_and(|why| why.contains("stale read")));
+            found += u64::from(run_scenario(wrong, scenario).is_err_and(|why| why.contains("stale read")));
         }
     }
     let silent = cfg!(not(feature = "mutants")) && without(plan(0)).mutant.is_some();
@@ -30,7 +33,7 @@ fn hunt(without: impl Fn(Plan) -> Plan, story: impl Fn(&mut World) -> Result<(),
 }
 
 impl World {
-    /// A round of reads at `node`, which earns it a lease.
+    /// Performs a read at `node`, whose heartbeat round renews its lease.
     fn renew(&mut self, node: usize) -> Result<(), Violation> {
         self.read(node, GROUP);
         self.run_for_ms(8)
@@ -41,7 +44,7 @@ impl World {
         node.core.as_ref().is_some_and(|core| core.lease(GROUP, node.clock(now)).is_some())
     }
 
-    /// Hopes for lease reads at `node`, and for writes at whoever else leads, for a while.
+    /// For `ms` milliseconds, attempts lease reads at `node` and writes at any other leader.
     fn race(&mut self, node: usize, ms: u64) -> Result<(), Violation> {
         for _ in 0..ms / 4 {
             for other in (0..self.nodes.len()).filter(|other| *other != node) {
@@ -55,8 +58,8 @@ impl World {
         Ok(())
     }
 
-    /// Nothing passes between the two, for as long as the story lasts.
-    fn part(&mut self, a: usize, b: usize) {
+    /// Partitions two nodes from each other for the rest of the scenario.
+    fn partition(&mut self, a: usize, b: usize) {
         let until = self.in_ms(60_000);
         self.network.cut(a, b, until);
         self.network.cut(b, a, until);
@@ -66,12 +69,12 @@ impl World {
 /// tikv#15035: B is cut off; A renews its lease with C; C restarts at once and votes for B.
 #[test]
 fn a_voter_that_restarts_votes_inside_the_lease_it_granted() {
-    hunt(
+    assert_finds_stale_read(
         |plan| plan.with_mutant(Mutant::NoRefusal),
         |world| {
             world.lead(0)?;
             world.run_for_ms(500)?;
-            world.part(0, 1);
+            world.partition(0, 1);
             let ms = 700 + world.rng.below(900);
             for _ in 0..ms / 10 {
                 world.renew(0)?;
@@ -79,25 +82,26 @@ fn a_voter_that_restarts_votes_inside_the_lease_it_granted() {
             }
             world.renew(0)?;
             world.crash(2);
-            world.part(0, 2);
+            world.partition(0, 2);
             world.restart(2)?;
             world.race(0, 900)
         },
     );
 }
 
-/// A voter wakes, acknowledges the heartbeats that queued up, then pays its missed ticks and votes.
+/// A paused voter resumes, acknowledges the queued heartbeats, catches up on its missed ticks and then votes.
 #[test]
-fn a_voter_that_pays_tick_debt_votes_inside_the_lease_it_granted() {
-    hunt(
+fn a_voter_that_catches_up_on_ticks_votes_inside_the_lease_it_granted() {
+    assert_finds_stale_read(
         |plan| plan.with_mutant(Mutant::TickDebt),
         |world| {
             world.lead(0)?;
             world.run_for_ms(500)?;
-            world.part(0, 1);
+            world.partition(0, 1);
             let ms = world.rng.below(600);
             world.run_for_ms(ms)?;
-            // Longer than an election time-out; short enough that the leader still counts it as heard.
+            // The pause is longer than an election timeout, but short enough that the leader still counts the voter as
+            // active.
             let pause = 650 + world.rng.below(350);
             world.pause_for_ms(2, pause);
             world.run_for_ms(pause - 5)?;
@@ -108,16 +112,16 @@ fn a_voter_that_pays_tick_debt_votes_inside_the_lease_it_granted() {
                     break;
                 }
             }
-            world.part(0, 2);
+            world.partition(0, 2);
             world.race(0, 900)
         },
     );
 }
 
-/// A time-out-now that comes late forces an election past every lease.
+/// A delayed `MsgTimeoutNow` forces an election regardless of any lease.
 #[test]
-fn a_late_time_out_now_passes_every_lease() {
-    hunt(
+fn a_late_timeout_now_forces_an_election_inside_a_lease() {
+    assert_finds_stale_read(
         |plan| plan.with_mutant(Mutant::LeaseAfterTransfer),
         |world| {
             world.lead(0)?;
@@ -131,17 +135,17 @@ fn a_late_time_out_now_passes_every_lease() {
                 world.run_for_ms(2)?;
             }
             world.renew(0)?;
-            world.part(0, 1);
-            world.part(0, 2);
+            world.partition(0, 1);
+            world.partition(0, 2);
             world.race(0, 900)
         },
     );
 }
 
-/// A leader sleeps; the clock it looks at on waking was read before it drained its inbox.
+/// A leader is paused, and on resuming uses a clock reading from before it drained its inbox.
 #[test]
-fn a_leader_that_wakes_trusts_a_clock_read_too_early() {
-    hunt(
+fn a_resumed_leader_trusts_a_clock_reading_from_before_its_pause() {
+    assert_finds_stale_read(
         |plan| plan.with_sabotage(Sabotage::OldNow),
         |world| {
             world.lead(0)?;
@@ -150,24 +154,24 @@ fn a_leader_that_wakes_trusts_a_clock_read_too_early() {
             let pause = 2_500 + world.rng.below(500);
             world.pause_for_ms(0, pause);
             world.lease_read_at(0, GROUP);
-            world.part(0, 1);
-            world.part(0, 2);
+            world.partition(0, 1);
+            world.partition(0, 2);
             world.race(0, pause + 300)
         },
     );
 }
 
-/// Half a lease too much.
+/// The mutant's lease is too long by half.
 #[test]
-fn a_lease_longer_than_an_election_time_out_is_stale() {
-    hunt(
+fn a_lease_longer_than_an_election_timeout_serves_stale_reads() {
+    assert_finds_stale_read(
         |plan| plan.with_mutant(Mutant::LeaseTooLong),
         |world| {
             world.lead(0)?;
             world.run_for_ms(500)?;
             world.renew(0)?;
-            world.part(0, 1);
-            world.part(0, 2);
+            world.partition(0, 1);
+            world.partition(0, 2);
             world.race(0, 1_500)
         },
     );

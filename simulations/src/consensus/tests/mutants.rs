@@ -11,39 +11,39 @@ enum RemovedRule {
     Driver(Sabotage),
 }
 
-/// One rule left out, and the world in which seeds from 0 must find it.
+/// One removed rule, and the kind of run in which seeds from 0 on must detect it.
 struct MutantSearch {
     wrong: RemovedRule,
     kind: Kind,
-    /// Most seeds it may take.
+    /// The most seeds that the search may take.
     within: u64,
-    /// What makes the world likelier to meet the bug.
+    /// Adjusts the plan to make the bug more likely.
     tuned: fn(Plan) -> Plan,
 }
 
 const fn core(mutant: Mutant, kind: Kind, within: u64) -> MutantSearch {
-    MutantSearch { wrong: RemovedRule::Core(mutant), kind, within, tuned: as_it_is }
+    MutantSearch { wrong: RemovedRule::Core(mutant), kind, within, tuned: unchanged }
 }
 
 const fn driver(sabotage: Sabotage, kind: Kind, within: u64) -> MutantSearch {
-    MutantSearch { wrong: RemovedRule::Driver(sabotage), kind, within, tuned: as_it_is }
+    MutantSearch { wrong: RemovedRule::Driver(sabotage), kind, within, tuned: unchanged }
 }
 
-fn as_it_is(plan: Plan) -> Plan {
+fn unchanged(plan: Plan) -> Plan {
     plan
 }
 
-/// Flips take long, and snapshots are needed all the time.
+/// Makes snapshot installations slow and frequent.
 fn long_flips(plan: Plan) -> Plan {
     Plan { flip_us_max: 3_000_000, window_bytes_max: 3_000, crash_every_ms: 1_500, down_ms_max: 2_000, ..plan }
 }
 
-/// The same without readers: it is a crash that must give it away.
+/// Works like `long_flips` but without readers, so that only a crash can expose the bug.
 fn unread_flips(plan: Plan) -> Plan {
     Plan { read_every_us: 0, ..long_flips(plan) }
 }
 
-/// Answers of reads come late, to replicas that have started again meanwhile.
+/// Delays the replies to reads, so that they reach replicas that have restarted in the meantime.
 fn late_reads(plan: Plan) -> Plan {
     Plan {
         read_every_us: 5_000,
@@ -57,7 +57,7 @@ fn late_reads(plan: Plan) -> Plan {
     }
 }
 
-/// Memberships change all the time, and crashes come before the state shows it.
+/// Changes the membership constantly, and crashes nodes before their state reflects a change.
 fn quick_changes(plan: Plan) -> Plan {
     Plan { change_every_ms: 150, apply_us_max: 60_000, crash_every_ms: 300, down_ms_max: 1_500, ..plan }
 }
@@ -100,8 +100,9 @@ impl MutantSearch {
         }
     }
 
-    /// The first seed that finds it, and what it says; and how many of all do.
-    fn go(&self, to_the_end: bool) -> (u64, Option<(u64, String)>) {
+    /// Returns how many seeds detect the mutant, and the first such seed with its violation. Unless `to_the_end` is
+    /// set, it stops at the first.
+    fn search(&self, to_the_end: bool) -> (u64, Option<(u64, String)>) {
         let mut first = None;
         let mut found = 0;
         for seed in 0..self.within {
@@ -117,7 +118,7 @@ impl MutantSearch {
     }
 }
 
-/// Panics of the core are findings here, not noise.
+/// Runs `run` without printing panics, because here a panic in the core is an expected finding.
 fn quietly<T>(run: impl FnOnce() -> T) -> T {
     let hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(|_| {}));
@@ -131,11 +132,11 @@ fn hunt_every_mutant() {
     let missed = quietly(|| {
         let mut missed = Vec::new();
         for hunt in HUNTS {
-            match hunt.go(false).1 {
+            match hunt.search(false).1 {
                 Some((seed, why)) => {
                     let why: String = why.chars().take(100).collect();
                     println!("{:20} {:?}: found by seed {seed}: {why}", hunt.name(), hunt.kind);
-                    // The same seed is clean without the mutant: it is the mutant that was found.
+                    // The same seed must pass without the mutant, which proves that the mutant caused the failure.
                     if let Err(why) = run(hunt.plan(seed), Trace::default()) {
                         missed.push(format!("{}: seed {seed} fails anyway: {why}", hunt.name()));
                     }
@@ -148,7 +149,8 @@ fn hunt_every_mutant() {
     assert!(missed.is_empty(), "not found: {missed:?}");
 }
 
-/// The table of Raft §10, counted to the end: `COUNT_MUTANTS=1`, some minutes.
+/// Counts the detecting seeds of every mutant, for the table in Raft §10. It runs only with `COUNT_MUTANTS=1`, and
+/// takes several minutes.
 #[test]
 fn hunt_and_count() {
     if std::env::var_os("COUNT_MUTANTS").is_none() {
@@ -156,7 +158,7 @@ fn hunt_and_count() {
     }
     quietly(|| {
         for hunt in HUNTS {
-            let (found, first) = hunt.go(true);
+            let (found, first) = hunt.search(true);
             let first = first.map(|(seed, _)| seed);
             println!("{:20} {:?}: {found} of {}, first at {first:?}", hunt.name(), hunt.kind, hunt.within);
         }

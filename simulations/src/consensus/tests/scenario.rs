@@ -8,7 +8,7 @@ use wire::ids::{GroupId, ReplicaId};
 
 pub const GROUP: GroupId = GroupId(0);
 
-/// One group; no random fault, no client.
+/// Returns a plan with one group, no random faults and no clients.
 pub fn quiet(seed: u64, kind: Kind) -> Plan {
     Plan {
         groups: 1,
@@ -30,18 +30,18 @@ pub fn quiet(seed: u64, kind: Kind) -> Plan {
     }
 }
 
-/// Tells a story in a world of that plan; a panic in the core is a violation too.
-pub fn tell(plan: Plan, story: impl Fn(&mut World) -> Result<(), Violation>) -> Result<(), Violation> {
-    let told = catch_unwind(AssertUnwindSafe(|| {
+/// Runs a scenario and then the recovery phase in a world with this plan. A panic in the core counts as a violation.
+pub fn run_scenario(plan: Plan, scenario: impl Fn(&mut World) -> Result<(), Violation>) -> Result<(), Violation> {
+    let result = catch_unwind(AssertUnwindSafe(|| {
         let mut world = World::new(plan, Trace::default());
-        story(&mut world)?;
+        scenario(&mut world)?;
         world.heal()
     }));
-    told.unwrap_or_else(|panic| Err(format!("panic: {}", crate::consensus::panic_text(&*panic))))
+    result.unwrap_or_else(|panic| Err(format!("panic: {}", crate::consensus::panic_text(&*panic))))
 }
 
 impl World {
-    /// Runs until a leader serves; with `node`, until that one does, by transfers.
+    /// Runs until `node` is a serving leader, and transfers the leadership to it if necessary.
     pub fn lead(&mut self, node: usize) -> Result<(), Violation> {
         for _ in 0..400 {
             self.run_for_ms(50)?;
@@ -57,7 +57,7 @@ impl World {
         Err(format!("n{node} does not become the leader"))
     }
 
-    /// The replica of the group on a node.
+    /// Returns the group's replica on a node.
     pub fn replica(&self, node: usize) -> ReplicaId {
         self.place(node, GROUP).expect("a replica").replica
     }
@@ -66,7 +66,7 @@ impl World {
         self.view(node, GROUP).is_some_and(|view| view.role == Role::Leader)
     }
 
-    /// Some writes at a node, one after the other.
+    /// Proposes `count` writes at a node, one after the other.
     pub fn writes(&mut self, node: usize, count: usize) -> Result<(), Violation> {
         for _ in 0..count {
             self.write(node, GROUP);
@@ -75,7 +75,7 @@ impl World {
         Ok(())
     }
 
-    /// A change at the leader on `node`, tried until it is in force there.
+    /// Requests a membership change from the leader on `node`, and retries until it has taken effect there.
     pub fn change_until(&mut self, node: usize, change: Change) -> Result<(), Violation> {
         for _ in 0..200 {
             let before = self.view(node, GROUP).map(|view| view.conf);
