@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_whole_or_not_ours_is_refused() {
+    fn truncated_trailing_and_newer_encodings_are_rejected() {
         let mut bytes = encode(&5_u32).unwrap();
         assert!(matches!(decode::<u32>(&[]), Err(CodecError::Empty)));
         assert!(matches!(decode::<u32>(&[9, 5]), Err(CodecError::Newer { found: 9 })));
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_that_lies_allocates_nothing() {
+    fn a_claimed_length_allocates_nothing() {
         let claim = [VERSION, 253, 255, 255, 255, 255, 255, 255, 255, 127];
         assert!(matches!(decode::<Vec<u8>>(&claim), Err(CodecError::Decode(_))));
     }

@@ -275,7 +275,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn json_has_the_four_fields_first_then_ours() {
+    fn json_has_m3os_four_fields_first_and_then_the_added_ones() {
         let error = Reason::bad_request("insufficient_credit").because("has 1, needs 2").at("wallet.debit");
         assert_eq!(
             serde_json::to_string(&error).unwrap(),
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn both_codecs_carry_it() {
+    fn an_error_survives_the_binary_codec() {
         let error = reasons::OVERLOADED.refuse("cache is busy").at("cache.set").retry_after_ms(100);
         assert_eq!(crate::codec::decode::<Error>(&crate::codec::encode(&error).unwrap()).unwrap(), error);
         assert!(error.is(&reasons::OVERLOADED) && !error.is_refusal());

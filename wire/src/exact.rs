@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn other_numbers_and_errors_are_as_serde_json_has_them() {
+    fn other_numbers_and_errors_match_serde_json() {
         let too_long = "9".repeat(400);
         for text in [
             "[18446744073709551615,-9223372036854775808,25000000000000000001.5,0.25000000000000000001]",

@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn neighbours_have_one_in_common_and_others_none() {
+    fn only_overlapping_ranges_have_a_format_in_common() {
         for (ours, theirs, common) in [
             ("2-3", "2-3", Some(3)),
             ("2-3", "3-4", Some(3)),
@@ -141,14 +141,14 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_know_what_is_written_is_told_what_helps() {
+    fn a_format_mismatch_comes_with_advice() {
         assert_eq!(formats("2-3").mismatch_advice(Format(2)), None);
         assert!(formats("2-3").mismatch_advice(Format(4)).unwrap().contains("too old"));
         assert!(formats("2-3").mismatch_advice(Format(1)).unwrap().contains("knows format 1"));
     }
 
     #[test]
-    fn a_text_is_read_back() {
+    fn format_ranges_parse_and_print() {
         assert_eq!(formats("7-8").to_string(), "formats 7 to 8");
         assert_eq!(formats("7").to_string(), "format 7");
         for wrong in ["", "-", "3-2", "x", "1-2-3"] {

@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_arrive_byte_by_byte_and_in_a_row() {
+    fn consecutive_frames_decode_byte_by_byte() {
         let mut sent = BytesMut::new();
         frame().encode(&mut sent);
         frame().encode(&mut sent);
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stranger_is_told_apart() {
+    fn each_invalid_frame_has_its_own_error() {
         let bytes = |edit: fn(&mut BytesMut)| {
             let mut out = BytesMut::new();
             frame().encode(&mut out);

@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn each_value_in_both_codecs() {
+    fn each_value_type_survives_both_codecs() {
         check(
             Json(serde_json::json!({"n": 9_007_199_254_740_993_i64, "l": [null, 1.5]})),
             r#"{"n":9007199254740993,"l":[null,1.5]}"#,
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn moments_do_not_run_over() {
+    fn timestamp_arithmetic_saturates() {
         let day = Duration::from_secs(86_400);
         assert_eq!(Rfc3339(1).plus(day), Rfc3339(86_400_000_000_001));
         assert_eq!(Rfc3339(i64::MAX).plus(day).plus(Duration::MAX), Rfc3339(i64::MAX));
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_value_is_refused() {
+    fn invalid_values_are_rejected() {
         assert!(serde_json::from_str::<Bytes>(r#""?""#).is_err());
         assert!(["1", "[]", "\"a\""].iter().all(|json| serde_json::from_str::<JsonObject>(json).is_err()));
         assert!(codec::decode::<JsonObject>(&codec::encode("[]").unwrap()).is_err());

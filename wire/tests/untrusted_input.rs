@@ -13,7 +13,7 @@ use wire::ids::{ClusterId, NodeId};
 use wire::rpc::{Body, Call, Credit, Hello, Reply, RequestId, Welcome};
 use wire::{Error, Outcome, Reason, Source};
 
-/// Nothing is kept on disk: a failure prints what it found.
+/// Returns a configuration that stores nothing on disk. A failure prints its input instead.
 fn config() -> ProptestConfig {
     ProptestConfig { cases: 500, failure_persistence: None, ..ProptestConfig::default() }
 }
@@ -60,7 +60,7 @@ fn frame() -> impl Strategy<Value = Frame> {
     )
 }
 
-/// What goes wrong on the way: a byte changes, some are lost, some come twice, the end is missing.
+/// A corruption in transit: a byte changes, bytes are lost or inserted, or the end is missing.
 #[derive(Clone, Debug)]
 enum Damage {
     Change(prop::sample::Index, u8),
@@ -98,7 +98,7 @@ fn damaged(mut bytes: Vec<u8>, all: &[Damage]) -> Vec<u8> {
     bytes
 }
 
-/// All frames of what has come, and how it went on.
+/// Decodes all complete frames, and returns them with the remaining input or the error.
 fn all_frames(mut input: BytesMut) -> (Vec<Frame>, Result<BytesMut, FrameError>) {
     let mut frames = vec![];
     loop {
@@ -116,7 +116,7 @@ fn encoded(frames: &[Frame]) -> BytesMut {
     out
 }
 
-/// A value that is read must be one that can be said again.
+/// Checks that a value that decodes also survives a round trip.
 fn reads<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8]) {
     if let Ok(value) = codec::decode::<T>(bytes) {
         assert_eq!(codec::decode::<T>(&codec::encode(&value).unwrap()).unwrap(), value);
@@ -162,7 +162,7 @@ proptest! {
     #![proptest_config(config())]
 
     #[test]
-    fn frames_survive_the_way_in_whatever_pieces(frames in vec(frame(), 0..6), cuts in vec(1..70_usize, 1..40)) {
+    fn frames_decode_from_pieces_of_any_size(frames in vec(frame(), 0..6), cuts in vec(1..70_usize, 1..40)) {
         let mut sent = encoded(&frames);
         let (mut input, mut got, mut cuts) = (BytesMut::new(), vec![], cuts.iter().cycle());
         while !sent.is_empty() {
@@ -179,7 +179,7 @@ proptest! {
     #[test]
     fn any_bytes_are_frames_or_an_error(bytes in bytes(300)) {
         let (frames, _) = all_frames(BytesMut::from(&bytes[..]));
-        // What was read is what was there.
+        // The decoded frames must encode to exactly the bytes that they came from.
         prop_assert!(bytes.starts_with(&encoded(&frames)));
     }
 
@@ -192,7 +192,7 @@ proptest! {
     }
 
     #[test]
-    fn a_length_that_lies_makes_no_room(claim in HEADER_BYTES as u32..9 << 20, come in bytes(100)) {
+    fn a_claimed_frame_length_allocates_no_memory(claim in HEADER_BYTES as u32..9 << 20, come in bytes(100)) {
         let mut input = BytesMut::from(&claim.to_le_bytes()[..]);
         input.extend_from_slice(&come);
         let came = input.len();
@@ -215,7 +215,7 @@ proptest! {
     }
 
     #[test]
-    fn a_call_comes_as_it_was_sent(call in call()) {
+    fn a_call_survives_encoding_and_decoding(call in call()) {
         prop_assert_eq!(codec::decode::<Call>(&codec::encode(&call).unwrap()).unwrap(), call);
     }
 }

@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_kind_and_source_is_told_once_and_always_counted() {
+    fn each_reason_and_source_is_logged_once_and_always_counted() {
         let (stats, here, there) = (Stats::default(), IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
         assert!(stats.refuse(DropReason::WrongKey, here));
         assert!(!stats.refuse(DropReason::WrongKey, here));
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn made_up_sources_do_not_fill_the_log() {
+    fn spoofed_sources_do_not_flood_the_log() {
         let stats = Stats::default();
         let logged =
             (0..10_000u32).filter(|n| stats.refuse(DropReason::BadSeal, IpAddr::from(n.to_be_bytes()))).count();

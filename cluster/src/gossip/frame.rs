@@ -121,12 +121,12 @@ mod tests {
     }
 
     #[test]
-    fn a_head_reads_back() {
+    fn a_header_survives_encoding_and_decoding() {
         assert_eq!(Header::read(&datagram(&head())), Ok(head()));
     }
 
     #[test]
-    fn each_wrong_head_is_told_apart() {
+    fn each_invalid_header_has_its_own_drop_reason() {
         let sound = datagram(&head());
         let with = |at: usize, byte: u8| {
             let mut changed = sound.clone();

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn groups_read_back() {
+    fn groups_survive_encoding_and_decoding() {
         for groups in [vec![], vec![0], vec![3, 4, 17], (0..=1024).collect()] {
             let groups: Vec<GroupId> = groups.into_iter().map(GroupId).collect();
             assert_eq!(decode(&encode(groups.clone())).collect::<Vec<_>>(), groups);

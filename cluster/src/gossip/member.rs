@@ -132,12 +132,12 @@ mod tests {
     }
 
     #[test]
-    fn a_state_reads_back() {
+    fn a_member_survives_encoding_and_decoding() {
         assert_eq!(read(&member().state()).unwrap(), Some((member(), 0)));
     }
 
     #[test]
-    fn half_a_state_is_no_member_yet() {
+    fn an_incomplete_state_is_not_a_member_yet() {
         let state = member().state();
         for missing in 0..state.len() {
             let mut half = state.clone();
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn each_field_is_refused_by_name() {
+    fn an_invalid_field_is_named_in_the_error() {
         let long = "x".repeat(263);
         let told = |member: Member| member.check().unwrap_err().to_string();
         assert!(told(Member { listen: long.clone(), ..member() }).contains("`listen`"));
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peers_state_is_held_to_the_same_rules() {
+    fn a_peers_state_is_validated_by_the_same_rules() {
         let mut state = member().state();
         state[4].1 = "many".into();
         assert!(read(&state).is_err());

@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn a_script_is_seen() {
+    fn scripted_changes_are_visible_to_watchers() {
         let scripted = Scripted::new(member(1, 1));
         let mut watch = scripted.watch();
         watch.mark_unchanged();
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changes_nothing_wakes_nobody() {
+    fn an_update_without_a_change_does_not_wake_watchers() {
         let scripted = Scripted::new(member(1, 1));
         scripted.alive(member(2, 1));
         let mut watch = scripted.watch();

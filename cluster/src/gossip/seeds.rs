@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_moved_is_found_and_a_silent_name_server_forgets_nobody() {
+    fn a_seeds_new_address_is_used_and_a_failed_lookup_keeps_the_old_one() {
         let mut resolved = SeedAddresses::default();
         resolved.found("seed:1", [address(1)].into()).unwrap();
         resolved.found("seed:1", [address(2)].into()).unwrap();
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lonely_node_greets_everybody_in_turn() {
+    fn an_isolated_node_contacts_every_address_in_turn() {
         let contacts: BTreeSet<_> = (1..=5).map(address).collect();
         let mut turns = ContactRotation::default();
         let greeted: BTreeSet<_> = (0..2).flat_map(|_| turns.round(&contacts, &[], 5)).collect();
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn among_others_only_who_is_absent_is_greeted_once_a_second() {
+    fn a_connected_node_contacts_only_absent_addresses_once_a_second() {
         let contacts: BTreeSet<_> = (1..=3).map(address).collect();
         let mut turns = ContactRotation::default();
         let greeted: Vec<_> = (0..20).flat_map(|_| turns.round(&contacts, &[address(1)], 5)).collect();
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_to_greet() {
+    fn a_round_without_contacts_is_empty() {
         assert!(ContactRotation::default().round(&BTreeSet::new(), &[], 5).is_empty());
     }
 }

@@ -103,7 +103,7 @@ mod tests {
         SystemTime::UNIX_EPOCH + Duration::from_secs(1_700_000_000 + seconds)
     }
 
-    /// Starts a node that lives so long each time, and says what it waited.
+    /// Starts a node repeatedly with the given uptime, and returns how long each start waited.
     fn waits(uptime: u64, starts: usize) -> Vec<u64> {
         let (mut before, mut now) = (Vec::new(), 0);
         for _ in 0..starts {
@@ -121,12 +121,12 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_lives_does_not_wait() {
+    fn a_node_with_long_uptimes_does_not_wait() {
         assert_eq!(waits(10, 12), [0; 12]);
     }
 
     #[test]
-    fn one_long_life_ends_the_row() {
+    fn one_long_uptime_resets_the_backoff() {
         let before: Vec<_> = [0, 1, 2, 3, 4].map(|s| Started { at: at(s), waited: Duration::ZERO }).into();
         assert_eq!(backoff(&before, at(5)), Duration::from_secs(4));
         assert_eq!(backoff(&before, at(15)), Duration::ZERO);
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_no_start() {
+    fn an_unreadable_file_counts_as_no_earlier_starts() {
         let dir = Dir::new("damaged");
         for text in
             ["", "commons starts 2\n1 1\n", "commons starts 1\nx y\n99999999999999999999999 0\n5\n", "\u{0}\u{1}"]

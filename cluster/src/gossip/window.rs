@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn what_fell_out_of_the_window_counts_as_taken() {
+    fn a_number_older_than_the_window_counts_as_seen() {
         let mut window = Window::default();
         assert!(window.take(WINDOW + 1));
         assert!(!window.take(1));
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_number_there_is() {
+    fn the_window_handles_the_largest_number() {
         let mut window = Window::default();
         assert!(window.take(u64::MAX));
         assert!(!window.take(u64::MAX));
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn it_does_what_a_set_does() {
+    fn the_window_agrees_with_a_set() {
         let mut chance = SmallRng::seed_from_u64(1);
         let (mut window, mut model, mut highest) = (Window::default(), BTreeSet::new(), 0u64);
         for _ in 0..100_000 {

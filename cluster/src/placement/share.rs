@@ -114,9 +114,9 @@ mod tests {
     fn shares_go_by_weight_within_bounds() {
         let twelfths = |all: &[u128]| all.iter().map(|n| (*n, 12)).collect::<Vec<_>>();
         assert_eq!(parts(10, &[(1, 0, 10), (2, 0, 10), (1, 0, 10)]), twelfths(&[30, 60, 30]));
-        // One is full; the others share what it cannot take.
+        // One part is at its maximum, and the others share the remainder.
         assert_eq!(parts(10, &[(8, 0, 4), (2, 0, 10), (1, 0, 10)]), twelfths(&[48, 48, 24]));
-        // One has a right to more than its weight.
+        // One part's minimum is more than its weight would give it.
         assert_eq!(parts(10, &[(1, 4, 10), (4, 0, 10), (5, 0, 10)]), twelfths(&[48, 32, 40]));
         // Both at once.
         assert_eq!(parts(10, &[(1, 3, 10), (9, 0, 5), (1, 0, 10)]), twelfths(&[36, 60, 24]));

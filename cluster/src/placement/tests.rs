@@ -22,7 +22,8 @@ fn cluster() -> impl Strategy<Value = Vec<NodeSpec>> {
     )
 }
 
-/// A cluster, some groups, a replication, and how it came there: planned from nothing, then with others, or drawn at random.
+/// Generates a cluster, groups, a replication factor and a current plan. That plan is empty, made for another cluster,
+/// or random.
 fn planned() -> impl Strategy<Value = (Vec<NodeSpec>, Vec<GroupId>, usize, Plan)> {
     let wild = proptest::collection::vec(proptest::collection::vec(1..28_u64, 0..6), 40);
     (cluster(), 1..40_usize, 1..6_usize, cluster(), wild, 0..3).prop_map(
@@ -48,7 +49,7 @@ fn zones<'a>(specs: &'a [NodeSpec], on: &[NodeId]) -> BTreeSet<&'a str> {
     specs.iter().filter(|spec| on.contains(&spec.node)).map(|spec| spec.zone.as_str()).collect()
 }
 
-/// Replicas of `new` that were elsewhere, or nowhere, before.
+/// Returns the number of replicas in `new` that were on another node, or did not exist, in `old`.
 fn moved(old: &Plan, new: &Plan) -> usize {
     let before = |group, node| old.get(group).is_some_and(|on| on.contains(node));
     new.iter().map(|(group, on)| on.iter().filter(|node| !before(group, node)).count()).sum()
@@ -79,7 +80,8 @@ proptest! {
         let n = n.min(specs.len());
         let mut zones: BTreeMap<&str, (f64, f64)> = BTreeMap::new();
         specs.iter().for_each(|s| { let zone = zones.entry(&s.zone).or_default(); zone.0 += 1.0; zone.1 += f64::from(s.weight) });
-        // The same rule told another way, in fractions: a level of water that a zone's, then a node's vessel is filled to.
+        // Compute the shares independently, in floating point, by water-filling over the zones and then over their
+        // nodes.
         let level = |whole: f64, parts: &[(f64, f64, f64)]| {
             let (mut low, mut high) = (0.0, 1e9);
             for _ in 0..200 {
@@ -112,7 +114,7 @@ proptest! {
     }
 
     #[test]
-    fn the_order_of_what_is_given_does_not_show((specs, groups, n, current) in planned(), turn in 0..24_usize) {
+    fn the_order_of_the_inputs_does_not_affect_the_plan((specs, groups, n, current) in planned(), turn in 0..24_usize) {
         let plan = place(&specs, &groups, n, &current);
         let (mut specs, mut groups, mut current) = (specs, groups, current);
         let (s, g) = (turn % specs.len(), turn % groups.len());
@@ -124,7 +126,7 @@ proptest! {
     }
 
     #[test]
-    fn what_takes_none_keeps_none((specs, groups, n, current) in planned(), shut in 0..24_usize) {
+    fn a_node_that_accepts_no_replicas_keeps_none((specs, groups, n, current) in planned(), shut in 0..24_usize) {
         let mut specs = specs;
         let shut = shut % specs.len();
         specs[shut].takes = false;
@@ -136,7 +138,7 @@ proptest! {
         }
     }
 
-    /// Nodes that weigh the same, up to 20, joining one by one, in zones or not; any number of groups.
+    /// Up to 20 nodes of equal weight join one by one, with or without zones, for any number of groups.
     #[test]
     fn a_node_that_joins_takes_about_its_share_and_no_more(count in 16..257_usize, most in 1..7_u64, n in 1..4_usize) {
         let (groups, mut specs) = (groups(count), vec![]);
@@ -146,7 +148,7 @@ proptest! {
             let next = place(&specs, &groups, n, &plan);
             if specs.len() > n {
                 let (moves, share) = (moved(&plan, &next), self::count(&next, NodeId(node)));
-                // Its even share rounded up, if rounding or zones give it less.
+                // Use the node's even share, rounded up, if rounding or zones gave it less.
                 let share = share.max((count * n).div_ceil(node as usize));
                 prop_assert!(moves <= (share * 13).div_ceil(10), "node {node}: {moves} moves for a share of {share}");
             }
@@ -155,7 +157,7 @@ proptest! {
     }
 
     #[test]
-    fn a_node_that_goes_moves_only_its_own(count in 16..257_usize, most in prop_oneof![Just(1_u64), Just(99)], n in 1..4_usize, gone in 0..20_usize, of in 2..20_usize) {
+    fn removing_a_node_moves_only_its_own_replicas(count in 16..257_usize, most in prop_oneof![Just(1_u64), Just(99)], n in 1..4_usize, gone in 0..20_usize, of in 2..20_usize) {
         let groups = groups(count);
         let mut specs: Vec<NodeSpec> = (1..=of as u64).map(|node| spec(node, node % most, 1)).collect();
         let plan = place(&specs, &groups, n, &Plan::new());
@@ -166,7 +168,7 @@ proptest! {
     }
 
     #[test]
-    fn leaders_are_even_wherever_replicas_are((specs, groups, n, current) in planned(), excluded in proptest::collection::btree_set(1..24_u64, 0..4)) {
+    fn leaders_are_balanced_for_any_placement((specs, groups, n, current) in planned(), excluded in proptest::collection::btree_set(1..24_u64, 0..4)) {
         let plan = place(&specs, &groups, n, &current);
         let excluded: BTreeSet<NodeId> = excluded.into_iter().map(NodeId).collect();
         let chosen = leaders(&plan, &BTreeMap::new(), &excluded);
@@ -175,7 +177,8 @@ proptest! {
             prop_assert!(plan[group].contains(leader));
             prop_assert!(!excluded.contains(leader) || plan[group].iter().all(|node| excluded.contains(node)));
         }
-        // Hall: no set of nodes that could hand on to each other leads more than its groups, shared evenly, would give.
+        // Check the balance (compare Hall's theorem): no leader has two groups more than another node that could lead
+        // its group.
         let load = |node: &NodeId| chosen.values().filter(|leader| *leader == node).count();
         for (group, leader) in &chosen {
             let able = |node: &&NodeId| !excluded.contains(node) || excluded.contains(leader);
@@ -187,7 +190,7 @@ proptest! {
     }
 
     #[test]
-    fn leaders_on_equal_nodes_are_their_share_rounded(count in 1..100_usize, nodes in 1..20_u64, n in 1..5_usize, current in proptest::collection::vec(1..24_u64, 100)) {
+    fn equal_nodes_each_lead_their_share_rounded(count in 1..100_usize, nodes in 1..20_u64, n in 1..5_usize, current in proptest::collection::vec(1..24_u64, 100)) {
         let specs: Vec<NodeSpec> = (1..=nodes).map(|node| spec(node, 0, 1)).collect();
         let plan = place(&specs, &groups(count), n, &Plan::new());
         let current: BTreeMap<GroupId, NodeId> = groups(count).into_iter().map(|g| (g, NodeId(current[g.0 as usize]))).collect();
@@ -212,7 +215,7 @@ fn a_node_that_comes_back_gets_its_share_of_leaders_and_no_other_leader_changes(
 }
 
 #[test]
-fn a_group_that_only_muted_nodes_hold_is_led_all_the_same() {
+fn a_group_held_only_by_excluded_nodes_still_gets_a_leader() {
     let plan =
         Plan::from([(GroupId(0), vec![NodeId(1)]), (GroupId(1), vec![NodeId(1), NodeId(2)]), (GroupId(2), vec![])]);
     let chosen = leaders(&plan, &BTreeMap::from([(GroupId(1), NodeId(1))]), &BTreeSet::from([NodeId(1)]));
@@ -220,7 +223,7 @@ fn a_group_that_only_muted_nodes_hold_is_led_all_the_same() {
 }
 
 #[test]
-fn with_nowhere_to_go_everything_stays() {
+fn replicas_stay_if_no_node_accepts_them() {
     let drained = [NodeSpec { takes: false, ..spec(1, 1, 1) }];
     let current = Plan::from([(GroupId(0), vec![NodeId(1)])]);
     assert_eq!(place(&drained, &groups(2), 3, &current), current);
@@ -228,7 +231,7 @@ fn with_nowhere_to_go_everything_stays() {
 }
 
 #[test]
-fn replication_that_shrinks_takes_away_and_moves_nothing() {
+fn lowering_the_replication_removes_replicas_and_moves_none() {
     let specs: Vec<NodeSpec> = (1..=5).map(|node| spec(node, node, 1)).collect();
     let plan = place(&specs, &groups(16), 3, &Plan::new());
     let next = place(&specs, &groups(16), 1, &plan);
@@ -236,9 +239,10 @@ fn replication_that_shrinks_takes_away_and_moves_nothing() {
     assert!(next.values().all(|on| on.len() == 1));
 }
 
-/// A tenth of the size it must hold for (1,000 nodes, 16,384 groups); all that is asked here is that it comes to an end.
+/// This runs at a tenth of the size that placement must handle (1,000 nodes and 16,384 groups), and only requires it to
+/// finish.
 #[test]
-fn cost() {
+fn cost_of_planning_a_large_cluster() {
     let size = |name: &str, usual: u64| std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(usual);
     let (nodes, count) = (size("PLACEMENT_NODES", 100), size("PLACEMENT_GROUPS", 1_638));
     let mut specs: Vec<NodeSpec> = (1..=nodes).map(|node| spec(node, node % 7, 1)).collect();

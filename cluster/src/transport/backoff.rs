@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_grow_from_50_ms_to_a_second_and_begin_anew() {
+    fn waits_grow_from_50_ms_to_a_second_and_can_be_reset() {
         let mut backoff = Backoff { failures: 0, rng: SmallRng::seed_from_u64(1) };
         for longest in [50, 100, 200, 400, 800, 1000, 1000, 1000] {
             let wait = backoff.next().as_millis();

@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_life_ends_the_older_and_an_older_one_is_refused() {
+    fn a_newer_incarnation_closes_the_older_and_an_older_one_is_rejected() {
         let lifecycle = PeerLifecycle::default();
         let mut old = lifecycle.take(&hello(4, 1), ConnectionClass::Calls, Side::Dialled).unwrap();
         assert_eq!(old.ended().now_or_never(), None);
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn two_processes_of_one_life_are_told_apart() {
+    fn a_second_process_with_the_same_incarnation_is_rejected() {
         let lifecycle = PeerLifecycle::default();
         lifecycle.take(&hello(4, 1), ConnectionClass::Raft, Side::Accepted).unwrap();
         assert_eq!(lifecycle.check(&hello(4, 1)), Ok(()));
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_peer_dials_anew_replaces_what_it_dialled_before_lane_by_lane() {
+    fn a_peers_new_connection_replaces_its_old_one_of_the_same_class() {
         let lifecycle = PeerLifecycle::default();
         let mut raft = lifecycle.take(&hello(1, 1), ConnectionClass::Raft, Side::Accepted).unwrap();
         let mut dialled = lifecycle.take(&hello(1, 1), ConnectionClass::Raft, Side::Dialled).unwrap();
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_silence_ends_what_the_same_side_opened() {
+    fn a_silent_peer_ends_the_connections_that_the_same_side_opened() {
         let lifecycle = PeerLifecycle::default();
         let guard = |class, side| lifecycle.take(&hello(1, 1), class, side).unwrap();
         let mut raft = guard(ConnectionClass::Raft, Side::Dialled);
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replaced_secret_ends_lane_1_at_once_and_the_others_once_they_had_time() {
+    fn a_replaced_secret_ends_raft_connections_at_once_and_others_after_a_grace_period() {
         let (lifecycle, secrets) = (PeerLifecycle::default(), watch::Sender::new(0));
         let guard = |class| lifecycle.admit(&hello(1, 1), class, Side::Dialled, secrets.subscribe()).unwrap();
         let (mut raft, mut calls) = (guard(ConnectionClass::Raft), guard(ConnectionClass::Calls));

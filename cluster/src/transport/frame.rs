@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stranger_is_told_apart() {
+    fn each_invalid_frame_has_its_own_error() {
         let bytes = |edit: fn(&mut BytesMut)| {
             let mut out = BytesMut::new();
             frame().encode(&mut out);
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_that_lies_makes_no_room() {
+    fn a_claimed_frame_length_allocates_no_memory() {
         let mut input = BytesMut::from(&[0, 0, 0x80, 0, LAYOUT][..]);
         assert_eq!(Frame::decode(&mut input), Ok(None));
         assert!(input.capacity() < 1024, "{} bytes held for 5", input.capacity());
@@ -198,7 +198,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_sent_arrives_however_it_is_cut(
+        fn frames_decode_however_the_bytes_are_split(
             sent in prop::collection::vec(frames(), 1..6),
             cuts in prop::collection::vec(1_usize..64, 1..40),
         ) {
@@ -218,14 +218,14 @@ mod tests {
         }
 
         #[test]
-        fn garbage_ends_without_a_panic_and_without_room(garbage in prop::collection::vec(any::<u8>(), 0..400)) {
+        fn garbage_causes_no_panic_and_no_large_allocation(garbage in prop::collection::vec(any::<u8>(), 0..400)) {
             let mut input = BytesMut::from(&garbage[..]);
             while let Ok(Some(_)) = Frame::decode(&mut input) {}
             prop_assert!(input.capacity() <= 2 * 400 + 64);
         }
 
         #[test]
-        fn a_flipped_byte_is_refused_or_is_some_frame(frame in frames(), at in any::<prop::sample::Index>(), with in 1_u8..) {
+        fn a_changed_byte_never_decodes_as_the_original_frame(frame in frames(), at in any::<prop::sample::Index>(), with in 1_u8..) {
             let mut bytes = BytesMut::new();
             frame.encode(&mut bytes);
             let at = at.index(bytes.len());

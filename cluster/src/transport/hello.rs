@@ -181,7 +181,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn a_hello_is_read_as_it_was_said() {
+    fn a_hello_survives_encoding_and_decoding() {
         for cluster in [None, Some(ClusterId([5; 16]))] {
             let hello = Hello {
                 formats: "7-8".parse().unwrap(),
@@ -200,7 +200,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_bytes_make_it_panic(body in prop::collection::vec(any::<u8>(), 0..64)) {
+        fn reading_a_hello_never_panics(body in prop::collection::vec(any::<u8>(), 0..64)) {
             let _ = Hello::read(body.into());
         }
     }

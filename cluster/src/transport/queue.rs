@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_overflows_and_what_is_written_makes_room() {
+    fn a_full_queue_drops_the_newest_frame_until_older_ones_are_written() {
         let queue = Queue::new(100);
         assert_eq!([60, 30, 20].map(|bytes| queue.push(frame(bytes))), [Ok(()), Ok(()), Err(Dropped::Full)]);
         assert_eq!(queue.take().iter().map(Bytes::len).collect::<Vec<_>>(), [60, 30]);
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn while_there_is_no_way_nothing_waits() {
+    fn nothing_is_queued_while_the_peer_is_unreachable() {
         let queue = Queue::new(100);
         queue.push(frame(1)).unwrap();
         assert_eq!(queue.filled().now_or_never(), None, "nobody could write it yet");

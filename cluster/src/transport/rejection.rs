@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn every_refusal_is_told_by_its_word_and_its_text() {
+    fn every_rejection_reaches_the_peer_with_its_label_and_text() {
         assert_eq!(all().iter().map(Rejection::label).collect::<Vec<_>>(), LABELS);
         for rejection in all() {
             let told = Rejection::from_frame(&rejection.frame());
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_other_side_says_is_kept_short_and_plain() {
+    fn a_peers_rejection_text_is_truncated_and_sanitised() {
         let text = format!("\u{1b}[2J{}", "x".repeat(4000));
         let Rejection::ByPeer { label, text } =
             Rejection::from_frame(&Frame { what: 200, ..Frame::new(Kind::Refused, 0, text) })
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_refusal_of_an_address_stands_until_it_is_fine() {
+    fn the_last_rejection_of_an_address_is_kept_until_it_is_cleared() {
         let rejections = RejectionLog::default();
         rejections.add("a:1".into(), &Rejection::NotJoined);
         rejections.add("a:1".into(), &Rejection::Busy);
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_without_end_are_not_remembered_without_end() {
+    fn the_number_of_remembered_addresses_is_bounded() {
         let rejections = RejectionLog::default();
         (0..REMEMBERED * 3).for_each(|n| rejections.add(format!("s{n}"), &Rejection::Busy));
         assert_eq!(rejections.last().len(), REMEMBERED);

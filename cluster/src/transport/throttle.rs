@@ -80,7 +80,7 @@ mod tests {
     const MS: Duration = Duration::from_millis(1);
 
     #[test]
-    fn two_thirds_of_the_time_are_for_others_however_slow_the_path_is() {
+    fn a_transfer_pauses_two_thirds_of_the_time_however_slow_the_link_is() {
         for took in [1, 30, 2000] {
             let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
             let next = throttle.rest(1 << 20, took * MS, start) - start;
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_move_for_balance_takes_its_time_until_the_log_presses() {
+    fn a_rebalancing_move_is_slow_until_log_pressure_rises() {
         for (pressure, rest_ms) in [(1, 790), (2, 5), (4, 0)] {
             let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
             throttle.set_pressure(pressure, true);
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn all_senders_rest_for_one_another_and_a_pause_saves_next_to_nothing() {
+    fn senders_share_one_rate_and_idle_time_earns_little_credit() {
         let (throttle, start) = (Throttle::new(1000, 100), Instant::now());
         let ms = |ms| start + ms * MS;
         assert_eq!(
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rate_rises_with_pressure_until_nothing_is_left_to_others() {
+    fn the_rate_rises_with_pressure_until_it_is_unlimited() {
         let rest = |pressure| {
             let (throttle, start) = (Throttle::new(1000, 100), Instant::now());
             throttle.set_pressure(pressure, false);

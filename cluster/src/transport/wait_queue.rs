@@ -88,7 +88,7 @@ mod tests {
     use std::pin::pin;
 
     #[test]
-    fn the_urgent_go_first_and_the_gone_are_passed_over() {
+    fn urgent_waiters_go_first_and_dropped_ones_are_skipped() {
         let line = WaitQueue::new(2);
         let (first, second) = (line.wait(false).now_or_never().unwrap(), line.wait(false).now_or_never().unwrap());
         let (mut third, mut urgent) = (pin!(line.wait(false)), pin!(line.wait(true)));
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_turn_given_to_somebody_gone_is_not_lost() {
+    fn a_permit_given_to_a_dropped_waiter_is_not_lost() {
         let line = WaitQueue::new(1);
         let first = line.wait(false).now_or_never().unwrap();
         {
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_line_of_the_gone_is_no_deep_stack() {
+    fn many_dropped_waiters_do_not_overflow_the_stack() {
         let line = WaitQueue::new(1);
         let first = line.wait(false).now_or_never().unwrap();
         for _ in 0..100_000 {

@@ -76,10 +76,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_secret_one_authority_and_every_node_its_own_certificate() {
+    fn a_secret_determines_the_authority_and_each_node_gets_its_own_certificate() {
         let secret = Secret::random();
         let known = Secret::parse(&format!("cms_{}a3d824cb", "07".repeat(32)));
-        // Clients hold it in files: another version may not make another one of the same secret.
+        // Clients store this certificate in files, so every version must derive the same one from the same secret.
         assert_eq!(crc32fast::hash(&Authority::of(&known.unwrap()).unwrap().certificate()), 1_774_930_457);
         let (here, there) = (Authority::of(&secret).unwrap(), Authority::of(&secret).unwrap());
         assert_eq!(here.certificate(), there.certificate());

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn made_once_kept_and_only_its_owners() {
+    fn the_file_is_created_once_and_is_readable_only_by_its_owner() {
         let folder = folder("made");
         let path = folder.join(FILE);
         assert!(matches!(load(&path), Err(FileError::Missing(_))));
@@ -209,7 +209,7 @@ mod tests {
         );
         let first = load_or_create(&given).unwrap();
         assert_eq!(init(&folder, Some(&given), Fresh::MustExist).unwrap(), first);
-        // The cluster rotated since; whoever starts the node still names the old file.
+        // The cluster has rotated its secret since, but the node is still started with the old file.
         let rotated = Secrets::new(Secret::random(), Vec::new());
         save(&folder.join(FILE), &rotated).unwrap();
         assert_eq!(init(&folder, Some(&given), Fresh::MustExist).unwrap(), rotated);
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_spoiled_file_is_named_and_never_replaced() {
+    fn an_invalid_file_is_reported_and_never_replaced() {
         let folder = folder("spoiled");
         let path = folder.join(FILE);
         let good = Secret::random().text();

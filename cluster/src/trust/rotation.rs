@@ -196,7 +196,7 @@ mod tests {
         Secrets::new(current.clone(), vec![accepted.clone()])
     }
 
-    /// A change from one secret to another, an hour's window, in this phase.
+    /// Returns a rotation from one secret to another in the given phase, with a window of one hour.
     fn rotation(old: &Secret, new: &Secret, phase: Phase) -> Rotation {
         let keyring = Keyring::new(old.clone()).unwrap();
         let mut row = None;
@@ -209,14 +209,14 @@ mod tests {
     }
 
     #[test]
-    fn it_goes_on_when_all_follow_and_closes_with_its_window() {
+    fn a_rotation_advances_when_all_nodes_confirm_and_closes_after_its_window() {
         let (old, new) = (Secret::random(), Secret::random());
         let (mut row, all) = (Some(rotation(&old, &new, Phase::Accept)), nodes(&[1, 2, 3]));
         let phase = |row: &Option<Rotation>| row.as_ref().unwrap().phase;
         for node in [1, 2] {
             confirm(&mut row, NodeId(node), 1, Phase::Accept);
         }
-        // Neither a word about another phase nor one about another change counts.
+        // A confirmation of another phase or of another rotation does not count.
         confirm(&mut row, NodeId(3), 1, Phase::Use);
         confirm(&mut row, NodeId(3), 2, Phase::Accept);
         advance(&mut row, &all, 1);
@@ -227,7 +227,7 @@ mod tests {
         for node in [1, 2, 3] {
             confirm(&mut row, NodeId(node), 1, Phase::Use);
         }
-        // Clients with the old certificate are still let in: that all nodes are through is not enough.
+        // All nodes have confirmed, but the window stays open for clients with the old certificate.
         advance(&mut row, &all, 1 + HOUR);
         assert_eq!(phase(&row), Phase::Use);
         advance(&mut row, &all, 2 + HOUR);
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_down_holds_it_up_for_a_while_only() {
+    fn a_node_that_is_down_delays_a_rotation_only_until_a_timeout() {
         let (mut row, all) = (Some(rotation(&Secret::random(), &Secret::random(), Phase::Accept)), nodes(&[1, 2]));
         confirm(&mut row, NodeId(1), 1, Phase::Accept);
         advance(&mut row, &all, 599);
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn one_change_at_a_time_from_the_secret_in_use() {
+    fn only_one_rotation_runs_at_a_time_and_it_starts_from_the_current_secret() {
         let (old, new, other) = (Secret::random(), Secret::random(), Secret::random());
         let keyring = Keyring::new(old.clone()).unwrap();
         let asked = Begin::new(&keyring, &new, WINDOW);
@@ -279,19 +279,19 @@ mod tests {
     }
 
     #[test]
-    fn a_node_follows_from_wherever_it_is() {
+    fn a_node_catches_up_with_a_rotation_from_any_phase() {
         let (old, new, other) = (Secret::random(), Secret::random(), Secret::random());
         let (before, told, moved, after) = (only(&old), both(&old, &new), both(&new, &old), only(&new));
         for (phase, held, wanted) in [
             (Phase::Accept, &before, Some(&told)),
             (Phase::Accept, &told, None),
-            // It was stopped and given the new one by hand.
+            // The node was stopped and given the new secret manually.
             (Phase::Accept, &after, None),
             (Phase::Use, &before, Some(&moved)),
             (Phase::Use, &told, Some(&moved)),
             (Phase::Use, &moved, None),
             (Phase::Use, &after, None),
-            // It was down while all others changed over, and had been told before.
+            // The node had accepted the new secret, and was then down while all others switched to it.
             (Phase::Closed, &told, Some(&moved)),
             (Phase::Closed, &moved, Some(&after)),
             (Phase::Closed, &after, None),
@@ -322,7 +322,7 @@ mod tests {
             assert_eq!((keyring.secrets(), load()), (holds.clone(), holds), "{phase:?}");
             assert!(!keyring.follow(&rotation).unwrap(), "{phase:?}");
         }
-        // The folder cannot be written: the node stays where its file is.
+        // If the directory cannot be written, the node keeps the secrets that are in its file.
         let next = rotation(&new, &old, Phase::Accept);
         std::fs::remove_dir_all(&folder).unwrap();
         assert!(matches!(keyring.follow(&next), Err(FollowError::File(_))));

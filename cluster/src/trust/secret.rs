@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_read_back_and_typos_are_told() {
+    fn a_secrets_text_parses_and_typos_are_reported() {
         let secret = Secret([0xa5; 32]);
         let text = secret.text();
         assert_eq!((text.len(), Secret::parse(&format!(" {text}\n")).unwrap()), (76, secret));
@@ -165,8 +165,8 @@ mod tests {
     }
 
     #[test]
-    fn what_was_derived_once_is_derived_for_ever() {
-        // A release that changes this cannot talk to the one before it, nor open what that one sealed.
+    fn derived_keys_are_frozen() {
+        // A release that changes these values cannot talk to the previous one, or decrypt what that one encrypted.
         let secret = Secret([7; 32]);
         assert_eq!(secret.key_id().to_string(), "3dc6db06");
         let [gossip, authority, wrap] = [Purpose::Gossip, Purpose::Authority, Purpose::Wrap];
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn debug_shows_its_name_and_nothing_of_it() {
+    fn debug_output_of_a_secret_shows_only_its_key_id() {
         let secret = Secret::random();
         assert_eq!(format!("{secret:?}"), format!("Secret({})", secret.key_id()));
         assert!(!secret.text().contains(&secret.key_id().to_string()));

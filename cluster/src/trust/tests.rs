@@ -13,7 +13,7 @@ fn keyring() -> Keyring {
     Keyring::new(Secret::random()).unwrap()
 }
 
-/// A client that is no node: it holds the authority's certificate and nothing else.
+/// Returns the configuration of a client that is not a node. It holds only the authority's certificate.
 fn outsider(ca_pem: &str, protocol: &[u8]) -> Arc<ClientConfig> {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(ca_pem.as_bytes()).unwrap()).unwrap();
@@ -24,7 +24,8 @@ fn outsider(ca_pem: &str, protocol: &[u8]) -> Arc<ClientConfig> {
     Arc::new(config)
 }
 
-/// A byte each way and the protocol agreed on; else what the server says of it, then what the client says.
+/// Connects, exchanges one byte each way and returns the negotiated protocol. An error holds the server's result and
+/// then the client's.
 async fn meet(client: Arc<ClientConfig>, server: Arc<ServerConfig>) -> Result<Vec<u8>, String> {
     let (near, far) = tokio::io::duplex(16 << 10);
     let serving = async {
@@ -50,7 +51,7 @@ async fn nodes_meet(from: &Keyring, to: &Keyring) -> Result<Vec<u8>, String> {
 }
 
 #[tokio::test]
-async fn nodes_of_one_secret_meet() {
+async fn nodes_with_the_same_secret_connect() {
     let secret = Secret::random();
     let (here, there) = (Keyring::new(secret.clone()).unwrap(), Keyring::new(secret).unwrap());
     assert_eq!(nodes_meet(&here, &there).await.unwrap(), alpn::NODE);
@@ -59,20 +60,20 @@ async fn nodes_of_one_secret_meet() {
 }
 
 #[tokio::test]
-async fn a_stranger_gets_no_connection() {
+async fn a_peer_without_the_secret_cannot_connect_as_a_node() {
     let (ours, theirs) = (keyring(), keyring());
     let refused = nodes_meet(&theirs, &ours).await.unwrap_err();
-    // Either side would refuse alone: here it is the one that dials who finds out first.
+    // Either side would reject the other. Here the dialling side notices first.
     assert!(refused.contains("UnknownIssuer"), "{refused}");
     let refused = meet(outsider(&theirs.ca_pem(), alpn::RPC), ours.rpc_server()).await.unwrap_err();
     assert!(refused.contains("UnknownIssuer"), "{refused}");
-    // Holding the authority's certificate makes a client, never a node.
+    // The authority's certificate is enough for a client, but never for a node.
     let refused = meet(outsider(&ours.ca_pem(), alpn::NODE), ours.node_server()).await.unwrap_err();
     assert!(refused.contains("NoCertificatesPresented"), "{refused}");
 }
 
 #[tokio::test]
-async fn the_server_checks_by_itself() {
+async fn the_server_verifies_the_client_certificate() {
     // A peer that trusts our authority, but presents a certificate from another.
     let (ours, theirs) = (keyring(), keyring());
     let mut config = ClientConfig::clone(&outsider(&ours.ca_pem(), alpn::NODE));
@@ -82,7 +83,7 @@ async fn the_server_checks_by_itself() {
 }
 
 #[tokio::test]
-async fn who_speaks_another_protocol_is_not_heard() {
+async fn a_peer_with_another_protocol_is_rejected() {
     let ours = keyring();
     for (client, server) in [
         (outsider(&ours.ca_pem(), b"h2"), ours.rpc_server()),
@@ -116,9 +117,9 @@ async fn an_older_tls_is_refused() {
 }
 
 #[tokio::test]
-async fn old_and_new_meet_while_both_are_accepted() {
+async fn nodes_with_the_old_and_the_new_secret_connect_during_a_rotation() {
     let (old, new) = (Secret::random(), Secret::random());
-    // Three nodes in the middle of a rotation: one that was not told yet, one told of the new, one that uses it.
+    // Three nodes during a rotation: one does not know the new secret yet, one accepts it, and one uses it.
     let untold = Keyring::new(old.clone()).unwrap();
     let told = Keyring::new(old.clone()).unwrap();
     let ahead = Keyring::new(old.clone()).unwrap();
@@ -126,18 +127,18 @@ async fn old_and_new_meet_while_both_are_accepted() {
     told.replace(old.clone(), vec![new.clone()]).unwrap();
     ahead.replace(new.clone(), vec![old.clone()]).unwrap();
     assert!(!drops.has_changed().unwrap(), "no link is trusted any less");
-    // After it: one that knows the new secret alone, and one that came late and still speaks under the old one.
+    // After the rotation one node knows only the new secret, while a late one still uses the old one.
     let after = Keyring::new(new.clone()).unwrap();
     let everybody = [&untold, &told, &ahead, &after];
     for (i, from) in everybody.into_iter().enumerate() {
         for (j, to) in everybody.into_iter().enumerate() {
-            // Whoever knows a secret in common meets; only before and after have none.
+            // Any two nodes with a secret in common connect. Only the first and the last have none.
             let common = i.abs_diff(j) < 3;
             let met = nodes_meet(from, to).await;
             assert_eq!(met.is_ok(), common, "{i} dials {j}: {met:?}");
         }
     }
-    // A client that asked for the certificate while both were accepted goes on after it.
+    // A client that fetched the certificate while both secrets were accepted keeps working after the rotation.
     let [of_old, of_new] = [&old, &new].map(|secret| Keyring::new(secret.clone()).unwrap().ca_pem());
     assert_eq!((told.ca_pem(), kept.ca_pem()), (of_old.clone() + &of_new, of_new + &of_old));
     // The window closes.
@@ -176,7 +177,7 @@ fn keys_at_rest_open_under_accepted_secrets_only() {
 }
 
 #[test]
-fn debug_shows_names_only() {
+fn debug_output_of_a_keyring_shows_only_key_ids() {
     let (secret, other) = (Secret::random(), Secret::random());
     let ring = Keyring::new(secret.clone()).unwrap().with_accepted(vec![other.clone()]).unwrap();
     let shown = format!("{ring:?}");

@@ -80,7 +80,7 @@ mod tests {
     struct Wrapped(Option<Shape>);
 
     #[test]
-    fn what_is_no_plain_struct_comes_through_too() {
+    fn enums_and_newtypes_survive_the_conversion() {
         let json = json!({"Square": {"side": 3}});
         assert_eq!(to_json::<Wrapped>(&from_json::<Wrapped>(json.clone()).unwrap()).unwrap(), json);
     }

@@ -77,7 +77,7 @@ fn keys_come_from_the_request() {
 }
 
 #[test]
-fn prose_and_limits_are_no_wire_format_but_fields_are() {
+fn the_schema_hash_covers_fields_but_not_descriptions_or_limits() {
     let hash = |mut schema: Value| {
         strip_prose(&mut schema);
         schema.to_string()
@@ -93,7 +93,7 @@ fn prose_and_limits_are_no_wire_format_but_fields_are() {
 }
 
 #[test]
-fn a_request_is_checked_in_binary_whatever_it_came_in() {
+fn limits_are_checked_on_the_binary_request() {
     let put = &endpoints()[0];
     put.check(&encode(&PutRequest { name: "n".repeat(8), title: 0 }).unwrap()).unwrap();
     let error = put.check(&encode(&PutRequest { name: "n".repeat(9), title: 0 }).unwrap()).unwrap_err();
@@ -103,7 +103,7 @@ fn a_request_is_checked_in_binary_whatever_it_came_in() {
 }
 
 #[test]
-fn a_pages_bounds_are_those_of_its_table() {
+fn page_limits_come_from_the_endpoint_table() {
     let list = &endpoints()[4];
     let asked = |limit, cursor: usize| encode(&ListRequest { limit, cursor: "c".repeat(cursor) }).unwrap();
     list.check(&asked(100, limits::CURSOR_BYTES_MAX)).unwrap();

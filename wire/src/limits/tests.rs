@@ -92,11 +92,11 @@ fn violation(change: impl FnOnce(&mut Everything)) -> Option<CoercionError> {
     Limits::of(&schema()).check(&value).err()
 }
 
-/// A change, and what is said of it; empty = nothing.
+/// A change to a valid value, and the expected error. An empty string means no error.
 type Row = (fn(&mut Everything), &'static str);
 
 #[test]
-fn each_limit_on_both_sides() {
+fn each_limit_accepts_its_bound_and_rejects_values_beyond_it() {
     let rows: &[Row] = &[
         (|_| {}, ""),
         (|v| v.key = "k".repeat(8), ""),
@@ -151,7 +151,7 @@ fn each_limit_on_both_sides() {
         (|v| v.currency = "EUR".into(), ""),
         (|v| v.currency = "EURO".into(), "currency: must match ^[A-Z]{3}$"),
         (|v| (v.at, v.level) = (Rfc3339(i64::MAX), Level::High), ""),
-        // The first field in the order of the type is named.
+        // The error names the first invalid field in the order of the type.
         (|v| (v.note, v.limit, v.part.n) = ("éééé".into(), 101, 6), "note: must be up to 3 characters, it has 4"),
     ];
     for (change, want) in rows {
@@ -161,7 +161,7 @@ fn each_limit_on_both_sides() {
 }
 
 #[test]
-fn an_error_bears_the_services_word_where_it_has_one() {
+fn an_error_has_the_services_own_reason_if_one_is_declared() {
     let error = |change: fn(&mut Everything)| Error::from(violation(change).unwrap());
     let plain = error(|v| v.note = "éééé".into());
     assert_eq!((plain.code, plain.outcome, plain.source), (400, Outcome::NotRun, Source::Cluster));
@@ -177,7 +177,7 @@ fn an_error_bears_the_services_word_where_it_has_one() {
 }
 
 #[test]
-fn limits_in_words() {
+fn limits_are_described_in_words() {
     let schema = schema();
     let told = |field: &str| describe(&schema["properties"][field]);
     let rows: &[(&str, &[&str])] = &[
@@ -204,7 +204,7 @@ fn limits_in_words() {
 }
 
 #[test]
-fn what_must_be_given() {
+fn fields_that_must_not_be_empty_are_required() {
     let schema = schema();
     let required: Vec<_> = schema["properties"]
         .as_object()
@@ -213,12 +213,12 @@ fn what_must_be_given() {
         .filter(|(_, part)| is_required(part))
         .map(|(n, _)| n)
         .collect();
-    // `maybe` must not be empty when it is given; that it may be left out is its type's word.
+    // `maybe` must not be empty if it is given, but its type makes it optional.
     assert_eq!(required, ["key"]);
 }
 
 #[test]
-fn the_standard_spelling() {
+fn limits_are_converted_to_standard_openapi_keywords() {
     let mut schema = schema();
     open_api(&mut schema);
     let field = |name: &str| {
@@ -265,7 +265,7 @@ fn a_type_without_limits_is_not_walked() {
         c: Untouched,
     }
     let limits = Limits::of(&schemars::schema_for!(Plain).to_value());
-    // `u8` has ends, and schemars says them: such fields alone are looked at.
+    // schemars emits the bounds of `u8`, and only fields with limits are visited.
     limits.check(&json!({"a": "x", "b": [1], "c": null})).unwrap();
     let schema = json!({"type": "object", "properties": {"a": {"type": "string"}, "b": {"type": "array", "items": {"type": "integer"}}, "c": {}}});
     Limits::of(&schema).check(&Same { a: Untouched, b: Untouched, c: Untouched }).unwrap();

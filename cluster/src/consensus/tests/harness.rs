@@ -11,13 +11,13 @@ use wire::ids::{GroupId, Index, ReplicaId, Term};
 
 pub const GROUP: GroupId = GroupId(0);
 
-/// One core, its disk, and what it wants.
+/// One core, with its disk and its pending effects.
 pub struct TestNode {
     pub core: Core,
-    /// Written and not synced.
+    /// Batches that are written but not synced.
     pub written: Vec<(BatchId, LogBatch, Sync)>,
     pub disk: LogSeed,
-    /// Applied and flushed at once, unless `holds_applies`.
+    /// The applied state. Entries are applied and flushed at once, unless `holds_applies` is set.
     pub state: StateSeed,
     pub to_apply: Vec<Committed>,
     pub outbox: Vec<(ReplicaId, Bytes)>,
@@ -26,20 +26,20 @@ pub struct TestNode {
     pub holds_applies: bool,
 }
 
-/// All of them.
+/// All cores of a test.
 pub struct Harness {
     pub now: Duration,
     pub settings: Settings,
     pub stands: BTreeMap<u64, TestNode>,
     pub answers: BTreeMap<Ticket, Outcome>,
     pub applied: Vec<(u64, Committed)>,
-    /// Nobody delivers to or from these.
+    /// The nodes that are partitioned. No message is delivered to or from them.
     pub cut: BTreeSet<u64>,
     tickets: u64,
 }
 
 impl Harness {
-    /// Founders of one group: replica ids are 1 to `voters`.
+    /// Bootstraps one group whose replica ids are 1 to `voters`.
     pub fn of(voters: u64) -> Harness {
         Harness::with(voters, Settings::default())
     }
@@ -80,7 +80,7 @@ impl Harness {
         self.turn(id, Vec::new());
     }
 
-    /// A crash: unsynced batches and undelivered messages are gone; then the node starts again.
+    /// Crashes and restarts a node. Its unsynced batches and undelivered messages are lost.
     pub fn restart(&mut self, id: u64) {
         let test_node = self.stands.remove(&id).expect("a stand");
         self.settings.boot += 1;
@@ -116,7 +116,7 @@ impl Harness {
         self.turn(id, vec![input]);
     }
 
-    /// Everything written is on disk now.
+    /// Syncs all batches that the node has written.
     pub fn sync(&mut self, id: u64) {
         let test_node = self.at(id);
         let Some(last) = test_node.written.last().map(|(id, ..)| *id) else { return };
@@ -126,7 +126,7 @@ impl Harness {
         self.give(id, Input::Synced(last));
     }
 
-    /// Everything handed out is applied and flushed now.
+    /// Applies and flushes all committed entries that the core has handed out.
     pub fn apply(&mut self, id: u64) {
         let entries = std::mem::take(&mut self.at(id).to_apply);
         let Some(last) = entries.last().map(|entry| entry.index) else { return };
@@ -141,7 +141,7 @@ impl Harness {
         self.turn(id, vec![Input::Applied { group: GROUP, index: last }, Input::Flushed { group: GROUP, index: last }]);
     }
 
-    /// Delivers, syncs and applies until nothing moves.
+    /// Delivers, syncs and applies until there is nothing left to do.
     pub fn run(&mut self) {
         for _ in 0..1000 {
             let mut moved = false;
@@ -175,7 +175,7 @@ impl Harness {
         moved
     }
 
-    /// One tick for everyone, and what follows from it.
+    /// Ticks every node once, and runs everything that follows.
     pub fn tick(&mut self) {
         self.now += self.settings.tick;
         for id in self.stands.keys().copied().collect::<Vec<_>>() {
@@ -188,21 +188,21 @@ impl Harness {
         (0..count).for_each(|_| self.tick());
     }
 
-    /// One tick for one, and nothing else.
+    /// Ticks one node, without delivering or syncing anything.
     pub fn tick_alone(&mut self, id: u64) {
         self.now += self.settings.tick;
         self.give(id, Input::Tick);
     }
 
-    /// Time passes in which nobody ticks: vote refusals end.
+    /// Advances the time without ticks, until no replica refuses votes because of its recent start.
     pub fn wait_out_refusals(&mut self) {
         self.now += self.settings.election_max();
     }
 
-    /// Makes `id` the leader by its own time-out, the others hearing it.
+    /// Makes `id` the leader by letting its election timeout expire.
     pub fn elect(&mut self, id: u64) {
         self.wait_out_refusals();
-        // The others forget whom they followed; what they say meanwhile is lost.
+        // Let the others forget their leader, and drop the messages that they send meanwhile.
         for _ in 0..self.settings.election_ticks {
             self.now += self.settings.tick;
             for other in self.stands.keys().copied().filter(|other| *other != id).collect::<Vec<_>>() {
@@ -225,7 +225,7 @@ impl Harness {
         Ticket(self.tickets)
     }
 
-    /// Asks for an entry, in the term the replica is in.
+    /// Proposes an entry in the replica's current term.
     pub fn propose(&mut self, id: u64, text: &'static str) -> Ticket {
         let (ticket, term) = (self.ticket(), self.view(id).term);
         self.give(id, Input::Propose { group: GROUP, ticket, entry: Bytes::from_static(text.as_bytes()), term });
@@ -248,13 +248,13 @@ impl Harness {
         self.answers.get(&ticket)
     }
 
-    /// Kinds of what waits in an outbox.
+    /// Returns the types of the messages in a node's outbox.
     pub fn kinds(&self, id: u64) -> Vec<MessageType> {
         let kind = |(_, bytes): &(ReplicaId, Bytes)| decode(bytes).get_msg_type();
         self.stands[&id].outbox.iter().map(kind).collect()
     }
 
-    /// A replica that joins, adds itself as learner and catches up by snapshot.
+    /// Opens a new replica, adds it as a learner and lets it catch up by snapshot.
     pub fn add_learner(&mut self, leader: u64, id: u64) {
         self.open(ReplicaSeed::joiner(GROUP, ReplicaId(id)));
         self.change(leader, Change::AddLearner(ReplicaId(id)));
@@ -270,7 +270,7 @@ impl Harness {
         panic!("{id} does not catch up: {:?}", self.view(leader));
     }
 
-    /// Builds, streams, stages and flips whatever is asked for.
+    /// Carries out all requested snapshot steps: building, streaming, staging and installing.
     pub fn carry_snapshots(&mut self) {
         for id in self.stands.keys().copied().collect::<Vec<_>>() {
             for effect in std::mem::take(&mut self.at(id).effects) {
@@ -311,7 +311,7 @@ pub fn encode(message: &Message) -> Bytes {
     Bytes::from(message.write_to_bytes().expect("a message encodes"))
 }
 
-/// A message of a kind, in a term.
+/// Returns an empty message of the given type and term.
 pub fn message(kind: MessageType, from: u64, to: u64, term: u64) -> Message {
     let mut message = Message::default();
     message.set_msg_type(kind);
@@ -334,7 +334,7 @@ fn write(log: &mut LogSeed, append: ReplicaAppend) {
     }
 }
 
-/// An index and a term, for short.
+/// Shorthand for an index and a term.
 pub fn at(index: u64, term: u64) -> (Index, Term) {
     (Index(index), Term(term))
 }

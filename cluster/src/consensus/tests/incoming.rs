@@ -13,7 +13,7 @@ fn hear(harness: &mut Harness, at: u64, message: &Message) {
     harness.give(at, Input::Message { group: GROUP, to: ReplicaId(message.to), bytes: encode(message) });
 }
 
-/// A follower would pass it on and answer `Ok` without an index.
+/// In raft-rs, a follower would forward a proposal and answer `Ok` without an index.
 #[test]
 fn proposals_of_peers_are_dropped() {
     let mut harness = Harness::of(3);
@@ -51,9 +51,9 @@ fn a_second_leader_of_a_term_is_not_followed() {
     assert_eq!(harness.view(2).leader, Some(ReplicaId(1)));
 }
 
-/// A snapshot comes with its rows or not at all; only our own side asks for a transfer.
+/// A snapshot is accepted only together with its rows, and only the local node may request a leadership transfer.
 #[test]
-fn snapshots_and_transfers_do_not_come_as_messages() {
+fn snapshot_and_transfer_messages_from_peers_are_dropped() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     let term = harness.view(2).term;
@@ -66,7 +66,7 @@ fn snapshots_and_transfers_do_not_come_as_messages() {
     assert_eq!(harness.view(1).role, Role::Leader);
 }
 
-/// P25: a replica that just started refuses votes and pre-votes for one longest election time-out.
+/// P25: a replica that has just started refuses votes and pre-votes for the longest election timeout.
 #[test]
 fn votes_are_refused_after_a_start() {
     let mut harness = Harness::of(3);
@@ -86,7 +86,7 @@ fn votes_are_refused_after_a_start() {
     assert_eq!(harness.at(3).outbox.len(), 1);
 }
 
-/// P17: a damaged replica takes its seat and no part: it neither votes, nor answers, nor leads.
+/// P17: a damaged replica is opened but takes no part in its group. It does not vote, answer or lead.
 #[test]
 fn a_damaged_replica_never_votes() {
     let mut harness = Harness::of(3);

@@ -34,9 +34,10 @@ fn a_group_grows_from_one_to_three_and_swaps() {
     assert!(conf.voters_outgoing.is_empty(), "the joint phase ended by itself");
 }
 
-/// Else a quiet group whose nodes all die goes back to the voters before, and waits for one that may be gone for good.
+/// Otherwise an idle group whose nodes all crash reverts to its previous voters, and waits for one that may be gone
+/// permanently.
 #[test]
-fn every_replica_is_asked_to_keep_its_voters_once_it_shows_them() {
+fn every_replica_flushes_after_applying_a_change_of_voters() {
     let flushes = |harness: &mut Harness, id| {
         let effects = std::mem::take(&mut harness.at(id).effects);
         effects.iter().filter(|effect| matches!(effect, Effect::Flush { .. })).count()
@@ -60,7 +61,7 @@ fn every_replica_is_asked_to_keep_its_voters_once_it_shows_them() {
     }
 }
 
-/// One at a time: the library says `Ok` to a second one and makes it an empty entry.
+/// Only one change may be pending. raft-rs returns `Ok` for a second one but turns it into an empty entry.
 #[test]
 fn a_second_change_is_refused_until_the_first_is_applied() {
     let mut harness = Harness::of(3);
@@ -78,7 +79,7 @@ fn a_second_change_is_refused_until_the_first_is_applied() {
 }
 
 #[test]
-fn changes_that_may_not_be_made_are_refused_by_name() {
+fn invalid_changes_are_rejected_with_their_reason() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     let cases = [
@@ -97,7 +98,7 @@ fn changes_that_may_not_be_made_are_refused_by_name() {
     assert_eq!(harness.answer(elsewhere), Some(&Outcome::NotLeader(Some(ReplicaId(1)))));
 }
 
-/// A learner votes only when it is near the end of the log.
+/// A learner becomes a voter only when it is near the end of the log.
 #[test]
 fn a_learner_far_behind_is_not_promoted() {
     let mut harness = Harness::of(1);
@@ -124,14 +125,14 @@ fn a_group_does_not_shrink_onto_a_replica_that_has_just_died() {
 }
 
 #[test]
-fn the_last_voter_stays() {
+fn the_last_voter_cannot_be_removed() {
     let mut harness = Harness::with(1, Settings { leader_may_leave: true, ..Settings::default() });
     harness.elect(1);
     let ticket = harness.change(1, Change::Remove(ReplicaId(1)));
     assert_eq!(harness.answer(ticket).cloned(), refused(ChangeRejection::Impossible));
 }
 
-/// A leader that finds itself no voter steps down by itself, removed or demoted, and reads nothing from then on.
+/// A leader that is removed or demoted steps down by itself, and serves no more reads.
 #[test]
 fn a_leader_that_is_no_voter_steps_down() {
     for change in [Change::Remove(ReplicaId(1)), Change::Demote(ReplicaId(1))] {
@@ -149,9 +150,9 @@ fn a_leader_that_is_no_voter_steps_down() {
     }
 }
 
-/// P13: a leader whose clock cannot be trusted gives up its place.
+/// P13: a leader whose clock cannot be trusted gives up its leadership.
 #[test]
-fn a_leader_steps_down_when_told() {
+fn a_leader_steps_down_on_request() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     harness.give(1, Input::StepDown { group: super::harness::GROUP });
@@ -168,7 +169,7 @@ fn leadership_is_handed_over() {
     assert_eq!(harness.view(1).leader, Some(ReplicaId(3)));
 }
 
-/// Raft §4: a removed replica goes on voting until it is destroyed.
+/// Raft §4: a removed replica keeps voting until it is destroyed.
 #[test]
 fn a_removed_replica_still_votes() {
     let mut harness = Harness::of(2);
@@ -177,7 +178,7 @@ fn a_removed_replica_still_votes() {
     harness.change(1, Change::Remove(ReplicaId(2)));
     harness.run();
     harness.tick();
-    // 1 forgets that it was committed: its state was not flushed and its newest commit was not synced.
+    // Replica 1 forgets that the removal was committed: its state was not flushed and its commit index was not synced.
     harness.at(1).state = kept;
     let hard_state = &mut harness.at(1).disk.hard_state;
     hard_state.commit = wire::ids::Index(hard_state.commit.0 - 1);

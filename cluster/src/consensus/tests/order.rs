@@ -22,7 +22,7 @@ fn three_replicas_elect_and_commit() {
     assert_eq!(carried.map(|(id, _)| *id).collect::<Vec<_>>(), [2], "only the proposer knows the ticket");
 }
 
-/// Raft §1.4g, Raft §1.6: an acknowledgement leaves after the fsync of what it acknowledges.
+/// Raft §1.4g, Raft §1.6: an acknowledgement is sent only after the fsync of what it acknowledges.
 #[test]
 fn an_acknowledgement_waits_for_its_fsync() {
     let mut harness = Harness::of(3);
@@ -36,12 +36,13 @@ fn an_acknowledgement_waits_for_its_fsync() {
     assert!(harness.kinds(2).contains(&MsgAppendResponse));
 }
 
-/// Raft §1.6, P28: a ready with nothing to write waits with the one that is outstanding, since reporting it reports all.
+/// Raft §1.6, P28: a `Ready` with nothing to write must wait for the outstanding one, because reporting it as persisted
+/// would report all earlier ones too.
 #[test]
 fn an_empty_ready_is_not_reported_over_an_outstanding_one() {
     let mut harness = Harness::of(3);
     harness.elect(1);
-    // Quiet again: it tells of the commit at once.
+    // Let the leader become idle again, so that it announces the next commit at once.
     harness.ticks(1);
     harness.at(2).holds_syncs = true;
     harness.propose(1, "one");
@@ -51,7 +52,7 @@ fn an_empty_ready_is_not_reported_over_an_outstanding_one() {
     harness.give(2, Input::Message { group: GROUP, to: ReplicaId(2), bytes: encode(&heartbeat) });
     assert!(harness.kinds(2).is_empty(), "{:?}", harness.kinds(2));
     harness.sync(2);
-    // To the entry, to the append that brought the commit, to the heartbeat.
+    // These answer the entry, the append that carried the commit index, and the heartbeat.
     assert_eq!(harness.kinds(2), [MsgAppendResponse, MsgAppendResponse, MsgHeartbeatResponse]);
     // With nothing outstanding it needs no batch at all.
     harness.at(2).outbox.clear();
@@ -62,7 +63,7 @@ fn an_empty_ready_is_not_reported_over_an_outstanding_one() {
     assert!(harness.at(2).written.is_empty());
 }
 
-/// Raft §1.4e: what a follower hands to the state is on its own disk.
+/// Raft §1.4e: a replica applies only entries that are on its own disk.
 #[test]
 fn nothing_is_applied_before_it_is_on_our_disk() {
     let mut harness = Harness::of(3);
@@ -78,12 +79,13 @@ fn nothing_is_applied_before_it_is_on_our_disk() {
     assert_eq!(harness.answer(ticket), Some(&Outcome::Committed(view.last)));
 }
 
-/// Raft §2: the commit index is kept like the vote, also when only it moved; then order is enough, no fsync (Raft §1.5).
+/// Raft §2: the commit index is stored like the vote, even if nothing else changed. Such a write needs only ordering
+/// and no fsync (Raft §1.5).
 #[test]
-fn a_commit_that_moves_alone_is_written_too() {
+fn a_change_of_only_the_commit_index_is_written_too() {
     let mut harness = Harness::of(3);
     harness.elect(1);
-    // Quiet again: it tells of the commit at once.
+    // Let the leader become idle again, so that it announces the next commit at once.
     harness.ticks(1);
     harness.at(2).holds_syncs = true;
     harness.propose(1, "one");
@@ -109,9 +111,9 @@ fn missed_ticks_are_not_made_up() {
     assert_eq!(next, harness.now + harness.settings.tick);
 }
 
-/// Raft §5 of the paper, Raft §1.6 here: a vote is on disk before it leaves, and holds after a restart.
+/// Section 5 of the Raft paper, and Raft §1.6: a vote is on disk before it is sent, and still holds after a restart.
 #[test]
-fn a_vote_is_durable_before_it_leaves() {
+fn a_vote_is_durable_before_it_is_sent() {
     let mut harness = Harness::of(3);
     harness.wait_out_refusals();
     harness.at(3).holds_syncs = true;

@@ -19,8 +19,8 @@ fn only_a_leader_in_exactly_that_term_takes_proposals() {
     assert_eq!(harness.answer(wrong_term), Some(&Outcome::NotLeader(hint)));
 }
 
-/// A leader cut off proposes; its successor commits other entries: all of them are definitely `NotRun`, also those
-/// behind the last index the successor ever writes.
+/// A partitioned leader proposes entries, and its successor commits different ones. All of the proposals are definitely
+/// `NotRun`, even those beyond the last index that the successor ever writes.
 #[test]
 fn an_overwritten_proposal_is_definitely_not_run() {
     let mut harness = Harness::of(3);
@@ -37,7 +37,8 @@ fn an_overwritten_proposal_is_definitely_not_run() {
     assert_eq!(harness.view(1).leader, Some(ReplicaId(2)));
 }
 
-/// Appended and acknowledged by a quorum, but the leader is cut off before it hears: the log decides, it did run.
+/// A quorum has the entry, but the leader is partitioned before it learns that. The log decides the outcome, so the
+/// proposal is committed.
 #[test]
 fn a_proposal_that_survived_its_leader_is_committed() {
     let mut harness = Harness::of(3);
@@ -86,7 +87,7 @@ fn a_turns_proposals_share_one_message_and_keep_their_order() {
 }
 
 #[test]
-fn a_destroyed_replica_answers_everybody() {
+fn a_destroyed_replica_answers_all_pending_requests() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     harness.cut.insert(1);
@@ -102,7 +103,7 @@ fn a_destroyed_replica_answers_everybody() {
 }
 
 #[test]
-fn followers_hear_of_a_commit_at_once_only_from_a_quiet_node() {
+fn only_an_idle_leader_announces_a_commit_at_once() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     let wait = std::time::Duration::from_millis(10);

@@ -39,7 +39,7 @@ fn a_follower_reads_through_its_leader() {
     assert_eq!(harness.answer(read), Some(&Outcome::ReadAt(commit)));
 }
 
-/// One round at a time: what comes meanwhile waits for the next, since it began later.
+/// Only one round is in flight at a time. A read that arrives during a round began after it, so it waits for the next.
 #[test]
 fn a_read_never_joins_a_round_that_began_before_it() {
     let mut harness = Harness::of(3);
@@ -53,10 +53,9 @@ fn a_read_never_joins_a_round_that_began_before_it() {
     assert!(harness.answer(first).is_some() && harness.answer(second).is_some());
 }
 
-/// P26: there is no notice of loss; after a deadline the read is asked again under a new context, and in the end
-/// answered that nothing was read.
+/// P26: a lost round is never reported. After a deadline the read is retried under a new context, and finally it fails.
 #[test]
-fn a_lost_round_is_asked_again_under_a_new_context() {
+fn a_lost_read_round_is_retried_under_a_new_context() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     let read = harness.read(1);
@@ -92,7 +91,7 @@ fn contexts_are_never_the_same_twice() {
     }
 }
 
-/// Raft §5: a leader that has not committed in its term would drop the round silently; it waits instead.
+/// Raft §5: raft-rs silently drops a round until the leader has committed an entry of its term, so the read waits.
 #[test]
 fn a_new_leader_reads_only_after_its_first_commit() {
     let mut harness = Harness::of(3);
@@ -101,7 +100,7 @@ fn a_new_leader_reads_only_after_its_first_commit() {
     harness.at(2).holds_syncs = true;
     harness.run();
     harness.cut.insert(1);
-    // It campaigns as soon as its vote is on disk; its first entry then is not.
+    // It campaigns as soon as its vote is on disk. Its first entry is not synced yet at that point.
     harness.sync(2);
     harness.run();
     let view = harness.view(2);
@@ -117,8 +116,8 @@ fn a_new_leader_reads_only_after_its_first_commit() {
     assert_eq!(harness.answer(read), Some(&Outcome::ReadAt(harness.view(2).commit)));
 }
 
-/// The leader drops the question as long as it has committed nothing of its term. Whoever asked then would wait for the
-/// round's deadline, at every change of leaders.
+/// The leader drops a read request until it has committed an entry of its term. A follower that asked earlier would
+/// wait for the round's deadline after every change of leader.
 #[test]
 fn a_follower_asks_a_new_leader_only_after_its_first_commit() {
     let mut harness = Harness::of(3);
@@ -144,7 +143,7 @@ fn with_leases() -> Harness {
     Harness::with(3, Settings { lease_drift: Some(Duration::from_millis(10)), ..Settings::default() })
 }
 
-/// P25: a lease is the start of an answered round + (election_tick − 1) ticks − drift, and no longer.
+/// P25: a lease ends exactly (election_tick − 1) ticks, minus the drift, after the start of an answered round.
 #[test]
 fn a_lease_ends_when_it_should() {
     let mut harness = with_leases();
@@ -160,7 +159,7 @@ fn a_lease_ends_when_it_should() {
     assert_eq!(lease(&harness, 540), None);
 }
 
-/// Raft §6: none for the rest of the term after a transfer.
+/// Raft §6: after starting a transfer, a leader has no lease for the rest of its term.
 #[test]
 fn a_transfer_forfeits_the_lease() {
     let mut harness = with_leases();

@@ -41,7 +41,7 @@ fn open(seed: ReplicaSeed) -> Result<Core, Damage> {
 }
 
 #[test]
-fn contradictions_are_damage_and_named() {
+fn a_contradictory_log_is_reported_as_damage() {
     let cases = [
         ("a gap", seed(log((4, 1), vec![entry(5, 1), entry(7, 1)], hard_state(1, 0, 5)), 4, 1), "follows"),
         ("a stale tail", seed(log((4, 1), vec![entry(5, 3), entry(6, 2)], hard_state(3, 0, 4)), 4, 1), "falls"),
@@ -61,9 +61,10 @@ fn contradictions_are_damage_and_named() {
     }
 }
 
-/// `applied` > `commit` would panic inside the library: the commit is raised to what is applied, never lowered.
+/// raft-rs panics if `applied` exceeds `commit`, so the commit index is raised to the applied index. It is never
+/// lowered.
 #[test]
-fn commit_is_the_greater_of_kept_and_applied() {
+fn commit_is_the_greater_of_the_stored_and_the_applied_index() {
     let entries = vec![entry(5, 1), entry(6, 1), entry(7, 1)];
     let core = open(seed(log((4, 1), entries.clone(), hard_state(1, 0, 4)), 6, 1)).expect("opens");
     assert_eq!(core.view(GROUP).expect("a view").commit, Index(6));
@@ -71,7 +72,8 @@ fn commit_is_the_greater_of_kept_and_applied() {
     assert_eq!(core.view(GROUP).expect("a view").commit, Index(7));
 }
 
-/// A crash between a snapshot's flip and the reset of the log: the log begins again at the state, the vote stays.
+/// After a crash between a snapshot's flip and the log reset, the log restarts at the state's index and the vote is
+/// kept.
 #[test]
 fn a_flip_without_its_reset_is_repaired() {
     let mut core = open(seed(log((4, 1), vec![entry(5, 1)], hard_state(6, 2, 5)), 90, 5)).expect("opens");
@@ -88,7 +90,7 @@ fn a_flip_without_its_reset_is_repaired() {
     assert_eq!(append.hard_state, Some(hard_state(6, 2, 90)));
 }
 
-/// The term that came with the snapshot was held back with the reset: it is taken from the state, without a vote.
+/// The snapshot's term was to be written together with the reset, so it is taken from the state, without a vote.
 #[test]
 fn a_repaired_log_is_never_in_an_older_term_than_its_state() {
     let mut core = open(seed(log((4, 1), vec![], hard_state(3, 2, 4)), 90, 5)).expect("opens");
@@ -101,9 +103,10 @@ fn a_repaired_log_is_never_in_an_older_term_than_its_state() {
     assert_eq!(hard_states.collect::<Vec<_>>(), [hard_state(5, 0, 90)]);
 }
 
-/// Founders begin at (1, 1) with the log cut there; an empty joiner can never replay its way to a membership.
+/// Founders start at index 1 and term 1, with the log truncated there. An empty joiner can therefore never learn the
+/// membership by replaying the log.
 #[test]
-fn founders_begin_behind_one_and_joiners_know_nobody() {
+fn founders_start_at_index_one_and_joiners_have_no_membership() {
     let harness = Harness::of(3);
     assert_eq!(harness.view(1).last, Index(1));
     let mut joiner = Harness::of(0);
@@ -115,7 +118,8 @@ fn founders_begin_behind_one_and_joiners_know_nobody() {
     assert_eq!(view.conf, Conf::default());
 }
 
-/// A kept commit covers a change of membership that is not applied yet: no campaign under the old membership.
+/// The stored commit index covers a membership change that is not applied yet, which prevents a campaign under the old
+/// membership.
 #[test]
 fn nobody_campaigns_over_a_committed_change_it_has_not_applied() {
     let mut harness = Harness::of(1);

@@ -29,7 +29,7 @@ fn a_log_shorter_than_it_acknowledged_is_damage() {
 }
 
 #[test]
-fn a_tail_that_was_cut_and_is_back_is_damage_and_never_applied() {
+fn a_restored_truncated_tail_is_damage_and_is_never_applied() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     harness.cut.insert(1);

@@ -9,7 +9,8 @@ fn small() -> Settings {
     Settings { window_bytes_max: 2_000, held_bytes_max: 40_000, promote_lag_max: 20, ..Settings::default() }
 }
 
-/// A group of three whose third misses so much that only a snapshot helps; stops when the leader streams it.
+/// Returns a group of three in which replica 3 lags so far that it needs a snapshot. It stops when the leader streams
+/// one.
 fn third_behind() -> (Harness, StagedSnapshot) {
     let mut harness = Harness::with(3, small());
     harness.elect(1);
@@ -46,10 +47,10 @@ fn flips(harness: &Harness, id: u64) -> usize {
     harness.stands[&id].effects.iter().filter(|effect| matches!(effect, Effect::Flip { .. })).count()
 }
 
-/// What a peer says and the snapshot built for it come in one turn: what it wished for is there. Asked for once more, nothing
-/// would be built, and nobody else would get one before the deadline.
+/// A peer's message that triggers a snapshot request arrives in the same turn as the built snapshot, which satisfies
+/// it. A second request would build nothing, and would block snapshots for all other peers until its deadline.
 #[test]
-fn a_wish_beside_its_snapshot_asks_for_no_other() {
+fn a_request_in_the_same_turn_as_its_snapshot_builds_no_second_one() {
     let mut harness = Harness::with(3, small());
     harness.elect(1);
     harness.cut.insert(3);
@@ -67,7 +68,7 @@ fn a_wish_beside_its_snapshot_asks_for_no_other() {
         builds(&mut harness) > 0
     });
     assert!(asked);
-    // Its next heartbeat, answered.
+    // Tick until replica 3 has answered the next heartbeat.
     while harness.at(3).outbox.is_empty() {
         harness.tick_alone(1);
         for (to, bytes) in std::mem::take(&mut harness.at(1).outbox) {
@@ -86,7 +87,8 @@ fn a_wish_beside_its_snapshot_asks_for_no_other() {
     assert_eq!(builds(&mut harness), 0);
 }
 
-/// Raft §3: purged by bytes, only below what is flushed; if the state is not flushed, a flush is asked for, once.
+/// Raft §3: the log is purged by size, and only up to the flushed index. If the state is not flushed, one flush is
+/// requested.
 #[test]
 fn the_log_is_purged_only_below_what_is_flushed() {
     let mut harness = Harness::with(1, small());
@@ -115,7 +117,8 @@ fn the_log_is_purged_only_below_what_is_flushed() {
     assert!(harness.at(1).disk.entries.first().is_none_or(|first| first.index.0 == start.0 + 1));
 }
 
-/// Raft §3: state first, log second: no write of the group leaves before the flip, and the reset is the first that does.
+/// Raft §3: the state is installed before the log is reset. The group writes nothing before the flip, and the reset is
+/// its first write.
 #[test]
 fn the_flip_comes_before_the_reset_and_holds_every_write() {
     let (mut harness, staged) = third_behind();
@@ -126,7 +129,7 @@ fn the_flip_comes_before_the_reset_and_holds_every_write() {
     assert_eq!(flips(&harness, 3), 1);
     assert!(harness.at(3).written.is_empty() && harness.at(3).outbox.is_empty());
     assert!(harness.view(3).installing);
-    // A heartbeat of a new term would be written at once; now it waits.
+    // A heartbeat with a new term would normally be written at once, but now it must wait.
     let beat = message(raft::eraftpb::MessageType::MsgHeartbeat, 1, 3, harness.view(1).term.0 + 1);
     harness.give(3, Input::Message { group: GROUP, to: ReplicaId(3), bytes: encode(&beat) });
     assert!(harness.at(3).written.is_empty() && harness.at(3).outbox.is_empty());
@@ -143,7 +146,8 @@ fn the_flip_comes_before_the_reset_and_holds_every_write() {
     assert_eq!(harness.view(3).applied, harness.view(3).commit);
 }
 
-/// Raft §3: between accepting a snapshot and standing on it any campaign panics: no tick, no time-out-now, no second one.
+/// Raft §3: a campaign between accepting a snapshot and installing it would panic. So ticks, `MsgTimeoutNow` and a
+/// second snapshot are ignored meanwhile.
 #[test]
 fn nothing_campaigns_while_a_snapshot_installs() {
     let (mut harness, staged) = third_behind();
@@ -190,9 +194,9 @@ fn discarded(harness: &Harness) -> Vec<u64> {
     harness.stands[&3].effects.iter().filter_map(generation).collect()
 }
 
-/// Raft §3: the library never leaves `Snapshot` by itself; our deadline does.
+/// Raft §3: raft-rs never leaves the peer state `Snapshot` by itself, so the core applies a deadline.
 #[test]
-fn a_lost_snapshot_is_given_up_by_deadline() {
+fn a_lost_snapshot_is_retried_after_its_deadline() {
     let (mut harness, _) = third_behind();
     let state =
         |harness: &Harness| harness.view(1).peers.iter().find(|peer| peer.replica.0 == 3).map(|peer| peer.state);
@@ -206,9 +210,10 @@ fn a_lost_snapshot_is_given_up_by_deadline() {
     assert!(again, "it is tried again");
 }
 
-/// An acknowledgement that is lost costs a heartbeat, not the deadline: what the peer has committed tells as much.
+/// A lost acknowledgement delays the peer by one heartbeat and not until the deadline, because its commit index carries
+/// the same information.
 #[test]
-fn a_lost_acknowledgement_of_a_snapshot_is_made_up_for_by_a_heartbeat() {
+fn a_heartbeat_replaces_a_lost_snapshot_acknowledgement() {
     let (mut harness, staged) = third_behind();
     let state =
         |harness: &Harness| harness.view(1).peers.iter().find(|peer| peer.replica.0 == 3).map(|peer| peer.state);
@@ -223,9 +228,9 @@ fn a_lost_acknowledgement_of_a_snapshot_is_made_up_for_by_a_heartbeat() {
     assert_eq!((state(&harness), harness.view(3).applied), (Some(PeerState::Replicate), harness.view(1).applied));
 }
 
-/// One that is delivered and never stood on (its node was killed between the two) is sent again soon.
+/// The snapshot was delivered, but its receiver was killed before installing it.
 #[test]
-fn a_delivered_snapshot_that_is_not_stood_on_is_sent_again_soon() {
+fn a_delivered_snapshot_that_is_not_installed_is_sent_again_soon() {
     let (mut harness, staged) = third_behind();
     harness.give(1, Input::SnapshotSent { group: GROUP, to: staged.replica, ok: true });
     harness.restart(3);
@@ -236,9 +241,9 @@ fn a_delivered_snapshot_that_is_not_stood_on_is_sent_again_soon() {
     assert!(again, "it is tried again");
 }
 
-/// The log from the snapshot on is held while it streams, however much is written.
+/// The log after a snapshot is retained while the snapshot is streamed, however much is written.
 #[test]
-fn a_stream_holds_the_log_behind_it() {
+fn the_log_after_a_snapshot_is_retained_while_it_streams() {
     let (mut harness, _) = third_behind();
     let held = harness.at(1).disk.start.index;
     for _ in 0..60 {
@@ -251,9 +256,10 @@ fn a_stream_holds_the_log_behind_it() {
     assert!(harness.view(1).log_bytes > 2_000, "more than the window, for the stream's sake");
 }
 
-/// What broke off is gone on with: the same snapshot, and the log behind it, however much is written meanwhile.
+/// An interrupted stream resumes with the same snapshot, and the log after it is retained however much is written
+/// meanwhile.
 #[test]
-fn a_stream_that_broke_off_goes_on_with_the_same_snapshot() {
+fn an_interrupted_stream_resumes_with_the_same_snapshot() {
     let (mut harness, staged) = third_behind();
     harness.give(1, Input::SnapshotSent { group: GROUP, to: staged.replica, ok: false });
     let mut again = Vec::new();
@@ -269,9 +275,10 @@ fn a_stream_that_broke_off_goes_on_with_the_same_snapshot() {
     assert_eq!(again, [SnapshotId(7)]);
 }
 
-/// The log is held on until who got a snapshot has what came behind it: else it needed another, and then another.
+/// The log is retained until the snapshot's receiver has the entries after it. Otherwise it would need one snapshot
+/// after another.
 #[test]
-fn the_log_is_held_until_who_got_a_snapshot_has_caught_up() {
+fn the_log_is_retained_until_a_snapshots_receiver_has_caught_up() {
     let (mut harness, staged) = third_behind();
     let (index, generation) = (harness.at(1).state.applied, staged.generation);
     let write = |harness: &mut Harness| {
@@ -308,7 +315,7 @@ fn the_log_is_held_until_who_got_a_snapshot_has_caught_up() {
 
 /// A stream that is slower than the writes raises the pressure, and finally starts over (Raft §3).
 #[test]
-fn what_is_held_has_a_limit_and_presses_on_the_way_there() {
+fn the_retained_log_is_limited_and_pressure_rises_as_it_grows() {
     let (mut harness, _) = third_behind();
     let limit = harness.settings.held_bytes_max;
     let mut seen = vec![harness.view(1).pressure];
@@ -326,9 +333,9 @@ fn what_is_held_has_a_limit_and_presses_on_the_way_there() {
     assert_eq!(harness.view(1).pressure, 8, "and goes on pressing, for the next one");
 }
 
-/// A place in line is no silence: it is asked for once.
+/// Waiting in the receiver's queue counts as progress, so the snapshot is requested only once.
 #[test]
-fn what_waits_in_line_is_asked_for_once_while_it_is_alive() {
+fn a_queued_snapshot_is_requested_once_while_it_reports_progress() {
     let mut harness = Harness::with(3, small());
     harness.elect(1);
     harness.cut.insert(3);

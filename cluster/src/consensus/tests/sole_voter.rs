@@ -16,7 +16,8 @@ fn a_sole_voter_leads_at_once() {
     assert!(matches!(harness.answer(ticket), Some(Outcome::Committed(_))));
 }
 
-/// The leak of 1 → 2: it wins, and the same ready offers messages and the unsynced vote. They wait for the vote.
+/// This guards a group that grows from one to two. The sole voter wins, and the same `Ready` holds both its messages
+/// and its unsynced vote. The messages must wait for the vote.
 #[test]
 fn a_sole_voter_is_silent_until_its_vote_is_durable() {
     let mut harness = Harness::of(1);
@@ -44,11 +45,11 @@ fn a_sole_voter_does_not_tick_over_an_unsynced_tail() {
     harness.elect(1);
     harness.at(2).holds_syncs = true;
     harness.change(1, Change::Remove(ReplicaId(1)));
-    // The empty entry that goes ahead of it.
+    // Commit the empty entry that precedes the removal.
     harness.run();
     harness.sync(2);
     harness.run();
-    // The removal is on 2's disk; what follows it is not.
+    // The removal is now on replica 2's disk, but later entries are not.
     harness.sync(2);
     harness.propose(1, "tail");
     harness.run();
@@ -61,7 +62,7 @@ fn a_sole_voter_does_not_tick_over_an_unsynced_tail() {
     assert_eq!(harness.view(2).role, Role::Leader);
 }
 
-/// A sole *leader* ticks on under load: its learners live on its heartbeats.
+/// A sole *leader* keeps ticking under load, because its learners depend on its heartbeats.
 #[test]
 fn a_sole_leader_ticks_while_it_writes() {
     let mut harness = Harness::of(1);

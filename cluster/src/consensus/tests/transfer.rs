@@ -9,7 +9,7 @@ fn hand_over(harness: &mut Harness, from: u64, to: u64) {
 }
 
 #[test]
-fn who_just_started_votes_for_the_heir() {
+fn a_just_started_replica_votes_for_the_transfer_target() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     harness.restart(3);
@@ -17,7 +17,7 @@ fn who_just_started_votes_for_the_heir() {
     hand_over(&mut harness, 1, 2);
     harness.at(2).holds_syncs = true;
     harness.run();
-    // Only the one that just started is left to vote.
+    // Only the replica that has just started is left to vote.
     harness.cut.insert(1);
     harness.at(2).holds_syncs = false;
     harness.run();
@@ -25,7 +25,7 @@ fn who_just_started_votes_for_the_heir() {
 }
 
 #[test]
-fn a_lost_word_is_said_again_and_begins_nothing_anew() {
+fn a_lost_transfer_message_is_resent_without_restarting_the_timeout() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     hand_over(&mut harness, 1, 2);
@@ -33,7 +33,7 @@ fn a_lost_word_is_said_again_and_begins_nothing_anew() {
     harness.tick_alone(1);
     harness.run();
     assert_eq!(harness.view(2).role, Role::Leader);
-    // One that nobody ever takes up ends all the same.
+    // A transfer that is never accepted still times out, however often it is repeated.
     harness.cut.insert(3);
     for _ in 0..harness.settings.election_ticks {
         hand_over(&mut harness, 2, 3);

@@ -37,7 +37,7 @@ fn beat(detector: &mut FailureDetector, ids: &[InstanceId], from: u64, ticks: u6
     }
 }
 
-/// So many ticks in which chitchat knows them and nothing is heard.
+/// Runs some ticks in which chitchat knows these instances but their heartbeats do not increase.
 fn silence(detector: &mut FailureDetector, ids: &[InstanceId], at: u64, ticks: u32) {
     for _ in 0..ticks {
         detector.poll(TICK, ids.iter().map(|id| heard(*id, at)));
@@ -52,11 +52,11 @@ fn verdicts(detector: &FailureDetector) -> Vec<(u64, u64, Liveness)> {
 const SUSPECT: u32 = (TUNING.suspect.as_millis() / TUNING.tick.as_millis()) as u32;
 
 #[test]
-fn who_was_never_heard_is_neither_alive_nor_dead() {
+fn a_node_without_fresh_heartbeats_is_neither_alive_nor_dead() {
     let (mut detector, stale) = (update_liveness(), id(2, 1, 0));
     silence(&mut detector, &[stale], 400, 10 * SUSPECT);
     assert_eq!(verdicts(&detector), []);
-    // One rise, long after: another node brought old news.
+    // A single increase much later only means that another node relayed old information.
     silence(&mut detector, &[stale], 401, 10 * SUSPECT);
     assert_eq!(verdicts(&detector), []);
     beat(&mut detector, &[stale], 402, 2);
@@ -64,7 +64,7 @@ fn who_was_never_heard_is_neither_alive_nor_dead() {
 }
 
 #[test]
-fn silence_makes_dead_and_two_heartbeats_make_alive() {
+fn a_silent_node_is_dead_and_two_heartbeats_revive_it() {
     let (mut detector, peer) = (update_liveness(), id(2, 1, 0));
     beat(&mut detector, &[peer], 1, 20);
     silence(&mut detector, &[peer], 20, SUSPECT);
@@ -79,11 +79,11 @@ fn silence_makes_dead_and_two_heartbeats_make_alive() {
 }
 
 #[test]
-fn a_late_look_blames_nobody() {
+fn a_late_poll_declares_no_peer_dead() {
     let (mut detector, peer) = (update_liveness(), id(2, 1, 0));
     beat(&mut detector, &[peer], 1, 20);
     silence(&mut detector, &[peer], 20, SUSPECT);
-    // This process was stopped for a minute, just before it would have called the peer dead.
+    // This process was suspended for a minute, just before it would have declared the peer dead.
     assert!(detector.poll(Duration::from_secs(60), [heard(peer, 20)]));
     silence(&mut detector, &[peer], 20, SUSPECT / 2);
     assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)], "half its time anew");
@@ -92,7 +92,7 @@ fn a_late_look_blames_nobody() {
 }
 
 #[test]
-fn on_a_starving_node_nobody_dies() {
+fn a_node_starved_of_cpu_declares_no_peer_dead() {
     let (mut detector, peer) = (update_liveness(), id(2, 1, 0));
     beat(&mut detector, &[peer], 1, 20);
     for _ in 0..100 {
@@ -102,7 +102,7 @@ fn on_a_starving_node_nobody_dies() {
 }
 
 #[test]
-fn the_dead_are_forgotten_in_their_time() {
+fn dead_nodes_are_forgotten_after_a_timeout() {
     let (mut detector, peer) = (update_liveness(), id(2, 1, 0));
     beat(&mut detector, &[peer], 1, 20);
     let minutes = |detector: &mut FailureDetector, minutes: u32| silence(detector, &[], 0, minutes * 600);
@@ -113,14 +113,14 @@ fn the_dead_are_forgotten_in_their_time() {
 }
 
 #[test]
-fn a_later_life_stands_for_the_node_once_it_was_heard() {
+fn a_newer_incarnation_replaces_the_older_once_it_sends_heartbeats() {
     let (mut detector, old, new) = (update_liveness(), id(2, 1, 0), id(2, 2, 0));
     beat(&mut detector, &[old], 1, 20);
     detector.poll(TICK, [heard(old, 20), heard(new, 1)]);
     assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)]);
     detector.poll(TICK, [heard(old, 20), heard(new, 2)]);
     assert_eq!(verdicts(&detector), [(2, 2, Liveness::Alive)]);
-    // Even if only the older one is left, as a copy of a data folder would be.
+    // The newer incarnation counts even if only the older one still runs, as a copy of a data directory would.
     for tick in 0..2 * u64::from(SUSPECT) {
         detector.poll(TICK, [heard(old, 21 + tick), heard(new, 2)]);
     }
@@ -128,7 +128,7 @@ fn a_later_life_stands_for_the_node_once_it_was_heard() {
 }
 
 #[test]
-fn of_copies_a_living_one_stands_for_the_node() {
+fn among_duplicates_a_live_one_represents_the_node() {
     let (mut detector, first, second) = (update_liveness(), id(2, 1, 0), id(2, 1, 1));
     beat(&mut detector, &[first, second], 1, 20);
     assert_eq!(detector.others().len(), 1);
@@ -141,7 +141,7 @@ fn of_copies_a_living_one_stands_for_the_node() {
 }
 
 #[test]
-fn a_good_bye_is_final_for_that_life() {
+fn a_goodbye_is_final_for_that_incarnation() {
     let (mut detector, old, new) = (update_liveness(), id(2, 1, 0), id(2, 2, 0));
     beat(&mut detector, &[old], 1, 20);
     detector.left(NodeId(2), Incarnation(1));
@@ -154,7 +154,7 @@ fn a_good_bye_is_final_for_that_life() {
 }
 
 #[test]
-fn a_twin_is_told_of_and_not_seen_as_another() {
+fn a_duplicate_of_this_node_is_reported_and_not_listed_as_a_peer() {
     let mut detector = update_liveness();
     let (earlier, copy, later) = (id(1, 4, 1), id(1, 5, 1), id(1, 6, 2));
     beat(&mut detector, &[earlier], 1, 5);
@@ -168,7 +168,7 @@ fn a_twin_is_told_of_and_not_seen_as_another() {
 }
 
 #[test]
-fn a_hundred_lives_of_a_node_leave_no_more_than_chitchat_holds() {
+fn a_hundred_incarnations_leave_no_more_entries_than_chitchat_holds() {
     let mut detector = update_liveness();
     for life in 1..=100 {
         // chitchat keeps the previous incarnation until it has been silent for a while.

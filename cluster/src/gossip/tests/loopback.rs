@@ -9,10 +9,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 use wire::ids::{ClusterId, GroupId, Incarnation, NodeId};
 
-/// For what takes a moment; far beyond what it takes.
+/// A generous timeout for things that take only a moment.
 const SOON: Duration = Duration::from_secs(60);
 
-/// Ten times as quick as in earnest, for tests of what happens in the end.
+/// Timings ten times faster than in production, for tests of eventual behaviour.
 const QUICK: Tuning = Tuning {
     round: Duration::from_millis(20),
     tick: Duration::from_millis(10),
@@ -23,14 +23,14 @@ const QUICK: Tuning = Tuning {
     resolve: Duration::from_millis(50),
 };
 
-/// As above, but nobody is ever dead for being silent.
+/// Like `QUICK`, but a silent node is never declared dead.
 const PATIENT: Tuning = Tuning { suspect: Duration::from_secs(3600), ..QUICK };
 
 fn until(what: &str, mut is: impl FnMut() -> bool) {
     let deadline = Instant::now() + SOON;
     while !is() {
         assert!(Instant::now() < deadline, "after {SOON:?} there was still no: {what}");
-        // tidy: sleep because what other threads see comes without an event; the loop has a deadline
+        // tidy: sleep because other threads signal no event when their view changes; the loop has a deadline
         thread::sleep(Duration::from_millis(5));
     }
 }
@@ -88,7 +88,7 @@ fn all_see(gossips: &[&Gossip], lives: &[(u64, u64)]) {
 }
 
 #[test]
-fn nodes_find_each_other_through_one_seed_and_tell_of_themselves() {
+fn nodes_find_each_other_through_one_seed_and_share_their_state() {
     let one = start(options(1, 1, &[]), TUNING);
     let two = start(options(2, 7, &[&one]), TUNING);
     let three = start(options(3, 1, &[&one]), TUNING);
@@ -122,7 +122,7 @@ fn the_leaders_are_those_that_live_nodes_claim() {
 }
 
 #[test]
-fn a_killed_node_is_seen_dead_and_its_next_life_alive() {
+fn a_killed_node_is_seen_dead_and_its_next_incarnation_alive() {
     let one = start(options(1, 1, &[]), QUICK);
     let two = start(options(2, 1, &[&one]), QUICK);
     let three = start(options(3, 1, &[&one]), QUICK);
@@ -145,7 +145,7 @@ fn a_stop_is_seen_without_waiting_for_silence() {
 }
 
 #[test]
-fn strangers_are_counted_by_kind_and_never_answered() {
+fn unauthenticated_datagrams_are_counted_by_reason_and_never_answered() {
     let one = start(options(1, 1, &[]), QUICK);
     let wrong_secret = start(Options { keyring: keyring(2), ..options(2, 1, &[&one]) }, QUICK);
     let wrong_cluster = start(Options { cluster: ClusterId([6; 16]), ..options(3, 1, &[&one]) }, QUICK);
@@ -169,8 +169,8 @@ fn strangers_are_counted_by_kind_and_never_answered() {
 }
 
 #[test]
-fn what_a_wire_tapper_plays_back_changes_nothing() {
-    // All that two says goes to the tapper, who keeps it until two is gone.
+fn replayed_datagrams_change_nothing() {
+    // Everything that node two sends goes to an eavesdropper, which keeps it until node two is gone.
     let one = start(options(1, 1, &[]), QUICK);
     let tap = UdpSocket::bind("127.0.0.1:0").unwrap();
     let via_tap: Seeds = seeds(&[tap.local_addr().unwrap()]);
@@ -184,7 +184,7 @@ fn what_a_wire_tapper_plays_back_changes_nothing() {
     for datagram in record.iter().chain(&record) {
         tap.send_to(datagram, one.address()).unwrap();
     }
-    // Each is answered with a hello, to the tapper; none is taken.
+    // Each replayed datagram is answered with a hello to the eavesdropper, and none is accepted.
     let count = 2 * record.len() as u64;
     until("hellos", || one.counters().introduced - before.introduced == count);
     assert_eq!(one.counters().received, before.received);
@@ -192,7 +192,7 @@ fn what_a_wire_tapper_plays_back_changes_nothing() {
 }
 
 #[test]
-fn seeds_are_asked_again_and_unreachable_ones_end_nothing() {
+fn seeds_are_looked_up_again_and_unreachable_ones_are_not_fatal() {
     let one = start(options(1, 1, &[]), QUICK);
     let names = Arc::new(Mutex::new(vec!["nowhere.invalid:1".to_string(), "255.255.255.255:9".to_string()]));
     let asked = names.clone();
@@ -232,7 +232,7 @@ fn a_hundred_restarts_leave_two_entries() {
 }
 
 #[test]
-fn of_two_lives_at_once_the_later_is_seen_and_the_earlier_is_told() {
+fn of_two_running_incarnations_the_newer_counts_and_the_older_is_notified() {
     let one = start(options(1, 1, &[]), QUICK);
     let earlier = start(options(2, 4, &[&one]), QUICK);
     all_see(&[&one, &earlier], &[(1, 1), (2, 4)]);
@@ -245,7 +245,7 @@ fn of_two_lives_at_once_the_later_is_seen_and_the_earlier_is_told() {
 }
 
 #[test]
-fn copies_of_a_data_folder_tell_each_other() {
+fn copies_of_a_data_directory_detect_each_other() {
     let one = start(options(1, 1, &[]), QUICK);
     let first = start(options(2, 5, &[&one]), QUICK);
     let second = start(options(2, 5, &[&one]), QUICK);
@@ -283,7 +283,7 @@ fn the_secret_is_changed_without_a_restart() {
 }
 
 #[test]
-fn each_wrong_option_is_named() {
+fn each_invalid_option_has_its_own_error() {
     let one = start(options(1, 1, &[]), QUICK);
     let refused = |options: Options| Gossip::start(options).err().unwrap();
     let taken = refused(Options { bind: one.address(), ..options(2, 1, &[]) });
@@ -311,9 +311,9 @@ fn an_advertised_port_of_0_is_the_bound_one() {
     all_see(&[&one, &two], &[(1, 1), (2, 1)]);
 }
 
-/// The requirement is a time: ten seconds. What is tested is that nobody dies in it.
+/// The requirement names a duration of ten seconds. The test checks that no node is declared dead during it.
 #[test]
-fn ten_seconds_without_a_free_core_kill_nobody() {
+fn no_node_is_declared_dead_in_ten_seconds_of_cpu_overload() {
     let one = start(options(1, 1, &[]), TUNING);
     let two = start(options(2, 1, &[&one]), TUNING);
     let three = start(options(3, 1, &[&one]), TUNING);

@@ -41,7 +41,7 @@ fn message(text: &str) -> Result<Incoming, DropReason> {
     Ok(Incoming::Gossip(text.as_bytes().to_vec()))
 }
 
-/// The answer in it, which must be one.
+/// Returns the response in `incoming`, and panics if there is none.
 fn answer(incoming: Result<Incoming, DropReason>) -> (SocketAddr, Vec<u8>) {
     match incoming {
         Ok(Incoming::Introduce(to, datagram) | Incoming::Resend(to, datagram)) => (to, datagram),
@@ -49,7 +49,7 @@ fn answer(incoming: Result<Incoming, DropReason>) -> (SocketAddr, Vec<u8>) {
     }
 }
 
-/// `a`, node 1, says something to `b`, node 2, until it is taken: what `b` heard in the end.
+/// Sends a message from `a` (node 1) to `b` (node 2) through the handshake, and returns the datagram that `b` accepted.
 fn meet(a: &mut Session, b: &mut Session) -> Vec<u8> {
     let first = say(a, 2, "hello?");
     let (_, hello) = answer(observe(b, 1, &first));
@@ -60,7 +60,7 @@ fn meet(a: &mut Session, b: &mut Session) -> Vec<u8> {
 }
 
 #[test]
-fn a_first_word_is_taken_after_a_hello_and_the_next_at_once() {
+fn only_the_first_message_needs_a_hello() {
     let (mut a, mut b) = (life(1, 1), life(2, 1));
     meet(&mut a, &mut b);
     let second = say(&mut a, 2, "two");
@@ -81,7 +81,7 @@ fn a_hello_is_smaller_than_what_it_answers_and_is_itself_never_answered() {
 }
 
 #[test]
-fn what_was_taken_is_a_replay_and_so_is_all_that_is_far_older() {
+fn a_repeated_or_very_old_datagram_counts_as_a_replay() {
     let (mut a, mut b) = (life(1, 1), life(2, 1));
     let met = meet(&mut a, &mut b);
     assert_eq!(observe(&mut b, 1, &met), Err(DropReason::Replayed));
@@ -104,7 +104,7 @@ fn what_was_taken_is_a_replay_and_so_is_all_that_is_far_older() {
 }
 
 #[test]
-fn a_record_means_nothing_to_a_later_life_of_the_receiver_or_to_another_node() {
+fn a_recorded_datagram_is_not_accepted_by_a_later_incarnation_or_another_node() {
     let (mut a, mut b) = (life(1, 1), life(2, 1));
     let met = meet(&mut a, &mut b);
     let mut records = vec![met];
@@ -119,7 +119,7 @@ fn a_record_means_nothing_to_a_later_life_of_the_receiver_or_to_another_node() {
 }
 
 #[test]
-fn a_later_life_starts_afresh_and_ends_the_one_before() {
+fn a_newer_incarnation_supersedes_the_older_ones_session() {
     let (mut old, mut b) = (life(1, 4), life(2, 1));
     meet(&mut old, &mut b);
     let left_over = say(&mut old, 2, "left over");
@@ -130,7 +130,7 @@ fn a_later_life_starts_afresh_and_ends_the_one_before() {
 }
 
 #[test]
-fn copies_of_one_life_are_heard_up_to_a_number_and_none_is_forgotten_for_another() {
+fn duplicates_of_an_incarnation_are_limited_and_none_is_evicted() {
     let mut b = life(2, 1);
     let taken: Vec<_> = (0..4).map(|n| meet(&mut copy(1, 1, n), &mut b)).collect();
     let mut fifth = copy(1, 1, 4);
@@ -143,7 +143,7 @@ fn copies_of_one_life_are_heard_up_to_a_number_and_none_is_forgotten_for_another
 }
 
 #[test]
-fn each_stranger_is_told_apart_and_none_is_answered() {
+fn each_foreign_datagram_has_its_own_drop_reason_and_gets_no_answer() {
     let mut b = life(2, 1);
     let me = |cluster, key| {
         let identity = Identity { cluster, node: NodeId(1), incarnation: Incarnation(1), token: 9 };
@@ -161,7 +161,7 @@ fn each_stranger_is_told_apart_and_none_is_answered() {
 }
 
 #[test]
-fn no_byte_can_be_changed() {
+fn a_datagram_with_any_changed_byte_is_rejected() {
     let (mut a, mut b) = (life(1, 1), life(2, 1));
     meet(&mut a, &mut b);
     let sound = say(&mut a, 2, "sound");
@@ -174,14 +174,14 @@ fn no_byte_can_be_changed() {
 }
 
 #[test]
-fn ones_own_words_are_known() {
+fn a_node_recognises_its_own_datagrams() {
     let mut a = life(1, 1);
     let said = say(&mut a, 1, "echo");
     assert_eq!(observe(&mut a, 1, &said), Ok(Incoming::Own));
 }
 
 #[test]
-fn what_does_not_fit_is_refused_and_what_just_fits_is_whole() {
+fn the_largest_payload_arrives_and_a_larger_one_is_rejected() {
     let (mut a, mut b) = (life(1, 1), life(2, 1));
     meet(&mut a, &mut b);
     let most = a.gossip(address(2), vec![7; PAYLOAD_BYTES_MAX]).unwrap();
@@ -191,7 +191,7 @@ fn what_does_not_fit_is_refused_and_what_just_fits_is_whole() {
 }
 
 #[test]
-fn keys_change_under_way() {
+fn keys_can_change_during_a_session() {
     let current = Arc::new(Mutex::new(vec![(1, [1; 32])]));
     let shared = current.clone();
     let identity = |node| Identity { cluster: CLUSTER, node: NodeId(node), incarnation: Incarnation(1), token: node };
@@ -209,9 +209,9 @@ fn keys_change_under_way() {
 }
 
 #[test]
-fn an_answer_from_another_address_than_was_asked_is_understood() {
+fn an_answer_from_a_different_address_is_accepted() {
     let (mut a, mut b) = (life(1, 1), life(2, 1));
-    // b is asked at address 2 and answers from address 9: two ways lead to it.
+    // b has two addresses. It is contacted at address 2 and answers from address 9.
     let first = say(&mut a, 2, "hello?");
     let (_, hello) = answer(observe(&mut b, 1, &first));
     let (to, again) = answer(observe(&mut a, 9, &hello));
@@ -222,7 +222,7 @@ fn an_answer_from_another_address_than_was_asked_is_understood() {
 }
 
 #[test]
-fn a_good_bye_is_for_those_who_know_us_and_cannot_be_played_back() {
+fn a_goodbye_goes_only_to_known_peers_and_cannot_be_replayed() {
     let (mut a, mut b) = (life(1, 1), life(2, 1));
     assert_eq!(a.byes(), []);
     meet(&mut a, &mut b);

@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::net::TcpStream;
 
-/// Says hello as the node that was dialled.
+/// Returns the hello with which the dialled node answers.
 pub fn greeting(me: Me) -> impl FnOnce(ConnectionClass) -> Hello {
     move |class| Hello {
         formats: me.formats,
@@ -27,7 +27,7 @@ pub async fn greet(tcp: TcpStream, me: Me) -> Link {
     link
 }
 
-/// Dials as a node that then says what it likes.
+/// Completes the handshake as the dialling node, and returns the link so that the test can send any frame.
 async fn dialled(stream: DuplexStream, class: ConnectionClass) -> Link {
     let mut link = Link::new(Box::new(stream));
     hello::dialled(&mut link, &greeting(me(2, 1))(class), |_| Ok(())).await.unwrap();
@@ -48,7 +48,7 @@ async fn alone(limits: Limits) -> Node {
 }
 
 #[tokio::test]
-async fn noise_is_named_and_ended() {
+async fn garbage_is_rejected_with_a_reason() {
     let node = alone(Limits::default()).await;
     for noise in
         [&b"GET / HTTP/1.1\r\n\r\n"[..], &[16, 0, 0, 0, 2, 5, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0], &[0; 64]]
@@ -62,7 +62,7 @@ async fn noise_is_named_and_ended() {
 }
 
 #[tokio::test]
-async fn who_says_nothing_or_half_a_hello_is_not_waited_for() {
+async fn a_missing_or_partial_hello_times_out() {
     let node = alone(Limits { hello_within: Duration::from_millis(50), ..Limits::default() }).await;
     for half in [&[][..], &[65, 0, 0, 0, 2, 1]] {
         let (mut far, near) = duplex(1 << 16);
@@ -76,7 +76,7 @@ async fn who_says_nothing_or_half_a_hello_is_not_waited_for() {
 }
 
 #[tokio::test]
-async fn what_has_no_place_on_a_lane_ends_it() {
+async fn a_frame_of_the_wrong_class_closes_the_connection() {
     let node = alone(Limits::default()).await;
     for (class, kind) in [
         (ConnectionClass::Calls, Kind::Chunk),
@@ -88,7 +88,7 @@ async fn what_has_no_place_on_a_lane_ends_it() {
             let mut link = dialled(far, class).await;
             link.put(&Frame::new(kind, 1, "x"));
             link.flush().await.unwrap();
-            // Until the other side has closed.
+            // Read until the other side has closed.
             while link.receive().await.is_ok() {}
         };
         let both = async { tokio::join!(node.network.serve(near, anywhere()), stranger) };
@@ -98,7 +98,7 @@ async fn what_has_no_place_on_a_lane_ends_it() {
 }
 
 #[tokio::test]
-async fn one_id_is_one_call() {
+async fn a_duplicate_call_id_closes_the_connection() {
     let node = alone(Limits::default()).await;
     let (far, near) = duplex(1 << 16);
     let stranger = async {
@@ -118,7 +118,7 @@ proptest! {
 
     /// Sends random bytes and frames with random fields after a valid hello, on every class of connection.
     #[test]
-    fn whatever_a_peer_sends_the_node_serves_on(
+    fn the_node_keeps_serving_whatever_a_peer_sends(
         class in 0..4_usize,
         noise in prop::collection::vec(any::<u8>(), 0..200),
         frames in prop::collection::vec((1..=14_u8, any::<u8>(), 0..4_u64, any::<u32>(), 0..50_usize), 0..12),
@@ -142,7 +142,7 @@ proptest! {
             };
             let both = async { tokio::join!(node.network.serve(near, anywhere()), stranger) };
             timeout(PATIENCE, both).await.expect("it ends").0.unwrap();
-            // And it still serves.
+            // The node must still serve calls.
             let (far, near) = duplex(1 << 16);
             let asking = async {
                 let mut link = dialled(far, ConnectionClass::OneShot).await;

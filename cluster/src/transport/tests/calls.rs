@@ -13,7 +13,7 @@ fn refused(answer: Result<Bytes, CallError>) -> wire::Error {
 }
 
 #[tokio::test]
-async fn many_at_a_time_over_one_connection_each_get_their_own_answer() {
+async fn concurrent_calls_on_one_connection_each_get_their_own_reply() {
     let (_town, one, two) = pair().await;
     let bodies: Vec<Bytes> = (0..1000_u32).map(|n| n.to_string().into()).collect();
     let answers = join_all(bodies.iter().map(|body| one.call(two.id, ECHO, body.clone()))).await;
@@ -33,7 +33,7 @@ async fn a_slow_call_holds_up_no_other() {
 }
 
 #[tokio::test]
-async fn an_error_of_the_other_side_arrives_whole() {
+async fn a_remote_error_arrives_unchanged() {
     let (_town, one, two) = pair().await;
     let error = refused(one.call(two.id, REFUSE, "").await);
     assert_eq!(error, NO.because("never").at("test.call"));
@@ -43,7 +43,7 @@ async fn an_error_of_the_other_side_arrives_whole() {
 }
 
 #[tokio::test]
-async fn whoever_gives_up_is_worked_for_no_longer() {
+async fn an_abandoned_call_is_cancelled_on_the_receiver() {
     let (_town, one, mut two) = pair().await;
     {
         let mut call = std::pin::pin!(one.call(two.id, HANG, ""));
@@ -53,14 +53,14 @@ async fn whoever_gives_up_is_worked_for_no_longer() {
     assert_eq!(two.event().await, Event::Dropped);
     let deadline = Instant::now() + Duration::from_secs(2);
     let answer = one.network.call(two.id, HANG, Bytes::new(), deadline).await;
-    // Both clocks run out together; either side may say so first.
+    // Both deadlines expire together, and either side may report that first.
     let late = matches!(&answer, Err(CallError::Refused(error)) if error.is(&reasons::DEADLINE));
     assert!(late || answer == Err(CallError::TimedOut), "{answer:?}");
     assert_eq!([two.event().await, two.event().await], [Event::Called(NodeId(1), HANG), Event::Dropped]);
 }
 
 #[tokio::test]
-async fn what_is_late_already_or_too_long_or_leads_nowhere_is_not_sent() {
+async fn an_expired_oversized_or_unroutable_call_is_not_sent() {
     let (testbed, one, two) = pair().await;
     let not_sent = |answer| matches!(answer, Err(CallError::NotSent(_)));
     assert!(not_sent(one.network.call(two.id, ECHO, Bytes::new(), Instant::now()).await));
@@ -82,7 +82,7 @@ async fn the_longest_body_fits_both_ways_and_a_longer_answer_is_an_error() {
 }
 
 #[tokio::test]
-async fn a_connection_that_ends_leaves_nobody_waiting() {
+async fn a_lost_connection_fails_all_pending_calls() {
     let (_town, one, mut two) = pair().await;
     let calls = join_all((0..20).map(|_| one.call(two.id, HANG, "")));
     let mut calls = std::pin::pin!(calls);
@@ -96,7 +96,7 @@ async fn a_connection_that_ends_leaves_nobody_waiting() {
 }
 
 #[tokio::test]
-async fn more_than_there_is_room_for_are_refused_at_once() {
+async fn calls_over_the_count_limit_are_rejected_at_once() {
     let testbed = TestCluster::default();
     let small = |calls| Limits { calls, ..Limits::default() };
     let one = Node::start(&testbed, me(1, 1), small(3)).await;
@@ -107,7 +107,7 @@ async fn more_than_there_is_room_for_are_refused_at_once() {
     }
     let error = refused(one.call(two.id, ECHO, "").await);
     assert!(error.is(&reasons::OVERLOADED) && error.outcome == Outcome::NotRun, "{error:?}");
-    // The third got through here and is refused there.
+    // The third call passed the sender's limit and is rejected by the receiver.
     let error = refused(waiting.pop().unwrap().await);
     assert!(error.is(&reasons::OVERLOADED), "{error:?}");
     assert_eq!((one.network.counters().calls_overloaded, two.network.counters().calls_refused), (2, 1));
@@ -119,7 +119,7 @@ async fn more_than_there_is_room_for_are_refused_at_once() {
 }
 
 #[tokio::test]
-async fn so_are_more_bytes() {
+async fn calls_over_the_byte_limit_are_rejected_at_once() {
     let testbed = TestCluster::default();
     let one = Node::start(&testbed, me(1, 1), Limits { call_bytes: 1000, ..Limits::default() }).await;
     let mut two = Node::start(&testbed, me(2, 1), Limits::default()).await;
@@ -134,14 +134,14 @@ async fn so_are_more_bytes() {
 }
 
 #[tokio::test]
-async fn who_stops_answers_what_it_has_and_is_asked_nothing_more() {
+async fn a_draining_node_finishes_its_calls_and_receives_no_new_ones() {
     let (_town, one, mut two) = pair().await;
     let mut slow = std::pin::pin!(one.call(two.id, GATE, "slow"));
     assert!(futures::poll!(slow.as_mut()).is_pending());
     assert_eq!(two.event().await, Event::Called(NodeId(1), GATE));
     let network = two.network.clone();
     let drained = tokio::spawn(async move { network.drain(Duration::from_secs(20)).await });
-    // Its word is on its way; from then on nothing new is sent, so that nothing can be lost.
+    // The drain notice is in transit. Once it arrives no new call is sent, so none can be lost.
     while let Ok(answer) = one.call(two.id, ECHO, "new").await {
         assert_eq!(answer, "new");
     }

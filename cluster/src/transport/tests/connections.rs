@@ -6,7 +6,7 @@ fn raft(from: u64, frame: impl Into<Bytes>) -> Event {
     Event::Raft(NodeId(from), frame.into())
 }
 
-/// Both ways open.
+/// Connects the two nodes in both directions.
 async fn meet(one: &Node, two: &Node) {
     one.network.set_peers(vec![one.id, two.id]);
     two.network.set_peers(vec![one.id, two.id]);
@@ -36,7 +36,8 @@ async fn frames_arrive_in_order_both_ways() {
     }
 }
 
-/// More than the sockets hold while the receiver stands still: written at once, in part, and queued.
+/// Sends more than the sockets can buffer while the receiver is stalled, so that frames are written directly, written
+/// in part and queued.
 #[tokio::test]
 async fn frames_stay_in_order_when_the_connection_fills_up() {
     let testbed = TestCluster::default();
@@ -54,7 +55,7 @@ async fn frames_stay_in_order_when_the_connection_fills_up() {
 }
 
 #[tokio::test]
-async fn the_first_frame_to_a_node_opens_the_way() {
+async fn the_first_frame_to_a_node_opens_the_connection() {
     let (_town, one, mut two) = pair().await;
     one.network.raft(two.id, "hello".into());
     assert_eq!(two.event().await, raft(1, "hello"));
@@ -62,10 +63,10 @@ async fn the_first_frame_to_a_node_opens_the_way() {
 }
 
 #[tokio::test]
-async fn what_waits_is_bounded_and_the_newest_is_dropped() {
+async fn the_send_queue_is_bounded_and_drops_the_newest_frames() {
     let testbed = TestCluster::default();
     let one = Node::start(&testbed, me(1, 1), Limits { raft_queue_bytes: 1000, ..Limits::default() }).await;
-    // Somebody who takes the connection and says nothing: the dialling goes on, and what is sent waits for it.
+    // This peer accepts the connection but never answers, so the dial stays pending and frames queue up.
     let mute = TcpListener::bind("127.0.0.1:0").await.unwrap();
     testbed.set(2, mute.local_addr().unwrap());
     (0..15).for_each(|_| one.network.raft(NodeId(2), vec![0; 100].into()));
@@ -75,7 +76,7 @@ async fn what_waits_is_bounded_and_the_newest_is_dropped() {
     one.network.raft(NodeId(9), "to nobody".into());
     let counters = one.network.counters();
     assert_eq!((counters.raft_dropped_too_long, counters.raft_dropped_unreachable), (1, 1));
-    // Nobody at all: what waited is dropped with the try.
+    // Once nothing listens, the dial fails and the queued frames are dropped.
     drop(mute);
     until("dropped", || one.network.counters().raft_dropped_unreachable >= 11).await;
 }
@@ -96,7 +97,7 @@ async fn the_longest_frame_goes_through() {
 }
 
 #[tokio::test]
-async fn a_peer_that_comes_back_as_a_newer_life_is_found_again() {
+async fn a_restarted_peer_is_reconnected() {
     let (testbed, one, two) = pair().await;
     meet(&one, &two).await;
     assert_eq!(one.call(two.id, ECHO, "before").await.unwrap(), "before");
@@ -115,12 +116,12 @@ async fn a_peer_that_comes_back_as_a_newer_life_is_found_again() {
 }
 
 #[tokio::test]
-async fn a_newer_life_ends_what_its_older_one_left_open() {
+async fn a_newer_incarnation_cancels_the_calls_of_the_older_one() {
     let (testbed, mut one, two) = pair().await;
     let mut call = Box::pin(two.call(one.id, HANG, ""));
     assert!(futures::poll!(call.as_mut()).is_pending());
     assert_eq!(one.event().await, Event::Called(NodeId(2), HANG));
-    // The older one hangs, and its connections with it; the newer one says hello.
+    // The older incarnation hangs with its connections open, and the newer one connects.
     let newer = Node::start(&testbed, me(2, 2), Limits::default()).await;
     assert_eq!(newer.call(one.id, ECHO, "here").await.unwrap(), "here");
     // In either order, the older incarnation's call is cancelled.
@@ -130,7 +131,7 @@ async fn a_newer_life_ends_what_its_older_one_left_open() {
 }
 
 #[tokio::test]
-async fn a_node_that_left_is_let_go() {
+async fn a_removed_peer_is_disconnected() {
     let (_town, one, two) = pair().await;
     meet(&one, &two).await;
     let mut call = Box::pin(one.call(two.id, HANG, ""));
@@ -141,7 +142,7 @@ async fn a_node_that_left_is_let_go() {
 }
 
 #[tokio::test]
-async fn a_peer_that_falls_silent_is_dialled_anew_and_its_calls_are_given_up() {
+async fn a_silent_peer_is_redialled_and_its_calls_fail() {
     let testbed = TestCluster::default();
     let brief =
         Limits { silence: Duration::from_millis(400), keep_alive: Duration::from_millis(50), ..Limits::default() };
@@ -164,7 +165,7 @@ async fn a_peer_that_falls_silent_is_dialled_anew_and_its_calls_are_given_up() {
 }
 
 #[tokio::test]
-async fn a_node_that_stood_still_does_not_take_its_peers_for_silent() {
+async fn a_stalled_node_does_not_consider_its_peers_silent() {
     let testbed = TestCluster::default();
     let one = Node::start(&testbed, me(1, 1), Limits { keep_alive: STALL / 50, ..Limits::default() }).await;
     let brief = Limits { keep_alive: STALL / 10, silence: STALL / 2, ..Limits::default() };
@@ -178,7 +179,7 @@ async fn a_node_that_stood_still_does_not_take_its_peers_for_silent() {
 }
 
 #[tokio::test]
-async fn when_secrets_are_replaced_connections_are_made_anew_and_no_call_is_lost() {
+async fn replacing_the_secrets_reconnects_without_losing_a_call() {
     let (testbed, one, mut two) = pair().await;
     meet(&one, &two).await;
     let mut held = Box::pin(one.call(two.id, GATE, "held"));
@@ -194,7 +195,7 @@ async fn when_secrets_are_replaced_connections_are_made_anew_and_no_call_is_lost
 }
 
 #[tokio::test]
-async fn nobody_begins_anything_once_it_stops() {
+async fn a_stopped_network_sends_nothing() {
     let (_town, one, two) = pair().await;
     meet(&one, &two).await;
     two.network.stop();

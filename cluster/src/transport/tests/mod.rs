@@ -25,16 +25,16 @@ use tokio::time::{interval, timeout};
 use wire::error::Reason;
 use wire::ids::{ClusterId, Incarnation, NodeId};
 
-/// Longer than anything here takes.
+/// A timeout that is longer than anything in these tests takes.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 const ECHO: u8 = 1;
 const HANG: u8 = 2;
 const REFUSE: u8 = 3;
 const PANIC: u8 = 4;
-/// Answers once the node's gate lets it.
+/// A call that is answered once the test adds a permit to the node's gate.
 const GATE: u8 = 5;
-/// Answers with as many bytes as asked for.
+/// A call that is answered with the requested number of bytes.
 const LONG: u8 = 6;
 
 type Answer = Result<Bytes, super::CallError>;
@@ -44,17 +44,17 @@ const NO: Reason = Reason::forbidden("no");
 /// How long a node's Raft thread stalls when it gets the frame `stall`.
 const STALL: Duration = Duration::from_millis(1500);
 
-/// What reached a node.
+/// An event that a node's handlers recorded.
 #[derive(Debug, PartialEq)]
 enum Event {
     Raft(NodeId, Bytes),
     Called(NodeId, u8),
     /// The call's handler was dropped before it was done.
     Dropped,
-    /// A snapshot's head and first chunk are here.
+    /// A snapshot's head and first chunk have arrived.
     Begun(Bytes),
     Taken(Bytes, Vec<Bytes>),
-    /// Its chunks ended without the last one.
+    /// A snapshot's chunks ended before the last one.
     Cut(Bytes),
 }
 
@@ -83,7 +83,7 @@ impl Recorder {
 impl Inbound for Recorder {
     fn raft(&self, from: NodeId, frame: Bytes) {
         if frame == "stall" {
-            // As if the process were stopped.
+            // Block the thread, as if the process were suspended.
             let (_open, never) = std::sync::mpsc::channel::<()>();
             let _ = never.recv_timeout(STALL);
         }
@@ -107,8 +107,8 @@ impl Inbound for Recorder {
         }
     }
 
-    /// `end` is the last chunk; `bad` is not taken; `slow` waits at the gate before each chunk.
-    /// A head `from N` has chunks before N already.
+    /// The chunk `end` is the last one, and the chunk `bad` is rejected. With the head `slow`, each chunk waits for the
+    /// gate. With the head `from N`, the receiver already has the chunks before N.
     async fn snapshot(
         &self,
         _: NodeId,
@@ -142,7 +142,7 @@ impl Inbound for Recorder {
     }
 }
 
-/// Where nodes are found, and how often their secrets were replaced.
+/// The nodes' addresses, and how often their secrets have been replaced.
 #[derive(Clone, Default)]
 struct TestCluster(Arc<Mutex<BTreeMap<NodeId, String>>>, watch::Sender<u64>);
 
@@ -166,7 +166,7 @@ struct Node {
     network: Network,
     told: Arc<Recorder>,
     events: mpsc::UnboundedReceiver<Event>,
-    /// Its listener and the connections it accepted: gone with it.
+    /// The tasks of the node's listener and accepted connections, which end with the node.
     server: JoinSet<()>,
 }
 
@@ -210,13 +210,13 @@ impl Node {
         timeout(PATIENCE, self.events.recv()).await.expect("nothing came").expect("the node is there")
     }
 
-    /// The call outlives the borrow, so that a test can look at the nodes while it is under way.
+    /// The returned future does not borrow the node, so a test can inspect the nodes while the call is in flight.
     fn call<B: Into<Bytes>>(&self, to: NodeId, kind: u8, body: B) -> impl Future<Output = Answer> + 'static + use<B> {
         let (network, body) = (self.network.clone(), body.into());
         async move { network.call(to, kind, body, soon()).await }
     }
 
-    /// As a crash would: no goodbye, and nobody listens.
+    /// Stops the node as a crash would, without notifying peers, and closes its listener.
     async fn kill(mut self) {
         self.network.stop();
         self.server.shutdown().await;
@@ -234,7 +234,7 @@ async fn pair() -> (TestCluster, Node, Node) {
     (testbed, one, two)
 }
 
-/// Waits until it is so.
+/// Waits until the condition holds.
 async fn until(what: &str, mut so: impl FnMut() -> bool) {
     let looking = async {
         let mut look = interval(Duration::from_millis(2));

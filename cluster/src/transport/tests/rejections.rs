@@ -29,7 +29,7 @@ fn why(answer: Result<Bytes, CallError>) -> String {
 }
 
 #[tokio::test]
-async fn another_cluster_is_refused_by_name_on_both_sides() {
+async fn a_node_of_another_cluster_is_rejected_and_both_sides_record_why() {
     let testbed = TestCluster::default();
     let one = other(&testbed, me(1, 1)).await;
     let theirs = ClusterId([9; 16]);
@@ -45,7 +45,7 @@ async fn another_cluster_is_refused_by_name_on_both_sides() {
 }
 
 #[tokio::test]
-async fn an_address_that_leads_home_or_to_another_node_is_refused() {
+async fn an_address_of_this_node_or_the_wrong_node_is_rejected() {
     let (testbed, one, two) = pair().await;
     testbed.set(3, testbed.address(1));
     testbed.set(4, testbed.address(2));
@@ -58,7 +58,7 @@ async fn an_address_that_leads_home_or_to_another_node_is_refused() {
 }
 
 #[tokio::test]
-async fn an_older_life_and_a_twin_are_refused() {
+async fn an_older_incarnation_and_a_duplicate_node_are_rejected() {
     let testbed = TestCluster::default();
     let one = other(&testbed, me(1, 1)).await;
     let now = other(&testbed, me(2, 5)).await;
@@ -73,7 +73,7 @@ async fn an_older_life_and_a_twin_are_refused() {
 }
 
 #[tokio::test]
-async fn who_joins_may_ask_and_nothing_else() {
+async fn a_joining_node_may_make_only_one_shot_calls() {
     let testbed = TestCluster::default();
     let mut one = other(&testbed, me(1, 1)).await;
     let nobody = joiner();
@@ -97,7 +97,7 @@ async fn who_joins_may_ask_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn two_without_a_cluster_may_ask_each_other_and_nothing_else() {
+async fn nodes_without_a_cluster_accept_only_one_shot_calls() {
     let testbed = TestCluster::default();
     let one = other(&testbed, joiner()).await;
     let address = testbed.address(0);
@@ -109,7 +109,7 @@ async fn two_without_a_cluster_may_ask_each_other_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn only_so_many_ask_at_once() {
+async fn concurrent_one_shot_calls_are_limited() {
     let testbed = TestCluster::default();
     let mut one = Node::start(&testbed, me(1, 1), Limits { asking: 1, ..Limits::default() }).await;
     let address = testbed.address(1);
@@ -127,7 +127,7 @@ fn knowing(formats: &str, node: u64) -> Me {
 }
 
 #[tokio::test]
-async fn neighbouring_formats_talk_and_others_are_refused_by_name_on_both_sides() {
+async fn neighbouring_formats_connect_and_others_are_rejected_with_advice() {
     let testbed = TestCluster::default();
     let one = other(&testbed, me(1, 1)).await;
     for (formats, node) in [("6-7", 2), ("8-9", 3)] {
@@ -138,7 +138,7 @@ async fn neighbouring_formats_talk_and_others_are_refused_by_name_on_both_sides(
     for (formats, node, helps) in [("5-6", 4, "Start that one"), ("9-10", 5, "Start this one")] {
         let far = other(&testbed, knowing(formats, node)).await;
         let told = why(one.call(far.id, ECHO, "").await);
-        // Whoever refuses says it of itself: the other's words are the other way round.
+        // The rejecting side writes the message from its own point of view, so the two directions read differently.
         assert!(told.contains("refused there") && told.contains("knows formats 7 to 8"), "{told}");
         let told = why(far.call(one.id, ECHO, "").await);
         assert!(told.contains("refused there") && told.contains(helps) && told.contains(OTHER_FORMAT), "{told}");
@@ -151,7 +151,7 @@ async fn neighbouring_formats_talk_and_others_are_refused_by_name_on_both_sides(
 }
 
 #[tokio::test]
-async fn what_a_cluster_has_left_behind_is_spoken_no_more() {
+async fn a_peer_that_lacks_the_active_format_is_rejected() {
     let testbed = TestCluster::default();
     let one = other(&testbed, me(1, 1)).await;
     one.network.set_active_format(Format(8));
@@ -164,11 +164,11 @@ async fn what_a_cluster_has_left_behind_is_spoken_no_more() {
 }
 
 #[tokio::test]
-async fn frames_of_another_layout_are_told_so() {
+async fn a_peer_with_another_frame_layout_gets_a_version_error() {
     let testbed = TestCluster::default();
     let one = other(&testbed, me(1, 1)).await;
     let mut tcp = tokio::net::TcpStream::connect(testbed.address(1)).await.unwrap();
-    // As programs before there were formats said hello.
+    // This is the hello of a binary from before formats were introduced.
     let told = bad_peers::say(&mut tcp, &[6, 0, 0, 0, 1, 1, 2, 3, 4, 5]).await;
     assert!(told.contains("it knows format 1,") && told.contains("Start that one"), "{told}");
     assert_eq!(one.network.counters().refused["version"], 1);

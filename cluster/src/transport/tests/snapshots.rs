@@ -8,7 +8,7 @@ use tokio::task::JoinHandle;
 
 type Sent = JoinHandle<Result<(), CallError>>;
 
-/// Sends one; its chunks come through what is returned.
+/// Starts sending a snapshot. The returned sender supplies its chunks.
 fn send(from: &Node, to: &Node, head: &'static str, urgent: bool) -> (mpsc::Sender<Bytes>, Sent) {
     let (chunks, stream) = mpsc::channel(1);
     let (network, to) = (from.network.clone(), to.id);
@@ -20,7 +20,8 @@ fn data(head: &'static str, stream: mpsc::Receiver<Bytes>) -> SnapshotData {
     SnapshotData { head: head.into(), chunks: Box::new(|_| stream) }
 }
 
-/// Sends one that is not there yet: who makes it, and how often it was told to.
+/// Starts sending a snapshot that is not built yet. Returns the sender that supplies it, and a count of how often it
+/// was admitted.
 fn send_later(from: &Node, to: &Node) -> (oneshot::Sender<SnapshotData>, Arc<AtomicU64>, Sent) {
     let (give, data) = oneshot::channel();
     let rooms = Arc::new(AtomicU64::new(0));
@@ -42,7 +43,7 @@ async fn sent(sent: Sent) -> Result<(), CallError> {
 }
 
 #[tokio::test]
-async fn one_arrives_whole() {
+async fn a_snapshot_arrives_complete() {
     let (_town, one, mut two) = pair().await;
     let (chunks, verdict) = send(&one, &two, "head", false);
     let long = Bytes::from(vec![9; 1 << 20]);
@@ -58,11 +59,11 @@ async fn one_arrives_whole() {
 }
 
 #[tokio::test]
-async fn one_that_is_not_taken_ends_with_the_reason() {
+async fn a_rejected_snapshot_fails_with_the_receivers_reason() {
     let (_town, one, two) = pair().await;
     let (chunks, verdict) = send(&one, &two, "head", false);
     feed(&chunks, "bad").await;
-    // It would go on for ever.
+    // Without the rejection, this would send forever.
     let pouring = async { while chunks.send(vec![0; 1 << 20].into()).await.is_ok() {} };
     timeout(PATIENCE, pouring).await.expect("stopped");
     match sent(verdict).await {
@@ -72,14 +73,14 @@ async fn one_that_is_not_taken_ends_with_the_reason() {
 }
 
 #[tokio::test]
-async fn one_whose_sender_is_gone_is_never_whole() {
+async fn a_snapshot_whose_sender_stops_is_never_complete() {
     let (_town, one, mut two) = pair().await;
     let (chunks, verdict) = send(&one, &two, "head", false);
     feed(&chunks, "part").await;
     assert_eq!(two.event().await, Event::Begun("head".into()));
     verdict.abort();
     assert_eq!(two.event().await, Event::Cut("head".into()));
-    // The source ends without the last chunk: the receiver is who notices.
+    // The source ends before the last chunk, and the receiver detects that.
     let (chunks, verdict) = send(&one, &two, "other", false);
     feed(&chunks, "part").await;
     drop(chunks);
@@ -87,7 +88,7 @@ async fn one_whose_sender_is_gone_is_never_whole() {
 }
 
 #[tokio::test]
-async fn one_whose_receiver_is_gone_is_lost() {
+async fn a_snapshot_whose_receiver_dies_is_reported_as_lost() {
     let (_town, one, mut two) = pair().await;
     let (chunks, verdict) = send(&one, &two, "head", false);
     feed(&chunks, "part").await;
@@ -97,7 +98,7 @@ async fn one_whose_receiver_is_gone_is_lost() {
 }
 
 #[tokio::test]
-async fn two_at_a_time_and_the_urgent_before_the_others() {
+async fn two_snapshots_are_received_at_a_time_and_urgent_ones_go_first() {
     let testbed = TestCluster::default();
     let mut to = Node::start(&testbed, me(9, 1), Limits::default()).await;
     let mut from = vec![];
@@ -131,7 +132,7 @@ async fn two_at_a_time_and_the_urgent_before_the_others() {
 }
 
 #[tokio::test]
-async fn nothing_is_made_before_there_is_room_for_it() {
+async fn a_snapshot_is_not_built_before_the_receiver_admits_it() {
     let testbed = TestCluster::default();
     let mut to = Node::start(&testbed, me(9, 1), Limits { snapshots: 1, ..Limits::default() }).await;
     let one = Node::start(&testbed, me(1, 1), Limits::default()).await;
@@ -154,7 +155,7 @@ async fn nothing_is_made_before_there_is_room_for_it() {
 }
 
 #[tokio::test]
-async fn one_that_is_not_wanted_any_more_keeps_nobody_waiting() {
+async fn a_cancelled_snapshot_frees_its_slot() {
     let testbed = TestCluster::default();
     let mut to = Node::start(&testbed, me(9, 1), Limits { snapshots: 1, ..Limits::default() }).await;
     let one = Node::start(&testbed, me(1, 1), Limits::default()).await;
@@ -170,7 +171,7 @@ async fn one_that_is_not_wanted_any_more_keeps_nobody_waiting() {
 }
 
 #[tokio::test]
-async fn it_goes_on_with_what_the_receiver_lacks() {
+async fn a_transfer_resumes_at_the_first_chunk_that_the_receiver_lacks() {
     let (_town, one, mut two) = pair().await;
     let (chunks, stream) = mpsc::channel(1);
     let began = Arc::new(AtomicU64::new(0));
@@ -183,7 +184,7 @@ async fn it_goes_on_with_what_the_receiver_lacks() {
         OutgoingSnapshot::ready(SnapshotData { head: "from 7".into(), chunks: chunks_from }, Box::new(|| {}));
     let (network, to) = (one.network.clone(), two.id);
     let verdict = tokio::spawn(async move { network.snapshot(to, false, snapshot).await });
-    // More than a round: each has to be acknowledged under the numbers they go on with.
+    // Send more than one round, so that the acknowledgements must use the resumed chunk numbers.
     for _ in 0..9 {
         feed(&chunks, "x").await;
     }
@@ -198,7 +199,7 @@ async fn it_goes_on_with_what_the_receiver_lacks() {
 async fn a_receiver_that_is_slow_is_not_overrun_and_holds_up_no_other() {
     let (_town, one, mut two) = pair().await;
     let (slow, slow_verdict) = send(&one, &two, "slow", false);
-    // What is on its way fills up, and then nothing more is taken.
+    // Send until the buffers are full and no more chunks are accepted.
     let mut poured = 0;
     while slow.try_send(vec![0; 1 << 20].into()).is_ok() || poured < 8 {
         tokio::task::yield_now().await;
@@ -215,7 +216,7 @@ async fn a_receiver_that_is_slow_is_not_overrun_and_holds_up_no_other() {
 }
 
 #[tokio::test]
-async fn a_sender_without_a_word_is_given_up() {
+async fn a_silent_sender_times_out() {
     let testbed = TestCluster::default();
     let limits = Limits { snapshot_silence: Duration::from_millis(150), ..Limits::default() };
     let two = Node::start(&testbed, me(2, 1), limits).await;

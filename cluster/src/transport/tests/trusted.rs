@@ -38,7 +38,7 @@ fn keyring() -> Keyring {
 }
 
 #[tokio::test]
-async fn nodes_of_one_secret_talk_on_all_lanes() {
+async fn nodes_with_the_same_secret_connect_in_every_connection_class() {
     let (testbed, keys) = (TestCluster::default(), keyring());
     let (one, _events, _server) = node(&testbed, me(1, 1), &keys).await;
     let (_two, mut events, _server) = node(&testbed, me(2, 1), &keys).await;
@@ -60,7 +60,7 @@ async fn nodes_of_one_secret_talk_on_all_lanes() {
 }
 
 #[tokio::test]
-async fn another_secret_is_a_named_refusal() {
+async fn a_different_secret_is_rejected_as_a_trust_error() {
     let testbed = TestCluster::default();
     let (one, _events, _server) = node(&testbed, me(1, 1), &keyring()).await;
     let (_two, _events, _server) = node(&testbed, me(2, 1), &keyring()).await;
@@ -73,9 +73,10 @@ async fn another_secret_is_a_named_refusal() {
     assert!(matches!(&answer, Err(CallError::NotSent(why)) if why.contains("secret")), "{answer:?}");
 }
 
-/// TLS 1.3 tells the client last: it has sent its hello by the time it hears that a certificate was wanted.
+/// In TLS 1.3 the client learns of a rejection last. It has already sent its hello when it finds that a certificate was
+/// required.
 #[tokio::test]
-async fn a_certificate_the_other_side_misses_is_a_named_refusal_too() {
+async fn a_missing_client_certificate_is_rejected_as_a_trust_error() {
     let (testbed, keys) = (TestCluster::default(), keyring());
     let (_two, _events, _server) = node(&testbed, me(2, 1), &keys).await;
     let mut roots = RootCertStore::empty();

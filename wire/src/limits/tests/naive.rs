@@ -3,7 +3,7 @@
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
 
-/// The first place that breaks a limit, depth first in the order of the schema.
+/// Returns the path of the first value that breaks a limit, searching depth first in the order of the schema.
 fn broken(root: &Value, part: &Value, value: &Value, at: &str) -> Option<String> {
     if let Some(path) = part["$ref"].as_str() {
         return broken(root, &root["$defs"][path.trim_start_matches("#/$defs/")], value, at);
@@ -22,7 +22,7 @@ fn broken(root: &Value, part: &Value, value: &Value, at: &str) -> Option<String>
         Value::String(text) => {
             let sized = within(text.chars().count() as f64, "minLength", "maxLength")
                 && within(text.len() as f64, "x-min-bytes", "x-max-bytes");
-            // The only pattern there is.
+            // The schema has only this one pattern.
             let matches =
                 part["pattern"].is_null() || (text.len() == 3 && text.bytes().all(|b| b.is_ascii_uppercase()));
             if sized && matches { None } else { here() }
@@ -66,7 +66,7 @@ fn tree(random: &mut SmallRng, depth: u8) -> Tree {
 
 fn any(random: &mut SmallRng) -> Everything {
     let mut value = valid();
-    // A few fields at a time: were all random, the first would always be the one that is named.
+    // Change only a few fields. If all were random, the first one would always be the one that is reported.
     for _ in 0..random.random_range(0..4) {
         match random.random_range(0..13) {
             0 => value.key = text(random),
@@ -88,7 +88,7 @@ fn any(random: &mut SmallRng) -> Everything {
 }
 
 #[test]
-fn random_values_break_what_the_naive_checker_says() {
+fn the_checker_agrees_with_the_naive_one_on_random_values() {
     let schema = schema();
     let limits = Limits::of(&schema);
     let (mut fine, mut refused) = (0, 0);
