@@ -26,22 +26,22 @@ pub struct Example {
     pub title: String,
     request: Value,
     response: Value,
-    /// Paths of maps and free JSON: their keys are the caller's.
+    /// The paths of maps and free-form JSON, whose keys the caller chooses.
     free: Vec<String>,
 }
 
-/// How a reply compares.
+/// How a reply compares with the documented one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Found {
-    /// The documented value.
+    /// The reply has the documented value.
     Same,
-    /// The documented shape; the value is chance or time's.
+    /// The reply has the documented shape, and its value is random or depends on the time.
     SameShape,
-    /// The refusal that the original gave too.
+    /// The call is rejected, as it was by the original.
     Refused,
 }
 
-/// Endpoints whose documented value nobody can repeat, and why. All others have to answer it.
+/// The endpoints whose documented value cannot be reproduced, each with the reason. All others must return that value.
 const VARIES: &[(&str, &str)] = &[
     ("analytics.List", "time passes"),
     ("analytics.Read", "time passes"),
@@ -105,7 +105,7 @@ impl Example {
     }
 }
 
-/// The examples of the services that this program has.
+/// Returns the examples of the services in this binary.
 pub fn examples() -> Result<Vec<Example>> {
     let all: Value = serde_json::from_str(include_str!("../../../services/examples.json"))?;
     let mut found = Vec::new();
@@ -154,7 +154,7 @@ async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<F
         return Ok(Found::Refused);
     }
     let items = if example.stream {
-        heard(http, example, &request).await?
+        stream_items(http, example, &request).await?
     } else {
         vec![answer(http, example, &request).await?]
     };
@@ -174,8 +174,8 @@ async fn answer(http: &Http, example: &Example, request: &Value) -> Result<Value
     http.call(&example.path, request).await?.done()
 }
 
-/// The items of a stream: as many as were asked for, or the first of one that does not end.
-async fn heard(http: &Http, example: &Example, request: &Value) -> Result<Vec<Value>> {
+/// Returns the items of a stream: as many as the request asked for, or the first one of an endless stream.
+async fn stream_items(http: &Http, example: &Example, request: &Value) -> Result<Vec<Value>> {
     let mut lines = http.follow(&example.path, request).await?;
     prepare::once_live(http, &example.id(), request).await.context("what it should hear")?;
     let asked = request["messages"].as_u64();

@@ -8,7 +8,8 @@ async fn call(http: &Http, service: &str, endpoint: &str, body: Value) -> Result
     http.call(&format!("/v1/{service}/{endpoint}"), &body).await?.done()
 }
 
-/// Brings it about, and puts ids and codes into the request; nothing for other services.
+/// Creates the data for an example, and puts the resulting ids and codes into its request. It does nothing for other
+/// services.
 pub async fn before(http: &Http, id: &str, request: &mut Value) -> Result<()> {
     match id.split_once('.').unwrap_or_default() {
         ("user", endpoint) => user(http, endpoint, request).await?,
@@ -26,14 +27,14 @@ pub async fn before(http: &Http, id: &str, request: &mut Value) -> Result<()> {
     Ok(())
 }
 
-/// Each service takes the fields it knows.
+/// Returns a record for any of these services. Each uses only the fields that it knows.
 fn record() -> Value {
     let entries = json!([{"label": "home"}]);
     json!({"name": "joe", "text": "a", "items": ["a"],
         "phones": entries, "emails": entries, "links": entries, "addresses": entries, "social_medias": entries})
 }
 
-/// The examples follow each other: Create makes joe, Update changes his email.
+/// The examples build on each other: `Create` creates joe, and `Update` changes his email address.
 async fn user(http: &Http, endpoint: &str, request: &mut Value) -> Result<()> {
     match endpoint {
         "Delete" => {

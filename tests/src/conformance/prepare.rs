@@ -5,7 +5,7 @@ use crate::http::Http;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-/// Brings it about; the request, with what only a call can tell (a code) put in.
+/// Creates the data for an example. Returns its request with the values that only a call can supply, such as a code.
 pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> {
     super::apps::before(http, id).await?;
     super::people::before(http, id, &mut request).await?;
@@ -77,7 +77,7 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             http.call("/v1/search/Index", &body).await?.done()?;
         }
         "event.Read" => publish(http, "event", &request["topic"]).await?,
-        // The example has a placeholder there. Head and Read find what it stores.
+        // The example has a placeholder here. The examples of `Head` and `Read` use the object that it stores.
         "space.Update" => request["object"] = json!("/9j/4AAQ"),
         "stream.ListChannels" => {
             let body = json!({"name": "general", "description": "The channel for all things"});
@@ -94,7 +94,7 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
     Ok(request)
 }
 
-/// Brings about what a stream that is live should hear.
+/// Triggers the events that a live stream should receive.
 pub async fn once_live(http: &Http, id: &str, request: &Value) -> Result<()> {
     match id {
         "event.Consume" => publish(http, "event", &request["topic"]).await,
@@ -112,14 +112,14 @@ pub async fn once_live(http: &Http, id: &str, request: &Value) -> Result<()> {
     }
 }
 
-/// The message of all examples.
+/// Publishes the message that all examples use.
 async fn publish(http: &Http, service: &str, topic: &Value) -> Result<()> {
     let body = json!({"topic": topic, "message": {"id": "1", "type": "signup", "user": "john"}});
     http.call(&format!("/v1/{service}/Publish"), &body).await?.done()?;
     Ok(())
 }
 
-/// A wallet of this id; it may be there.
+/// Creates a wallet with this id, unless it exists.
 async fn wallet(http: &Http, id: &Value) -> Result<()> {
     let id = id.as_str().context("an id")?;
     let made = http.call("/v1/wallet/Create", &json!({"id": id, "name": "of an example"})).await?;

@@ -3,7 +3,8 @@
 use anyhow::{Result, bail, ensure};
 use serde_json::Value;
 
-/// Every documented field is there, with a value of the documented type. `free`: paths whose keys are the caller's.
+/// Checks that every documented field is present with a value of the documented type. `free` lists the paths whose keys
+/// the caller chooses.
 pub fn same(ours: &Value, documented: &Value, free: &[String]) -> Result<()> {
     at("", ours, documented, free)
 }
@@ -21,7 +22,7 @@ fn at(path: &str, ours: &Value, documented: &Value, free: &[String]) -> Result<(
             }
             Ok(())
         }
-        // The documented list is cut; the path of an item is that of its list.
+        // The documented list is truncated. An item has the same path as its list.
         (Value::Array(ours), Value::Array(theirs)) => {
             let Some(documented) = theirs.first() else { return Ok(()) };
             // A holiday of the whole country has no regions, in the original too.
@@ -38,7 +39,8 @@ fn at(path: &str, ours: &Value, documented: &Value, free: &[String]) -> Result<(
     }
 }
 
-/// The documented value: fields we added do not count, and of a list the items that are documented.
+/// Returns whether the reply has the documented value. Added fields, and list items beyond the documented ones, are
+/// ignored.
 pub fn has_value(ours: &Value, documented: &Value) -> bool {
     match (ours, documented) {
         (Value::Object(ours), Value::Object(theirs)) => {
@@ -47,7 +49,7 @@ pub fn has_value(ours: &Value, documented: &Value) -> bool {
         (Value::Array(ours), Value::Array(theirs)) => {
             ours.len() >= theirs.len() && ours.iter().zip(theirs).all(|(ours, documented)| has_value(ours, documented))
         }
-        // To JSON, 1.0 is 1.
+        // In JSON, 1.0 equals 1.
         (Value::Number(ours), Value::Number(theirs)) if ours.is_f64() => ours.as_f64() == theirs.as_f64(),
         (ours, documented) => ours == documented,
     }
@@ -71,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_list_is_compared_as_far_as_it_goes() {
+    fn only_the_documented_items_of_a_list_are_compared() {
         assert!(has_value(&json!({"l": [1, 2, 3], "more": 1}), &json!({"l": [1, 2]})));
         assert!(
             !has_value(&json!({"l": [1]}), &json!({"l": [1, 2]}))

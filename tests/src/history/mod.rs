@@ -20,25 +20,25 @@ use anyhow::{Result, bail};
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// One key of `cache`: a number, or nothing.
+/// The value of one `cache` key: a number, or `None` if the key does not exist.
 pub type Value = Option<i64>;
 
-/// What was asked of a key.
+/// An operation on a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Asked {
     Get,
     Set(i64),
-    /// Answers the sum; nothing counts as 0.
+    /// Adds to the value and returns the sum. A missing key counts as 0.
     Add(i64),
     Delete,
 }
 
-/// What is known of it in the end.
+/// The final outcome of an operation, as its client knows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// Done; the value that `Get` and `Add` told, nothing for the others.
+    /// The operation completed. It holds the value that `Get` or `Add` returned, and `None` for the others.
     Done(Value),
-    /// It may have been done, may still be, or never.
+    /// The operation may have taken effect, may do so later, or may never do so.
     Unknown,
 }
 
@@ -49,7 +49,7 @@ pub struct Event {
     pub key: String,
     pub asked: Asked,
     pub called_ns: u64,
-    /// Of no meaning when the answer is unknown.
+    /// When the reply arrived. It is meaningless if the outcome is unknown.
     pub returned_ns: u64,
     pub answer: Answer,
 }
@@ -72,13 +72,13 @@ impl fmt::Display for Event {
     }
 }
 
-/// What a check came to, if no key is in violation.
+/// The result of a check that found no violation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Checked {
     pub keys: usize,
     pub operations: usize,
     pub unknown: usize,
-    /// Keys whose search was given up.
+    /// The keys whose search exceeded its budget.
     pub unproven: Vec<String>,
 }
 
@@ -106,10 +106,10 @@ impl fmt::Display for Checked {
     }
 }
 
-/// Steps of the search for one key. A key of 60 operations that overlap a little takes some hundreds.
+/// The budget of search steps for one key. A key with 60 slightly overlapping operations needs a few hundred.
 pub const STEPS: u64 = 3_000_000;
 
-/// Checks each key; the first that no order explains is an error that shows its whole history.
+/// Checks each key. The first one that is not linearizable causes an error that shows its whole history.
 pub fn check(events: &[Event]) -> Result<Checked> {
     check_within(events, STEPS)
 }

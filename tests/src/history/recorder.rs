@@ -5,7 +5,7 @@ use anyhow::Result;
 use std::future::Future;
 use std::time::Instant;
 
-/// Stamps what clients do. Clones share the clock.
+/// Timestamps the operations of clients. Clones share the clock.
 #[derive(Clone, Debug)]
 pub struct Recorder {
     began: Instant,
@@ -18,12 +18,13 @@ impl Default for Recorder {
 }
 
 impl Recorder {
-    /// Nanoseconds since the recorder was made.
+    /// Returns the nanoseconds since the recorder was created.
     pub fn now_ns(&self) -> u64 {
         self.began.elapsed().as_nanos() as u64
     }
 
-    /// Records a call and what it comes to; nothing of one that certainly did not and will not run (`None`).
+    /// Records a call and its outcome. If `call` returns `None`, because it certainly did not and will not run, nothing
+    /// is recorded.
     pub async fn record(
         &self,
         client: usize,

@@ -8,23 +8,24 @@ use todc_utils::{History, Specification, WGLChecker};
 pub enum Verdict {
     Linearizable,
     Violation,
-    /// The budget is spent; nobody knows.
+    /// The budget ran out, so the result is unknown.
     GivenUp,
 }
 
 thread_local! {
-    /// Steps left to the search on this thread: the checker takes no budget, but asks the specification at each step.
-    static LEFT: Cell<u64> = const { Cell::new(0) };
+    /// The steps left for the search on this thread. The checker has no budget of its own, but calls the specification
+    /// at each step.
+    static STEPS_LEFT: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Searches an order for the operations of one key, which are given in the order of their calls.
+/// Searches for a linearization of one key's operations, which must be sorted by their call times.
 pub fn verdict(events: &[&Event], steps: u64) -> Verdict {
-    // Calls before answers at the same nanosecond: what touches overlaps.
+    // Calls sort before replies at the same nanosecond, so operations that touch count as overlapping.
     let mut moments = vec![];
     for (n, event) in events.iter().enumerate() {
         let step = Step { asked: event.asked, answer: event.answer };
         match (event.asked, event.answer) {
-            // A read nobody saw says nothing.
+            // A read without a reply constrains nothing.
             (Asked::Get, Answer::Unknown) => continue,
             (_, Answer::Unknown) => moments.push((u64::MAX, 1, n, Action::Response(step))),
             (_, Answer::Done(_)) => moments.push((event.returned_ns, 1, n, Action::Response(step))),
@@ -35,10 +36,10 @@ pub fn verdict(events: &[&Event], steps: u64) -> Verdict {
         return Verdict::Linearizable;
     }
     moments.sort_by_key(|(at, kind, n, _)| (*at, *kind, *n));
-    // Each operation is a process of its own: a client goes on after an unknown one.
+    // Each operation is a process of its own, because a client continues after an operation with an unknown outcome.
     let actions = moments.into_iter().map(|(_, _, n, action)| (n, action)).collect();
-    LEFT.set(steps);
-    match (WGLChecker::<Key>::is_linearizable(History::from_actions(actions)), LEFT.get()) {
+    STEPS_LEFT.set(steps);
+    match (WGLChecker::<Key>::is_linearizable(History::from_actions(actions)), STEPS_LEFT.get()) {
         (true, _) => Verdict::Linearizable,
         (false, 0) => Verdict::GivenUp,
         (false, _) => Verdict::Violation,
@@ -52,7 +53,7 @@ struct Step {
     answer: Answer,
 }
 
-/// A key of `cache`, one operation at a time.
+/// The sequential specification of a `cache` key.
 struct Key;
 
 impl Specification for Key {
@@ -63,15 +64,15 @@ impl Specification for Key {
         None
     }
 
-    /// Could it be answered so, and what is there afterwards?
+    /// Returns whether the operation's reply is possible in this state, and the state afterwards.
     fn apply(step: &Step, held: &Value) -> (bool, Value) {
-        let left = LEFT.get().saturating_sub(1);
-        LEFT.set(left);
+        let left = STEPS_LEFT.get().saturating_sub(1);
+        STEPS_LEFT.set(left);
         if left == 0 {
-            // No step is possible from here on: the search ends at once.
+            // Reject every further step, so that the search ends at once.
             return (false, *held);
         }
-        let (after, told) = match step.asked {
+        let (after, returned) = match step.asked {
             Asked::Get => (*held, *held),
             Asked::Set(value) => (Some(value), None),
             Asked::Delete => (None, None),
@@ -81,7 +82,7 @@ impl Specification for Key {
             }
         };
         match step.answer {
-            Answer::Done(said) => (said == told, after),
+            Answer::Done(reply) => (reply == returned, after),
             Answer::Unknown => (true, after),
         }
     }

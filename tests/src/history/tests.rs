@@ -1,15 +1,15 @@
 use super::*;
 
-/// One line an operation: who, from, to (0 = no answer), what, what it was told.
+/// Builds events from rows of client, call time, reply time (0 for no reply), operation and returned value.
 fn events(lines: &[(usize, u64, u64, Asked, Value)]) -> Vec<Event> {
-    let event = |&(client, called_ns, returned_ns, asked, told): &(usize, u64, u64, Asked, Value)| {
-        let answer = if returned_ns == 0 { Answer::Unknown } else { Answer::Done(told) };
+    let event = |&(client, called_ns, returned_ns, asked, returned): &(usize, u64, u64, Asked, Value)| {
+        let answer = if returned_ns == 0 { Answer::Unknown } else { Answer::Done(returned) };
         Event { client, key: "a".into(), asked, called_ns, returned_ns, answer }
     };
     lines.iter().map(event).collect()
 }
 
-fn fine(lines: &[(usize, u64, u64, Asked, Value)]) -> bool {
+fn is_linearizable(lines: &[(usize, u64, u64, Asked, Value)]) -> bool {
     match check(&events(lines)) {
         Ok(checked) => {
             assert_eq!(checked.unproven, Vec::<String>::new());
@@ -25,22 +25,22 @@ fn fine(lines: &[(usize, u64, u64, Asked, Value)]) -> bool {
 use Asked::{Add, Delete, Get, Set};
 
 #[test]
-fn one_after_the_other_is_as_it_says() {
+fn sequential_operations_must_match_the_specification() {
     let good = [(1, 1, 2, Get, None), (1, 3, 4, Set(7), None), (2, 5, 6, Get, Some(7)), (2, 7, 8, Add(3), Some(10))];
-    assert!(fine(&good));
-    assert!(fine(&[
+    assert!(is_linearizable(&good));
+    assert!(is_linearizable(&[
         (1, 1, 2, Set(7), None),
         (1, 3, 4, Delete, None),
         (2, 5, 6, Get, None),
         (2, 7, 8, Add(3), Some(3))
     ]));
-    assert!(!fine(&[(1, 1, 2, Set(7), None), (1, 3, 4, Delete, None), (2, 5, 6, Get, Some(7))]));
+    assert!(!is_linearizable(&[(1, 1, 2, Set(7), None), (1, 3, 4, Delete, None), (2, 5, 6, Get, Some(7))]));
 }
 
 #[test]
-fn what_overlaps_may_come_in_any_order() {
-    // Both reads are under way while the write is.
-    assert!(fine(&[(1, 1, 9, Set(7), None), (2, 2, 8, Get, None), (3, 2, 8, Get, Some(7))]));
+fn overlapping_operations_may_take_effect_in_any_order() {
+    // Both reads are concurrent with the write.
+    assert!(is_linearizable(&[(1, 1, 9, Set(7), None), (2, 2, 8, Get, None), (3, 2, 8, Get, Some(7))]));
     // Three writes, read in the opposite order of their calls.
     let backwards = [
         (1, 1, 20, Set(1), None),
@@ -50,48 +50,53 @@ fn what_overlaps_may_come_in_any_order() {
         (4, 6, 7, Get, Some(2)),
         (4, 8, 9, Get, Some(1)),
     ];
-    assert!(fine(&backwards));
+    assert!(is_linearizable(&backwards));
 }
 
 #[test]
 fn a_stale_read_is_found() {
-    assert!(!fine(&[(1, 1, 2, Set(1), None), (1, 3, 4, Set(2), None), (2, 5, 6, Get, Some(1))]));
-    // Seen once, it is there for everybody.
-    assert!(!fine(&[(1, 1, 9, Set(7), None), (2, 2, 3, Get, Some(7)), (3, 4, 5, Get, None)]));
+    assert!(!is_linearizable(&[(1, 1, 2, Set(1), None), (1, 3, 4, Set(2), None), (2, 5, 6, Get, Some(1))]));
+    // Once a value has been read, every later read must see it.
+    assert!(!is_linearizable(&[(1, 1, 9, Set(7), None), (2, 2, 3, Get, Some(7)), (3, 4, 5, Get, None)]));
 }
 
 #[test]
 fn a_lost_write_is_found() {
-    assert!(!fine(&[(1, 1, 2, Set(7), None), (2, 3, 4, Get, None)]));
-    assert!(!fine(&[(1, 1, 2, Add(1), Some(1)), (2, 3, 4, Add(1), Some(1))]));
-    assert!(!fine(&[(1, 1, 2, Add(4), Some(4)), (2, 3, 9, Add(2), Some(6)), (2, 10, 11, Get, Some(4))]));
+    assert!(!is_linearizable(&[(1, 1, 2, Set(7), None), (2, 3, 4, Get, None)]));
+    assert!(!is_linearizable(&[(1, 1, 2, Add(1), Some(1)), (2, 3, 4, Add(1), Some(1))]));
+    assert!(!is_linearizable(&[(1, 1, 2, Add(4), Some(4)), (2, 3, 9, Add(2), Some(6)), (2, 10, 11, Get, Some(4))]));
 }
 
 #[test]
 fn a_doubled_increment_is_found() {
-    assert!(!fine(&[(1, 1, 2, Add(5), Some(5)), (2, 3, 4, Get, Some(10))]));
-    // One without an answer counts once, if at all.
-    assert!(fine(&[(1, 1, 0, Add(5), None), (2, 3, 4, Get, Some(5))]));
-    assert!(!fine(&[(1, 1, 0, Add(5), None), (2, 3, 4, Get, Some(10))]));
+    assert!(!is_linearizable(&[(1, 1, 2, Add(5), Some(5)), (2, 3, 4, Get, Some(10))]));
+    // An increment without a reply counts at most once.
+    assert!(is_linearizable(&[(1, 1, 0, Add(5), None), (2, 3, 4, Get, Some(5))]));
+    assert!(!is_linearizable(&[(1, 1, 0, Add(5), None), (2, 3, 4, Get, Some(10))]));
 }
 
 #[test]
 fn an_unknown_write_takes_effect_at_any_later_time_or_never_but_not_before_and_not_twice() {
-    // Never.
-    assert!(fine(&[(1, 1, 0, Set(7), None), (2, 3, 4, Get, None), (2, 5, 6, Get, None)]));
-    // Late: after reads that did not see it.
-    assert!(fine(&[(1, 1, 0, Set(7), None), (2, 3, 4, Get, None), (2, 5, 6, Set(8), None), (2, 7, 8, Get, Some(7))]));
-    // Not before it was asked for.
-    assert!(!fine(&[(2, 1, 2, Get, Some(7)), (1, 3, 0, Set(7), None)]));
-    // Not twice: overwritten, it does not come again.
+    // The write never takes effect.
+    assert!(is_linearizable(&[(1, 1, 0, Set(7), None), (2, 3, 4, Get, None), (2, 5, 6, Get, None)]));
+    // It takes effect late, after reads that did not see it.
+    assert!(is_linearizable(&[
+        (1, 1, 0, Set(7), None),
+        (2, 3, 4, Get, None),
+        (2, 5, 6, Set(8), None),
+        (2, 7, 8, Get, Some(7))
+    ]));
+    // It cannot take effect before its call.
+    assert!(!is_linearizable(&[(2, 1, 2, Get, Some(7)), (1, 3, 0, Set(7), None)]));
+    // It cannot take effect again after it has been overwritten.
     let twice = [(1, 1, 0, Set(7), None), (2, 2, 3, Get, Some(7)), (2, 4, 5, Set(8), None), (2, 6, 7, Get, Some(7))];
-    assert!(!fine(&twice));
-    // A read without an answer says nothing.
-    assert!(fine(&[(1, 1, 2, Set(7), None), (2, 3, 0, Get, Some(99))]));
+    assert!(!is_linearizable(&twice));
+    // A read without a reply constrains nothing.
+    assert!(is_linearizable(&[(1, 1, 2, Set(7), None), (2, 3, 0, Get, Some(99))]));
 }
 
 #[test]
-fn keys_are_checked_apart_and_the_bad_one_is_shown() {
+fn keys_are_checked_separately_and_the_failing_one_is_shown() {
     let mut all = events(&[(1, 1, 2, Set(7), None)]);
     let other = events(&[(1, 3, 4, Set(1), None), (2, 5, 6, Get, Some(2))]);
     all.extend(other.into_iter().map(|event| Event { key: "b".into(), ..event }));
@@ -101,8 +106,8 @@ fn keys_are_checked_apart_and_the_bad_one_is_shown() {
 }
 
 #[test]
-fn a_search_that_takes_too_long_is_told_and_not_passed() {
-    // Twelve unknown increments of the same kind, and a value none of them make.
+fn a_search_over_its_budget_is_reported_as_unproven() {
+    // There are twelve increments with unknown outcomes, and a value that no subset of them produces.
     let mut lines: Vec<_> = (0..12).map(|n| (n, 1, 0, Add(1 << n), None)).collect();
     lines.push((20, 2, 3, Get, Some(1 << 13)));
     let checked = check_within(&events(&lines), 1_000).unwrap();
@@ -111,7 +116,8 @@ fn a_search_that_takes_too_long_is_told_and_not_passed() {
     assert!(check(&events(&lines)).is_err(), "with time enough it is found");
 }
 
-/// The shape of a round of `chaos`: some clients, some unanswered, a hundred operations. It is decided, well within the budget.
+/// This resembles a round of `chaos`, with several clients, a hundred operations and a few missing replies. It is
+/// decided well within the budget.
 #[test]
 fn a_long_history_of_a_real_object_is_proved() {
     let (mut held, mut lines): (Value, Vec<_>) = (None, vec![]);
@@ -126,7 +132,7 @@ fn a_long_history_of_a_real_object_is_proved() {
             },
             n * 10,
         );
-        let told = match asked {
+        let returned = match asked {
             Get => held,
             Set(value) => {
                 held = Some(value);
@@ -138,9 +144,10 @@ fn a_long_history_of_a_real_object_is_proved() {
             }
             Delete => None,
         };
-        // Each overlaps the four before and after it; a few writes lose their answers, seen by whoever comes next.
+        // Each operation overlaps the four before and after it. A few writes lose their replies, but later operations
+        // see them.
         let lost = n % 17 == 1;
-        lines.push((n as usize % 6, at.saturating_sub(40) + 1, if lost { 0 } else { at + 41 }, asked, told));
+        lines.push((n as usize % 6, at.saturating_sub(40) + 1, if lost { 0 } else { at + 41 }, asked, returned));
     }
     let checked = check_within(&events(&lines), 100_000).unwrap();
     assert_eq!((checked.unproven.len(), checked.unknown), (0, 6), "{checked}");

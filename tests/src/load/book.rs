@@ -4,7 +4,7 @@ use super::{Fate, Op};
 use anyhow::{Result, bail, ensure};
 use std::collections::BTreeMap;
 
-/// An operation and what its caller knows.
+/// An operation and its outcome, as its caller knows it.
 #[derive(Clone, Debug)]
 pub struct Record {
     pub op: Op,
@@ -19,8 +19,9 @@ pub struct Entry {
     pub reference: String,
 }
 
-/// A wallet: its list, oldest first, and its balance, against all that was asked of it. Every answered operation is there
-/// once, with the balance it was told; the unanswered are whole or absent; nothing else is there.
+/// Checks a wallet's transactions, oldest first, and its balance against all operations on it. Every acknowledged
+/// operation must be listed once, with the balance that it returned. An unanswered one must be complete or absent, and
+/// nothing else may be listed.
 pub fn check_wallet(records: &[&Record], listed: &[Entry], balance: i64) -> Result<()> {
     let mut held = 0_i64;
     let mut at: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
@@ -54,7 +55,7 @@ pub fn check_wallet(records: &[&Record], listed: &[Entry], balance: i64) -> Resu
     }
 }
 
-/// Earlier transactions stay as and where they were.
+/// Checks that earlier transactions are unchanged and in the same positions.
 pub fn check_prefix(before: &[Entry], now: &[Entry]) -> Result<()> {
     for (n, entry) in before.iter().enumerate() {
         ensure!(now.get(n) == Some(entry), "transaction {n} was {entry:?} and is {:?}", now.get(n));
@@ -62,8 +63,9 @@ pub fn check_prefix(before: &[Entry], now: &[Entry]) -> Result<()> {
     Ok(())
 }
 
-/// A counter that only grows: the answers, in order, are steps of their own size; what lies between two of them, and behind
-/// the last, is made of unanswered ones, each whole, none twice.
+/// Checks a counter that only grows. In sorted order, each reply must exceed the previous one by at least its own
+/// increment. Any gap between two replies, or after the last, must be a sum of unanswered increments, each used at most
+/// once.
 pub fn check_counter(records: &[&Record], value: i64) -> Result<()> {
     let mut done: Vec<(i64, i64, &str)> = vec![];
     let mut maybe: Vec<i64> = vec![];
@@ -87,7 +89,8 @@ pub fn check_counter(records: &[&Record], value: i64) -> Result<()> {
     take(&mut maybe, value - held, "its end")
 }
 
-/// Takes the unanswered steps that make up `gap`. Few are likelier than many, and found sooner.
+/// Removes the unanswered increments that add up to `gap`. Small sets are tried first, because they are more likely and
+/// quicker to find.
 fn take(maybe: &mut Vec<i64>, gap: i64, before: &str) -> Result<()> {
     fn find(steps: &[i64], gap: i64, count: usize, chosen: &mut Vec<usize>, from: usize) -> bool {
         if count == 0 {
@@ -135,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wallet_that_kept_its_word_passes() {
+    fn a_consistent_wallet_passes() {
         let refused = Fate::Refused("insufficient_credit".into());
         let records = [
             record("a", 10, Fate::Done(10)),
@@ -149,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn every_broken_promise_is_named() {
+    fn every_inconsistency_of_a_wallet_is_reported() {
         let a = || record("a", 10, Fate::Done(10));
         let rows: [(Record, &[Entry], i64, &str); 10] = [
             (a(), &[], 0, "a was answered (balance 10) and is gone"),
@@ -197,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn the_past_does_not_change() {
+    fn earlier_transactions_must_not_change() {
         let (a, b) = (entry("a", 1), entry("b", 2));
         check_prefix(std::slice::from_ref(&a), &[a.clone(), b.clone()]).unwrap();
         assert!(check_prefix(&[a.clone(), b.clone()], &[b, a]).is_err());

@@ -8,15 +8,15 @@ use client::Client;
 use serde_json::json;
 use services::{cache, wallet};
 
-/// What a wallet or counter of an era that is over must hold for good.
+/// The final value of a wallet or counter from a finished era, which must never change again.
 pub struct Kept {
     pub id: String,
     pub value: i64,
-    /// Transactions, of a wallet.
+    /// The number of transactions, if this is a wallet.
     pub entries: Option<usize>,
 }
 
-/// Everything the era's wallets and counters hold, against all that was asked of them.
+/// Checks the era's wallets and counters against all operations on them, and returns their values.
 pub async fn era(listeners: &Listeners, records: &[Record], before: &mut [Vec<Entry>; WALLETS]) -> Result<Vec<Kept>> {
     let mut kept = vec![];
     for (number, before) in before.iter_mut().enumerate() {
@@ -39,7 +39,7 @@ pub async fn era(listeners: &Listeners, records: &[Record], before: &mut [Vec<En
     Ok(kept)
 }
 
-/// A wallet or counter nobody touches any more.
+/// Checks that a wallet or counter from a finished era is unchanged.
 pub async fn kept(client: &Client, kept: &Kept) -> Result<()> {
     let Kept { id, value, entries } = kept;
     match entries {
@@ -60,7 +60,8 @@ pub async fn kept(client: &Client, kept: &Kept) -> Result<()> {
     Ok(())
 }
 
-/// The same id gets the same answer, in this life as in the one that gave it; another payload is refused.
+/// Checks that a repeated request id gets the same reply, even after a restart, and that another payload under it is
+/// rejected.
 pub async fn asked_again(listeners: &Listeners, record: &Record) -> Result<()> {
     let Record { op, fate } = record;
     let again = listeners.perform(op).await?;
@@ -80,7 +81,7 @@ pub async fn asked_again(listeners: &Listeners, record: &Record) -> Result<()> {
     Ok(())
 }
 
-/// The same entity, another amount.
+/// Returns the same operation with another amount.
 fn other(what: &What) -> What {
     match *what {
         What::Credit { wallet, amount } => What::Credit { wallet, amount: amount + 1 },
@@ -89,7 +90,7 @@ fn other(what: &What) -> What {
     }
 }
 
-/// The era's wallets, made before anything is asked of them.
+/// Creates the era's wallets. Call it before any operation on them.
 pub async fn create(listeners: &Listeners) -> Result<()> {
     for number in 0..WALLETS {
         let id = wallet_id(listeners.era, number);

@@ -11,20 +11,20 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// All clients have their answers within this, whatever happens.
+/// The time limit for all clients to finish, whatever faults occur.
 const CLIENTS_WITHIN: Duration = Duration::from_secs(150);
 
-/// When a client has done enough.
+/// The condition on which a client stops.
 #[derive(Clone, Debug)]
 pub enum Until {
-    /// So many operations.
+    /// The client has completed this many operations.
     Done(usize),
-    /// Somebody says so.
+    /// The flag has been set.
     Told(Arc<AtomicBool>),
 }
 
 impl Until {
-    /// Has a client that did so many operations done enough?
+    /// Returns whether a client that has completed `done` operations should stop.
     pub fn is_over(&self, done: usize) -> bool {
         match self {
             Until::Done(each) => done >= *each,
@@ -33,12 +33,13 @@ impl Until {
     }
 }
 
-/// Starts one client at each of the listeners. `name` begins the labels of all they do, and must be used once.
+/// Starts one client for each of the listeners. `name` is the prefix of all their operations' labels, and must be
+/// unique.
 pub fn start(name: &str, listeners: &[Listeners], random: &mut StdRng, until: &Until) -> JoinSet<Result<Vec<Record>>> {
     start_counted(name, listeners, random, until, &Arc::default())
 }
 
-/// As [`start`], and waits until there is load: ten operations a client have ended.
+/// Works like [`start`], and then waits until ten operations per client have completed.
 pub async fn under_way(
     name: &str,
     listeners: &[Listeners],
@@ -67,17 +68,17 @@ fn start_counted(
     clients
 }
 
-/// Waits for all of them: what they were told.
+/// Waits for all clients, and returns their records.
 pub async fn collect<T: Send + 'static>(mut clients: JoinSet<Result<Vec<T>>>) -> Result<Vec<T>> {
-    let mut told = vec![];
+    let mut records = vec![];
     let all = async {
         while let Some(client) = clients.join_next().await {
-            told.append(&mut client.context("a client panicked")??);
+            records.append(&mut client.context("a client panicked")??);
         }
         anyhow::Ok(())
     };
     timeout(CLIENTS_WITHIN, all).await.context("clients still wait for answers")??;
-    Ok(told)
+    Ok(records)
 }
 
 async fn client(
@@ -87,16 +88,16 @@ async fn client(
     until: Until,
     ended: Arc<AtomicUsize>,
 ) -> Result<Vec<Record>> {
-    let mut told = vec![];
-    while !until.is_over(told.len()) {
-        let op = Op::random(&mut random, format!("{name}-{}", told.len()));
+    let mut records = vec![];
+    while !until.is_over(records.len()) {
+        let op = Op::random(&mut random, format!("{name}-{}", records.len()));
         let fate = listeners.perform(&op).await?;
         if fate == Fate::NotRun {
-            // The node is down: a client without an id would spin.
+            // The node is down, and a client without a request id would otherwise spin.
             wait::pass(Duration::from_millis(2)).await;
         }
-        told.push(Record { op, fate });
+        records.push(Record { op, fate });
         ended.fetch_add(1, Ordering::Relaxed);
     }
-    Ok(told)
+    Ok(records)
 }

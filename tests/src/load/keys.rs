@@ -18,26 +18,27 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// Keys in use at a time.
+/// The number of keys in use at a time.
 const LANES: usize = 4;
-/// Operations on a key before the next one takes its place: what an order is searched for must be short.
-const EACH: usize = 50;
-/// So long a client waits for an answer, then goes on without.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// The number of operations on a key before a new key replaces it. Histories must be short for the linearizability
+/// search.
+const OPERATIONS_PER_KEY: usize = 50;
+/// How long a client waits for a reply before it continues without one.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What the clients of a round share.
 #[derive(Clone)]
 pub struct Keys {
     name: Arc<str>,
     recorder: Recorder,
-    /// Operations so far, of each lane.
+    /// The number of operations started so far in each lane.
     begun: Arc<[AtomicUsize; LANES]>,
-    /// No two writes write the same.
+    /// The next value to set, so that no two writes set the same one.
     next: Arc<AtomicI64>,
 }
 
 impl Keys {
-    /// `name` begins all keys, and must be used once.
+    /// `name` is the prefix of all keys, and must be unique.
     pub fn new(name: &str, recorder: Recorder) -> Keys {
         Keys { name: name.into(), recorder, begun: Arc::default(), next: Arc::new(AtomicI64::new(1)) }
     }
@@ -56,7 +57,7 @@ impl Keys {
         let mut events = vec![];
         while !until.is_over(events.len()) {
             let lane = random.random_range(0..LANES);
-            let generation = self.begun[lane].fetch_add(1, Ordering::Relaxed) / EACH;
+            let generation = self.begun[lane].fetch_add(1, Ordering::Relaxed) / OPERATIONS_PER_KEY;
             let key = format!("{}-{lane}-{generation}", self.name);
             let asked = match random.random_range(0..20) {
                 0..8 => Asked::Get,
@@ -76,7 +77,7 @@ impl Keys {
             let event = event.with_context(|| format!("{asked:?} of {key}"))?;
             match event {
                 Some(event) => events.push(event),
-                // Not run: the node is down or cut off.
+                // The call did not run, because the node is down or partitioned.
                 None => wait::pass(Duration::from_millis(5)).await,
             }
         }
@@ -98,9 +99,9 @@ pub async fn read_all(listeners: &[Listeners], recorder: &Recorder, events: &[Ev
     Ok(reads)
 }
 
-/// `None`: it did not run and will not.
+/// Returns `None` if the call did not run and never will.
 async fn over_rust(client: &Client, key: &str, asked: Asked) -> Result<Option<Answer>> {
-    let (client, key) = (client.with_deadline(PATIENCE), key.to_string());
+    let (client, key) = (client.with_deadline(REPLY_TIMEOUT), key.to_string());
     let done = match asked {
         Asked::Get => client.call(cache::GetRequest { key }).await.map(|reply| Some(reply.value)),
         Asked::Set(value) => {
@@ -129,7 +130,7 @@ async fn over_http(listener: &Http, key: &str, asked: Asked) -> Result<Option<An
         Asked::Add(value) => ("/v1/cache/Increment", json!({"key": key, "value": value.to_string()})),
         Asked::Delete => ("/v1/cache/Delete", json!({"key": key})),
     };
-    match timeout(PATIENCE, listener.call(path, &body)).await {
+    match timeout(REPLY_TIMEOUT, listener.call(path, &body)).await {
         Err(_) | Ok(Err(Lost::Unknown(_))) => Ok(Some(Answer::Unknown)),
         Ok(Err(Lost::NotSent(_))) => Ok(None),
         Ok(Ok(reply)) => told(asked, &reply),
@@ -150,7 +151,7 @@ fn told(asked: Asked, reply: &Reply) -> Result<Option<Answer>> {
     }
 }
 
-/// The empty string is no value.
+/// Parses a value. The empty string means that the key does not exist.
 fn held(value: String) -> Result<Option<i64>> {
     if value.is_empty() { Ok(None) } else { Ok(Some(value.parse().with_context(|| format!("held {value:?}"))?)) }
 }

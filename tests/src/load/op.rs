@@ -3,7 +3,7 @@
 use rand::Rng;
 use rand::rngs::StdRng;
 
-/// What is asked for. Wallet and counter are numbers within the era.
+/// The action of an operation. Wallets and counters are numbered within the era.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
     Credit { wallet: usize, amount: i64 },
@@ -14,15 +14,16 @@ pub enum What {
 /// The listener through which a call is made, and its kind of request id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {
-    /// The Rust client as programs use it: it retries by itself, in its session.
+    /// The Rust client as programs use it, which retries by itself within its session.
     Session,
-    /// The Rust client under an id of ours, which we ask again under.
+    /// The Rust client with an explicit request id, under which the test retries.
     RustId,
-    /// `Idempotency-Key`.
+    /// HTTP with an `Idempotency-Key`.
     HttpKey,
-    /// The same; a lost answer is asked for by its id, with a fence, and never asked again (P6).
+    /// HTTP with an `Idempotency-Key`. After a lost reply, the outcome is looked up with a fence and the call is not
+    /// retried (P6).
     HttpOutcome,
-    /// HTTP without an id: asked once.
+    /// HTTP without a request id, sent only once.
     HttpBare,
 }
 
@@ -31,20 +32,20 @@ pub enum Way {
 pub struct Op {
     pub what: What,
     pub way: Way,
-    /// Nobody else's: the transaction's reference, and the id where there is one.
+    /// A unique label. It is the transaction's reference, and also the request id if there is one.
     pub label: String,
 }
 
-/// What the caller knows in the end.
+/// The final outcome of an operation, as its caller knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// Done; the balance or value it was answered.
+    /// The operation completed and returned this balance or value.
     Done(i64),
-    /// The service refused: the reason's word.
+    /// The service rejected the operation with this reason.
     Refused(String),
     /// It did not run and will not.
     NotRun,
-    /// Nobody told. Whole or absent.
+    /// There was no reply. The operation must have taken effect completely or not at all.
     Unknown,
 }
 
@@ -56,9 +57,9 @@ impl Op {
         let wallet = random.random_range(0..WALLETS);
         let what = match random.random_range(0..10) {
             0..4 => What::Credit { wallet, amount: random.random_range(1..100) },
-            // More than is paid in, so that many are refused.
+            // Debits are larger than credits on average, so that many are rejected.
             4..8 => What::Debit { wallet, amount: random.random_range(1..150) },
-            // So large that no two sets of increments have the same sum, but by a chance nobody will see.
+            // The increments are so large that two sets of them almost never have the same sum.
             _ => What::Increment { counter: random.random_range(0..COUNTERS), by: random.random_range(1..1 << 40) },
         };
         let way = match random.random_range(0..8) {
@@ -71,12 +72,12 @@ impl Op {
         Op { what, way, label }
     }
 
-    /// May the caller ask again until it is answered?
+    /// Returns whether the caller may retry until it gets a reply.
     pub fn has_id(&self) -> bool {
         matches!(self.way, Way::RustId | Way::HttpKey)
     }
 
-    /// The change of the balance, if it is one.
+    /// Returns the signed change of the balance or the counter.
     pub fn signed(&self) -> i64 {
         match self.what {
             What::Credit { amount, .. } => amount,

@@ -42,12 +42,12 @@ impl Up {
 }
 
 pub struct Steady {
-    told: Arc<AtomicBool>,
+    stop: Arc<AtomicBool>,
     clients: JoinSet<Result<Worked>>,
     begun: usize,
 }
 
-/// A client's own counter, as it was last told, and how long each call took.
+/// A client's own counter as of its last reply, and the latency of each call.
 pub struct Worked {
     pub key: String,
     pub count: i64,
@@ -55,25 +55,26 @@ pub struct Worked {
 }
 
 impl Steady {
-    /// One client over HTTP for each of `rust`. `ids`: every write is under one; else most are under none.
+    /// Starts each client in `rust`, and one HTTP client for each of them. With `ids`, every write has a request id,
+    /// and otherwise most have none.
     pub fn start(rust: Vec<Client>, up: &Up, ids: bool) -> Steady {
-        let (told, mut clients) = (Arc::<AtomicBool>::default(), JoinSet::new());
+        let (stop, mut clients) = (Arc::<AtomicBool>::default(), JoinSet::new());
         for (number, client) in rust.into_iter().enumerate() {
-            clients.spawn(over_rust(client, number, ids, told.clone()));
-            clients.spawn(over_http(up.clone(), number, ids, told.clone()));
+            clients.spawn(over_rust(client, number, ids, stop.clone()));
+            clients.spawn(over_http(up.clone(), number, ids, stop.clone()));
         }
         let begun = clients.len();
-        Steady { told, clients, begun }
+        Steady { stop, clients, begun }
     }
 
-    /// Has one of them ended, because a call failed?
+    /// Returns whether a client has ended because one of its calls failed.
     pub fn failed(&mut self) -> bool {
         self.clients.len() < self.begun
     }
 
-    /// An error if any call of any client failed; says how long calls took.
+    /// Stops the clients and prints the latencies. Fails if any call of any client failed.
     pub async fn end(mut self) -> Result<Vec<Worked>> {
-        self.told.store(true, Ordering::Relaxed);
+        self.stop.store(true, Ordering::Relaxed);
         let mut worked = vec![];
         while let Some(one) = self.clients.join_next().await {
             worked.push(one??);
@@ -87,7 +88,7 @@ impl Steady {
     }
 }
 
-/// What was counted is there.
+/// Checks that every counter has the value that its client last saw.
 pub async fn check(worked: &[Worked], listener: &Http) -> Result<()> {
     for Worked { key, count, .. } in worked {
         ensure!(*count > 0, "{key} did nothing");
@@ -97,11 +98,11 @@ pub async fn check(worked: &[Worked], listener: &Http) -> Result<()> {
     Ok(())
 }
 
-/// Counts up, reads and lists.
-async fn over_rust(client: Client, number: usize, ids: bool, told: Arc<AtomicBool>) -> Result<Worked> {
+/// Increments, reads and lists keys with the Rust client.
+async fn over_rust(client: Client, number: usize, ids: bool, stop: Arc<AtomicBool>) -> Result<Worked> {
     let mut worked = Worked { key: format!("rust-{number}"), count: 0, took: vec![] };
     for turn in 0.. {
-        if told.load(Ordering::Relaxed) {
+        if stop.load(Ordering::Relaxed) {
             break;
         }
         let (key, began) = (worked.key.clone(), Instant::now());
@@ -121,11 +122,11 @@ async fn over_rust(client: Client, number: usize, ids: bool, told: Arc<AtomicBoo
     Ok(worked)
 }
 
-/// The same at nodes that are up: asked once, so every answer but 200 is a failure.
-async fn over_http(up: Up, number: usize, ids: bool, told: Arc<AtomicBool>) -> Result<Worked> {
+/// Increments and reads over HTTP, at nodes that are up. There are no retries, so any status but 200 is a failure.
+async fn over_http(up: Up, number: usize, ids: bool, stop: Arc<AtomicBool>) -> Result<Worked> {
     let mut worked = Worked { key: format!("http-{number}"), count: 0, took: vec![] };
     for turn in 0.. {
-        if told.load(Ordering::Relaxed) {
+        if stop.load(Ordering::Relaxed) {
             break;
         }
         let Some((node, listener, _held)) = up.any(turn) else { bail!("no node is up") };

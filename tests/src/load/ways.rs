@@ -12,9 +12,9 @@ use services::{cache, wallet};
 use std::time::{Duration, Instant};
 use wire::Source;
 
-/// A node that was killed is back long before.
+/// The time limit for a reply. A killed node is back long before it.
 const ANSWER_WITHIN: Duration = Duration::from_secs(60);
-/// Between two tries at a node that is down.
+/// The pause between attempts while a node is down.
 const PAUSE: Duration = Duration::from_millis(5);
 
 /// Both listeners of the node, for one of the clients.
@@ -24,7 +24,7 @@ pub struct Listeners {
     pub http: Http,
     /// The HTTP listeners of other nodes, which retries use.
     pub others: Vec<Http>,
-    /// The era: names of wallets and counters begin with it.
+    /// The current era, which is part of the names of wallets and counters.
     pub era: u64,
 }
 
@@ -42,7 +42,8 @@ impl Listeners {
         Ok(Listeners { client: node.client().await?, http: node.caller(), others: vec![], era: 0 })
     }
 
-    /// Does it by its way. An operation with an id is asked again under it until it is answered.
+    /// Sends the operation in its [`Way`]. An operation with a request id is retried under that id until it gets a
+    /// reply.
     pub async fn perform(&self, op: &Op) -> Result<Fate> {
         let began = Instant::now();
         for turn in 0.. {
@@ -61,12 +62,12 @@ impl Listeners {
         unreachable!("turns do not end")
     }
 
-    /// What is said of it once more, in full: for a person.
+    /// Sends the operation once more, and returns the full result for an error message.
     async fn why(&self, op: &Op, turn: usize) -> String {
         match op.way {
             Way::Session | Way::RustId => {
                 let client = self.client.with_request_id(&op.label).with_deadline(Duration::from_secs(5));
-                format!("{:?}", self.asked(op, &client).await)
+                format!("{:?}", self.call_with(op, &client).await)
             }
             _ => match self.reply(op, turn).await {
                 Ok(reply) => reply.text(),
@@ -90,13 +91,13 @@ impl Listeners {
         }
     }
 
-    /// What became of it, once for all: done is done, and what was not seen will never be.
+    /// Looks up the operation's final outcome with a fence, so that an operation that has not run never will.
     async fn outcome(&self, op: &Op) -> Result<Fate> {
         let began = Instant::now();
         let path = format!("/v1/_/outcome/{}?fence=1", op.label);
         for turn in 0.. {
             match self.listener(turn).get(&path).await {
-                Ok(reply) if reply.code == 200 => return told(&reply.json()?),
+                Ok(reply) if reply.code == 200 => return fate_of_outcome(&reply.json()?),
                 _ if began.elapsed() > ANSWER_WITHIN => bail!("{}: nobody tells its outcome", op.label),
                 _ => wait::pass(PAUSE).await,
             }
@@ -117,7 +118,7 @@ impl Listeners {
         }
     }
 
-    async fn asked(&self, op: &Op, client: &Client) -> Result<i64, client::Error> {
+    async fn call_with(&self, op: &Op, client: &Client) -> Result<i64, client::Error> {
         let (reference, visible, idempotency_key) = (op.label.clone(), true, String::new());
         match op.what {
             What::Credit { wallet, amount } => {
@@ -140,7 +141,7 @@ impl Listeners {
     }
 
     async fn rust(&self, op: &Op, client: &Client) -> Fate {
-        match self.asked(op, client).await {
+        match self.call_with(op, client).await {
             Ok(value) => Fate::Done(value),
             Err(error) => match (error.answer(), error.outcome()) {
                 (Some(answer), Outcome::Ran) if answer.source == Source::Service => {
@@ -152,7 +153,7 @@ impl Listeners {
         }
     }
 
-    /// One request over HTTP, under the operation's label if it is of that way.
+    /// Sends one request over HTTP, with the operation's label as its request id unless its way has none.
     pub async fn reply(&self, op: &Op, turn: usize) -> Result<Reply, Lost> {
         let ((path, body), listener) = (op.request(self.era), self.listener(turn));
         match op.way {
@@ -163,7 +164,7 @@ impl Listeners {
 }
 
 impl Op {
-    /// As HTTP has it.
+    /// Returns the path and the body of the operation as an HTTP request.
     pub fn request(&self, era: u64) -> (&'static str, Value) {
         let (reference, visible) = (&self.label, true);
         match self.what {
@@ -182,8 +183,8 @@ impl Op {
     }
 }
 
-/// A fenced outcome as a fate.
-fn told(outcome: &Value) -> Result<Fate> {
+/// Converts a fenced outcome into a [`Fate`].
+fn fate_of_outcome(outcome: &Value) -> Result<Fate> {
     let calls = outcome["calls"].as_array().map(Vec::as_slice).unwrap_or_default();
     match (outcome["state"].as_str(), outcome["definite"].as_bool(), calls) {
         (Some("not_seen"), Some(true), []) => Ok(Fate::NotRun),
@@ -205,7 +206,7 @@ pub fn over_http(reply: Result<Reply, Lost>) -> Result<Fate> {
         Err(Lost::NotSent(_)) => return Ok(Fate::NotRun),
         Err(Lost::Unknown(_)) => return Ok(Fate::Unknown),
     };
-    // A reply that breaks off is an answer lost; one that is whole and no JSON is a bug.
+    // A truncated reply counts as lost, but a complete one that is not JSON is a bug.
     let body = reply.json()?;
     if reply.code == 200 {
         return match number(&body["balance"]).or_else(|| number(&body["value"])) {

@@ -8,11 +8,11 @@ use tests::http::Http;
 use tests::wait::{pass, until};
 use tests::{Setup, Verb};
 
-/// What is promised of every change to an account.
+/// The time within which every change to an account is guaranteed to take effect.
 const HOLDS_WITHIN: Duration = Duration::from_secs(1);
 const SOON: Duration = Duration::from_secs(120);
 
-/// The reason of a refusal; empty when it was done.
+/// Returns the reason of a rejected call, or an empty string if the call succeeded.
 async fn reason(http: &Http, path: &str, body: Value) -> Result<String> {
     Ok(http.call(&format!("/v1/{path}"), &body).await?.json()?["reason"].as_str().unwrap_or_default().into())
 }
@@ -22,7 +22,7 @@ async fn set(http: &Http) -> Result<String> {
 }
 
 #[tokio::test]
-async fn an_accounts_life_from_the_command_line() -> Result<()> {
+async fn an_account_can_be_managed_from_the_command_line() -> Result<()> {
     let mut node = Setup::new(Verb::Start)?.start().await?;
     let (root, key, address) = (node.caller(), node.token().unwrap_or_default(), node.listen().to_string());
     let cli =
@@ -95,7 +95,7 @@ async fn a_tenant_reaches_neither_others_nor_the_cluster() -> Result<()> {
     let scraper = root.new_token("", &["metrics"]).await?;
     assert_eq!((scraper.get("/metrics").await?.code, scraper.get("/status").await?.code), (200, 403));
 
-    // Kept replies and plain files are no way round a scope.
+    // Stored replies and the file routes must not bypass a scope.
     let narrow = acme.new_token("", &["cache"]).await?;
     for (path, code) in [
         ("_/outcome/k", 403),
@@ -109,7 +109,7 @@ async fn a_tenant_reaches_neither_others_nor_the_cluster() -> Result<()> {
 }
 
 #[tokio::test]
-async fn keys_as_m3o_has_them_and_keys_that_expire() -> Result<()> {
+async fn m3o_key_routes_work_and_tokens_expire() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let root = node.caller();
     let made = root.call("/v1/api/keys/generate", &json!({"scopes": ["cache"], "description": "ci"})).await?.done()?;
@@ -128,7 +128,7 @@ async fn keys_as_m3o_has_them_and_keys_that_expire() -> Result<()> {
 }
 
 #[tokio::test]
-async fn quotas_of_bytes_and_of_calls_under_way() -> Result<()> {
+async fn storage_and_in_flight_quotas_are_enforced() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let root = node.caller();
     let acme = root.new_account("acme").await?;
@@ -156,7 +156,7 @@ async fn fences_count_against_the_accounts_quotas() -> Result<()> {
     let acme = root.new_account("acme").await?;
     let ask = |fence: bool| reason(&acme, "_/Outcome", json!({"id": "k", "fence": fence, "service": "cache"}));
     root.registry("Update", json!({"account": "acme", "quotas": [{"bytes": 10}]})).await?;
-    // A tombstone in each group, and no row of any service.
+    // A fence writes a tombstone in each group, but no row of any service.
     until("the quota is full", SOON, || async { Ok((ask(true).await? == "storage_quota").then_some(())) }).await?;
     assert_eq!([set(&acme).await?, ask(false).await?], ["storage_quota", ""]);
     root.registry("Update", json!({"account": "acme", "quotas": [{"calls_per_second": 1}]})).await?;
@@ -165,7 +165,7 @@ async fn fences_count_against_the_accounts_quotas() -> Result<()> {
 }
 
 #[tokio::test]
-async fn no_fence_is_laid_for_an_id_longer_than_any_call_has() -> Result<()> {
+async fn a_fence_for_an_overlong_request_id_is_rejected() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let acme = node.caller().new_account("acme").await?;
     for (bytes, code) in [(255, 200), (256, 400)] {

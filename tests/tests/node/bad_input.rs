@@ -15,7 +15,7 @@ struct Endpoint {
     service: String,
     name: String,
     fields: Vec<(String, String)>,
-    /// The longest request as text (`_wire.md`: 8 MiB, unless the endpoint takes more).
+    /// The size limit of a request as text: 8 MiB, unless the endpoint allows more.
     text_bytes_max: usize,
 }
 
@@ -44,7 +44,7 @@ fn endpoints() -> Result<Vec<Endpoint>> {
                 Some("date-time") => "time".to_string(),
                 Some("byte") => "bytes".to_string(),
                 _ if is_record(schema) || is_record(&schema["anyOf"][0]) => "record".to_string(),
-                // What may be left out is of a type or null.
+                // An optional field has a list of types that includes null.
                 _ => match schema["type"].as_array() {
                     Some(types) => types.iter().find(|kind| *kind != "null").and_then(Value::as_str),
                     None => schema["type"].as_str(),
@@ -62,7 +62,7 @@ fn endpoints() -> Result<Vec<Endpoint>> {
     Ok(all)
 }
 
-/// Everything anybody could see of what is stored, and how far each group's log was applied.
+/// Returns the stored data that callers can see, and the applied index of each group.
 async fn state(node: &Node) -> Result<Value> {
     let client = node.client().await?;
     let keys = client.call(cache::ListKeysRequest { limit: 10_000, ..Default::default() }).await?.keys;
@@ -76,7 +76,7 @@ async fn state(node: &Node) -> Result<Value> {
         .as_array()
         .context("groups")?
         .iter()
-        // Not meta, where no service writes and the node renews its lease.
+        // Skip the meta group, in which no service writes and the node renews its lease.
         .skip(1)
         .map(|group| group["applied"].clone())
         .collect();
@@ -99,8 +99,8 @@ async fn wrote<T, F: Future<Output = Result<T>>>(
     Ok(state(node).await? != *before)
 }
 
-/// A node whose shards are awake, so that anything written from now on is somebody's call.
-async fn awake() -> Result<Node> {
+/// Starts a node and wakes its shards, so that any later write must come from a call.
+async fn node_with_awake_shards() -> Result<Node> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").arg("--outbound=off").start().await?;
     let client = node.client().await?;
     client
@@ -115,7 +115,7 @@ async fn awake() -> Result<Node> {
     Ok(node)
 }
 
-/// The error object of a refused call.
+/// Checks that a call was rejected with this code and reason, and returns the error object.
 fn refused(reply: &Reply, what: &str, code: u16, reason: &str) -> Result<Value> {
     ensure!(reply.code == code, "{what}: {code} was due, it is {}: {}", reply.code, reply.text());
     let error = reply.json()?;
@@ -134,7 +134,7 @@ fn names(error: &Value, words: &[&str]) -> Result<()> {
     })
 }
 
-/// A value of another type, and what the error must call the right one.
+/// Returns values of the wrong type, each with the word that the error must use for the expected type.
 fn wrong_values(kind: &str) -> Vec<(Value, &'static str)> {
     match kind {
         "string" => {
@@ -157,7 +157,7 @@ fn wrong_values(kind: &str) -> Vec<(Value, &'static str)> {
         "time" => vec![(json!("yesterday"), "time"), (json!(5), "time"), (json!([]), "time")],
         "bytes" => vec![(json!(5), "base64"), (json!({"a": 1}), "base64"), (json!(true), "base64")],
         "record" => vec![(json!("no such word"), "object"), (json!(5), "object"), (json!([]), "object")],
-        // An enum of words.
+        // An enum of strings.
         "other" => vec![(json!("no such word"), "one of"), (json!(5), "one of"), (json!([]), "one of")],
         _ => vec![],
     }
@@ -165,7 +165,7 @@ fn wrong_values(kind: &str) -> Vec<(Value, &'static str)> {
 
 #[tokio::test]
 async fn wrong_fields_over_http() -> Result<()> {
-    let node = awake().await?;
+    let node = node_with_awake_shards().await?;
     let before = state(&node).await?;
     let http = node.caller();
     for endpoint in endpoints()? {
@@ -187,7 +187,7 @@ async fn wrong_fields_over_http() -> Result<()> {
 
 #[tokio::test]
 async fn wrong_bodies_over_http() -> Result<()> {
-    let node = awake().await?;
+    let node = node_with_awake_shards().await?;
     let before = state(&node).await?;
     let http = node.caller();
     let deep = "[".repeat(100_000);
@@ -253,15 +253,16 @@ async fn wrong_bodies_over_http() -> Result<()> {
     node.check_no_panic()
 }
 
-/// Empty bodies and unknown fields are no mistake of form: the service judges what is missing. What it refuses leaves no trace.
+/// Empty bodies and unknown fields are well-formed, so the service decides what is missing. A rejected call must write
+/// nothing.
 #[tokio::test]
-async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<()> {
-    let node = awake().await?;
+async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<()> {
+    let node = node_with_awake_shards().await?;
     let http = node.caller();
     for endpoint in endpoints()? {
         let path = endpoint.path();
         let mut before = state(&node).await?;
-        // These need no field, and never end.
+        // These streams need no field and never end.
         let follow = || async { http.follow(&path, &json!({})).await.map(drop) };
         if matches!(endpoint.name.as_str(), "Events" | "Watch") && follow().await.is_ok() {
             ensure!(!wrote(&node, &mut before, follow).await?, "{path} wrote");
@@ -272,9 +273,9 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
             let send = || async { anyhow::Ok(http.send("POST", &path, &[], body.as_bytes()).await?) };
             let reply = send().await?;
             if reply.code == 200 {
-                // Only a wallet and a chat can be made of nothing.
+                // Only a wallet and a chat can be created from an empty request.
                 let makes = ["/v1/wallet/Create", "/v1/chat/Create"].contains(&path.as_str());
-                // And these are about what an account has one of by default.
+                // These endpoints act on something that every account has by default.
                 let sets = ["db.configuretable", "github.unlink", "spam.forget", "spam.setlists", "wordle.delete"]
                     .contains(&endpoint.id().as_str())
                     || ["db.setrules", "image.setrules", "space.setrules"].contains(&endpoint.id().as_str());
@@ -286,7 +287,7 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
                 continue;
             }
             let error = reply.json()?;
-            // A field that must be given stops at the listener; what else is missing is the service's to say.
+            // The listener rejects a missing required field, and the service reports anything else that is missing.
             let known = matches!((reply.code, error["source"].as_str()), (400, Some("service" | "cluster")) | (501, _));
             let is_absent = reply.code == 404 && (error["reason"] == "no_table" || endpoint.service == "github");
             // A request that needs no field gets as far as the provider, which this node lacks.
@@ -306,7 +307,7 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
 
 #[tokio::test]
 async fn wrong_fields_over_rpc() -> Result<()> {
-    let node = awake().await?;
+    let node = node_with_awake_shards().await?;
     let before = state(&node).await?;
     let client = node.client().await?;
     let answered = |error: client::Error, what: &str| {
@@ -331,7 +332,7 @@ async fn wrong_fields_over_rpc() -> Result<()> {
             let answer = answered(client.call_json(service, name, &body).await.err().context(what.clone())?, &what)?;
             ensure!(answer.code == 400 && answer.detail.contains("JSON object"), "{what}: {answer:?}");
         }
-        // Longer ones do not fit into a frame.
+        // A longer request would not fit into a frame.
         if *text_bytes_max <= 8 << 20 {
             let what = format!("{service} {name}, too large");
             let large = json!({"id": "x".repeat(*text_bytes_max)});

@@ -13,7 +13,7 @@ async fn node() -> Result<tests::Node> {
 }
 
 #[tokio::test]
-async fn pid_and_token_are_files_and_the_token_is_asked_for() -> Result<()> {
+async fn the_pid_and_token_are_written_to_files_and_the_token_is_required() -> Result<()> {
     let mut node = node().await?;
     assert_eq!(std::fs::read_to_string(node.path("pid"))?.trim(), node.pid().to_string());
     let (path, token) = (node.path("token"), node.token().expect("a token"));
@@ -73,7 +73,7 @@ async fn status_has_the_contracts_shape() -> Result<()> {
     Ok(())
 }
 
-/// SIGTERM while calls are under way: exit 0 in time, and every answer was true.
+/// After SIGTERM with calls in flight, the node exits with status 0 in time, and its data matches every reply.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sigterm_under_load_drains_and_exits_0() -> Result<()> {
     let mut node = node().await?;
@@ -201,7 +201,7 @@ fn services_and_describe_answer_from_the_binary() -> Result<()> {
 }
 
 #[tokio::test]
-async fn services_of_a_node_that_is_named_are_the_nodes() -> Result<()> {
+async fn services_with_the_node_flag_lists_that_nodes_services() -> Result<()> {
     let node = node().await?;
     let token = node.token().expect("a token");
     let theirs = commons(["services", "--output", "json", "--node", &node.listen().to_string(), "--token", &token])?;
@@ -212,7 +212,7 @@ async fn services_of_a_node_that_is_named_are_the_nodes() -> Result<()> {
 }
 
 #[tokio::test]
-async fn what_cannot_start_says_why_and_exits() -> Result<()> {
+async fn a_node_that_cannot_start_reports_why_and_exits() -> Result<()> {
     let node = node().await?;
     let (http, listen) = (node.http().to_string(), node.listen().to_string());
     let place = tests::place::Place::new()?;
@@ -237,7 +237,7 @@ async fn what_cannot_start_says_why_and_exits() -> Result<()> {
         "{}",
         used.err
     );
-    // The folder has a secret of its own from the try above.
+    // The attempt above has given the directory a secret of its own.
     let join = commons(["start", "--data", data, "--join", &listen])?;
     assert_eq!(join.code, Some(1));
     assert!(join.err.contains("wrong secret") && join.err.contains("--secret-file"), "{}", join.err);
@@ -254,9 +254,9 @@ async fn what_cannot_start_says_why_and_exits() -> Result<()> {
     Ok(())
 }
 
-/// A log that cannot be written (its reader is gone, its disk is full) is no reason to do anything else wrong.
+/// A node must keep working if its log output cannot be written, because the reader is gone or the disk is full.
 #[tokio::test]
-async fn a_node_whose_log_is_cut_off_works_and_stops() -> Result<()> {
+async fn a_node_whose_stderr_is_unwritable_works_and_stops_cleanly() -> Result<()> {
     for verb in [Verb::Start, Verb::Dev] {
         let mut node = Setup::new(verb)?
             .under(["sh", "-c", "exec \"$0\" \"$@\" 2>/dev/full"])

@@ -13,11 +13,11 @@ use tests::{Exit, Node, Setup, Verb, place, wait};
 
 const SOON: Duration = Duration::from_secs(30);
 
-/// What a node was told and holds.
+/// The number of credits and of keys that a test node holds.
 const CREDITS: i64 = 40;
 const KEYS: i64 = 200;
 
-/// A node with money and keys in it.
+/// Starts a node and writes credits and keys to it.
 async fn node() -> Result<Node> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("2").start().await?;
     let client = node.client().await?;
@@ -42,15 +42,16 @@ fn balance() -> i64 {
     (1..=CREDITS).sum()
 }
 
-/// The node must not start: how it ends.
-async fn refuses(node: &mut Node) -> Result<Exit> {
+/// Checks that the node refuses to start without changing its files, and returns its exit.
+async fn assert_refuses_to_start(node: &mut Node) -> Result<Exit> {
     let before = place::contents(&node.data())?;
     node.spawn()?;
     let exit = node.ended(SOON).await.context("a damaged node must not run")?;
     ensure!(exit.code() == Some(1), "{}: {}", exit.status, exit.said);
     ensure!(!exit.said.contains("panicked"), "{}", exit.said);
     for (path, bytes) in before {
-        // The log, which cannot be had again, and the key. RocksDB moves rows between its files whenever it is open.
+        // Compare only the log, which is irreplaceable, and the token. RocksDB moves rows between its files whenever it
+        // is open.
         let name = path.file_name().context("a name")?;
         let watched = name == "token" || name != "LOCK" && path.parent().is_some_and(|parent| parent.ends_with("log"));
         let same = !watched || fs::read(&path).ok().as_ref() == Some(&bytes);
@@ -59,14 +60,14 @@ async fn refuses(node: &mut Node) -> Result<Exit> {
     Ok(exit)
 }
 
-fn says(exit: &Exit, words: &[&str]) -> Result<()> {
+fn assert_mentions(exit: &Exit, words: &[&str]) -> Result<()> {
     words.iter().try_for_each(|word| {
         ensure!(exit.said.contains(word), "it does not say {word:?}:\n{}", exit.said);
         Ok(())
     })
 }
 
-/// After `commons repair` the node starts, and holds a beginning of what it was told.
+/// Checks that after `commons repair` the node starts and holds a prefix of the acknowledged writes.
 async fn repaired(node: &mut Node) -> Result<()> {
     let data = node.data();
     let repair = commons(["repair", "--data", data.to_str().context("a path")?])?;
@@ -91,17 +92,20 @@ async fn repaired(node: &mut Node) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_bit_in_the_log() -> Result<()> {
+async fn a_flipped_bit_in_the_log_prevents_a_start_until_it_is_repaired() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
     let segment = segments(&node.data())?.pop().context("a segment")?;
     let last = last_written_page(&segment)?;
-    // Somewhere in the middle, in the header of a page, and in what was acknowledged last.
+    // Flip bits in the middle of the log, in a page header, and in the last written page.
     for (page, offset) in [(last / 2, 100), (last / 3, 9), (last, 50), (last, 2)] {
         let bit = (page * 4096 + offset) * 8 + 3;
         flip(&segment, bit)?;
-        let exit = refuses(&mut node).await?;
-        says(&exit, &["the log is damaged at segment 1, page", "must not vote again", "commons repair --data"])?;
+        let exit = assert_refuses_to_start(&mut node).await?;
+        assert_mentions(
+            &exit,
+            &["the log is damaged at segment 1, page", "must not vote again", "commons repair --data"],
+        )?;
         flip(&segment, bit)?;
     }
     node.restart().await?;
@@ -109,13 +113,13 @@ async fn a_bit_in_the_log() -> Result<()> {
     node.kill()?;
     let segment = segments(&node.data())?.pop().context("a segment")?;
     flip(&segment, (last / 2 * 4096 + 100) * 8)?;
-    refuses(&mut node).await?;
+    assert_refuses_to_start(&mut node).await?;
     repaired(&mut node).await
 }
 
-/// A quiet log has an idle mark behind its last batch: that batch is damage when it goes, never a torn tail.
+/// An idle log has a marker after its last batch, so the loss of that batch counts as damage and never as a torn tail.
 #[tokio::test]
-async fn the_last_acknowledged_batch_lost_whole() -> Result<()> {
+async fn losing_the_whole_last_acknowledged_batch_is_detected() -> Result<()> {
     let mut node = node().await?;
     let segment = segments(&node.data())?.pop().context("a segment")?;
     let marked = async |behind: u64| {
@@ -135,14 +139,14 @@ async fn the_last_acknowledged_batch_lost_whole() -> Result<()> {
     for page in before + 1..after {
         std::os::unix::fs::FileExt::write_all_at(&file, &[0; 4096], page * 4096)?;
     }
-    let exit = refuses(&mut node).await?;
-    says(&exit, &["the log is damaged at segment 1, page", "commons repair --data"])?;
+    let exit = assert_refuses_to_start(&mut node).await?;
+    assert_mentions(&exit, &["the log is damaged at segment 1, page", "commons repair --data"])?;
     repaired(&mut node).await
 }
 
 const IDLE: u8 = 3;
 
-/// The byte of a page that tells what it is.
+/// Returns the byte that gives a page's kind.
 fn kind(segment: &Path, page: u64) -> Result<u8> {
     let mut byte = [0];
     std::os::unix::fs::FileExt::read_exact_at(&fs::File::open(segment)?, &mut byte, page * 4096 + 4)?;
@@ -150,7 +154,7 @@ fn kind(segment: &Path, page: u64) -> Result<u8> {
 }
 
 #[tokio::test]
-async fn files_missing_and_cut() -> Result<()> {
+async fn missing_and_truncated_files_are_reported() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
     let data = node.data();
@@ -160,11 +164,14 @@ async fn files_missing_and_cut() -> Result<()> {
     let away = node.setup.folder().join("away");
 
     fs::rename(&segment, &away)?;
-    says(&refuses(&mut node).await?, &["the segment's file is missing", "commons repair --data"])?;
+    assert_mentions(
+        &assert_refuses_to_start(&mut node).await?,
+        &["the segment's file is missing", "commons repair --data"],
+    )?;
     fs::rename(&away, &segment)?;
 
     cut(&segment, last / 2 * 4096)?;
-    says(&refuses(&mut node).await?, &["of 16777216 bytes", "commons repair --data"])?;
+    assert_mentions(&assert_refuses_to_start(&mut node).await?, &["of 16777216 bytes", "commons repair --data"])?;
     fs::write(&segment, &whole)?;
 
     let manifest = data.join("log/MANIFEST");
@@ -175,14 +182,14 @@ async fn files_missing_and_cut() -> Result<()> {
     fs::write(&manifest, &good)?;
     flip(&manifest, 8 * 40)?;
     flip(&manifest, 8 * (4096 + 40))?;
-    says(&refuses(&mut node).await?, &["the manifest cannot be used"])?;
+    assert_mentions(&assert_refuses_to_start(&mut node).await?, &["the manifest cannot be used"])?;
     fs::write(&manifest, &good)?;
 
     for (name, words) in
         [("log", "has lost its log/ folder"), ("state", "has lost its state/ folder"), ("identity", "identity is gone")]
     {
         fs::rename(data.join(name), &away)?;
-        says(&refuses(&mut node).await?, &[words, "put"])?;
+        assert_mentions(&assert_refuses_to_start(&mut node).await?, &[words, "put"])?;
         let _ = fs::remove_dir_all(data.join(name));
         fs::rename(&away, data.join(name))?;
     }
@@ -192,30 +199,33 @@ async fn files_missing_and_cut() -> Result<()> {
 }
 
 #[tokio::test]
-async fn another_nodes_files() -> Result<()> {
+async fn files_of_another_node_are_rejected() -> Result<()> {
     let (mut node, mut other) = (node().await?, node().await?);
     let (own, foreign) = (node.status().await?["cluster_id"].clone(), other.status().await?["cluster_id"].clone());
     let (own, foreign) = (own.as_str().context("an id")?, foreign.as_str().context("an id")?);
     node.kill()?;
-    // A clean end flushes: its rows are in its files, and further along than this node's log begins.
+    // A clean stop flushes, so the other node's rows are in its files and are ahead of the start of this node's log.
     other.stop().await?;
     let away = node.setup.folder().join("away");
 
     fs::rename(node.path("identity"), &away)?;
     fs::copy(other.path("identity"), node.path("identity"))?;
-    says(&refuses(&mut node).await?, &[own, foreign, "data folder"])?;
+    assert_mentions(&assert_refuses_to_start(&mut node).await?, &[own, foreign, "data folder"])?;
     fs::rename(&away, node.path("identity"))?;
 
     fs::rename(node.path("log"), &away)?;
     place::copy(&other.path("log"), &node.path("log"))?;
-    says(&refuses(&mut node).await?, &[own, foreign, "data folder"])?;
+    assert_mentions(&assert_refuses_to_start(&mut node).await?, &[own, foreign, "data folder"])?;
     fs::remove_dir_all(node.path("log"))?;
     fs::rename(&away, node.path("log"))?;
 
-    // Its own log over another node's state: rows nobody here was told of.
+    // Combine this node's log with the other node's state, whose rows were never written here.
     fs::rename(node.path("state"), &away)?;
     place::copy(&other.path("state"), &node.path("state"))?;
-    says(&refuses(&mut node).await.context("another node's state")?, &[own, foreign, "data folder"])?;
+    assert_mentions(
+        &assert_refuses_to_start(&mut node).await.context("another node's state")?,
+        &[own, foreign, "data folder"],
+    )?;
     fs::remove_dir_all(node.path("state"))?;
     fs::rename(&away, node.path("state"))?;
 
@@ -225,7 +235,7 @@ async fn another_nodes_files() -> Result<()> {
 }
 
 #[tokio::test]
-async fn newer_formats() -> Result<()> {
+async fn files_in_a_newer_format_are_rejected() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
     let identity = fs::read_to_string(node.path("identity"))?;
@@ -233,7 +243,7 @@ async fn newer_formats() -> Result<()> {
     let newer = |line: &str| if line.starts_with("format ") { "format 99\n".into() } else { format!("{line}\n") };
     let lines: String = lines.lines().map(newer).collect();
     fs::write(node.path("identity"), format!("{lines}crc {:08x}\n", crc32(lines.as_bytes())))?;
-    says(&refuses(&mut node).await?, &["format 99", "start the newer program again"])?;
+    assert_mentions(&assert_refuses_to_start(&mut node).await?, &["format 99", "start the newer program again"])?;
     fs::write(node.path("identity"), &identity)?;
 
     let manifest = node.path("log/MANIFEST");
@@ -245,13 +255,13 @@ async fn newer_formats() -> Result<()> {
         page[..4].copy_from_slice(&sum.to_le_bytes());
     }
     fs::write(&manifest, &newer)?;
-    says(&refuses(&mut node).await?, &["written by a newer version", "format 9"])?;
+    assert_mentions(&assert_refuses_to_start(&mut node).await?, &["written by a newer version", "format 9"])?;
     fs::write(&manifest, &good)?;
     node.restart().await
 }
 
 #[tokio::test]
-async fn a_folder_that_cannot_be_written() -> Result<()> {
+async fn a_read_only_data_directory_is_reported() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
     if !can_mount() {
@@ -261,18 +271,18 @@ async fn a_folder_that_cannot_be_written() -> Result<()> {
     let disk = Namespace::read_only(&node.data())?;
     node.setup.plain();
     node.setup.add_under(disk.enter());
-    says(&refuses(&mut node).await?, &["is not writable for this user", "--data"])?;
+    assert_mentions(&assert_refuses_to_start(&mut node).await?, &["is not writable for this user", "--data"])?;
     node.setup.plain();
     node.restart().await?;
     assert_eq!(node.client().await?.call(wallet::BalanceRequest::default()).await?.balance, balance());
     Ok(())
 }
 
-/// Bits of the state engine's files, everywhere in them: the node refuses, or answers an error, or what is true.
+/// Flips bits throughout a table file. The node must refuse to start, return an error, or return correct data.
 #[tokio::test]
-async fn a_bit_in_applied_rows() -> Result<()> {
+async fn a_flipped_bit_in_the_state_never_gives_a_wrong_reply() -> Result<()> {
     let mut node = node().await?;
-    // A clean end flushes: the rows are in files and nowhere else.
+    // A clean stop flushes, so the rows exist only in files.
     assert_eq!(node.stop().await?.code(), Some(0));
     let mut tables: Vec<_> = place::contents(&node.path("state"))?
         .into_iter()
@@ -313,13 +323,14 @@ async fn a_bit_in_applied_rows() -> Result<()> {
     Ok(())
 }
 
-/// Reads everything: what is answered is true. How many were errors; those name what is wrong.
+/// Reads everything and checks that each successful reply is correct. Returns the number of errors, which must each
+/// have a detail.
 async fn reads(node: &Node) -> Result<u32> {
     let mut errors = 0;
     let http = node.caller();
     let mut ask = async |path: &str, body: serde_json::Value, right: &dyn Fn(&serde_json::Value) -> bool| {
         let Ok(reply) = http.call(path, &body).await else {
-            // A node may stop at damage rather than answer.
+            // A node that finds damage may stop instead of answering.
             errors += 1;
             return anyhow::Ok(());
         };
@@ -352,9 +363,9 @@ async fn reads(node: &Node) -> Result<u32> {
     Ok(errors)
 }
 
-/// What ended an earlier life counts once: it must not cost a healthy node its replicas when it has peers one day.
+/// A note of damage applies to one start only. Otherwise a healthy node would lose its replicas once it had peers.
 #[tokio::test]
-async fn a_note_of_damage_is_over_once_the_node_opens() -> Result<()> {
+async fn a_note_of_damage_is_removed_once_the_node_starts() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
     let note = node.path("damaged");

@@ -16,7 +16,7 @@ async fn credit(node: &Node) -> Result<serde_json::Value> {
 }
 
 #[tokio::test]
-async fn a_dead_child_is_started_again_with_all_it_answered() -> Result<()> {
+async fn a_killed_child_restarts_with_all_acknowledged_writes() -> Result<()> {
     let node = dev().await?;
     for kills in 1..=4 {
         credit(&node).await?;
@@ -35,7 +35,7 @@ async fn a_dead_child_is_started_again_with_all_it_answered() -> Result<()> {
 }
 
 #[tokio::test]
-async fn children_go_when_their_parent_is_killed() -> Result<()> {
+async fn children_exit_when_their_parent_is_killed() -> Result<()> {
     let mut node = dev().await?;
     credit(&node).await?;
     let child = node.child_pid().context("the child's pid")?;
@@ -57,7 +57,7 @@ async fn sigterm_ends_parent_and_child() -> Result<()> {
 }
 
 #[tokio::test]
-async fn no_key_is_asked_and_calls_act_for_one_account() -> Result<()> {
+async fn no_token_is_required_and_all_calls_use_one_account() -> Result<()> {
     let node = dev().await?;
     credit(&node).await?;
     let said = tests::cli::call(&node, ["wallet", "Balance"])?.out;
@@ -68,12 +68,12 @@ async fn no_key_is_asked_and_calls_act_for_one_account() -> Result<()> {
     Ok(())
 }
 
-/// Method, path, headers, and the code that is due.
+/// A method, a path, headers and the expected status.
 type Row = (&'static str, &'static str, &'static [(&'static str, &'static str)], u16);
 
 /// P21 over a real socket.
 #[tokio::test]
-async fn pages_from_elsewhere_do_not_drive_the_node() -> Result<()> {
+async fn foreign_pages_cannot_call_the_node() -> Result<()> {
     let node = dev().await?;
     let here = node.http().to_string();
     let credit = "/v1/wallet/Credit?amount=1&reference=x";
@@ -116,7 +116,7 @@ async fn pages_from_elsewhere_do_not_drive_the_node() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_key_enters_from_any_page() -> Result<()> {
+async fn the_token_works_from_any_origin() -> Result<()> {
     let node = dev().await?;
     let token = std::fs::read_to_string(node.path("token"))?.trim().to_string();
     let caller = tests::http::Http::new(node.http(), Some(token));

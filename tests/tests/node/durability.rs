@@ -10,16 +10,16 @@ use tests::{Node, Setup, Verb, binary};
 
 const CALLS: usize = 200;
 
-/// A sync of a log file, in seconds since 1970: when it was called and when it had returned 0.
+/// An fsync of a log file: when it was called and when it returned successfully, in seconds since 1970.
 #[derive(Clone, Copy, Debug)]
 struct Sync {
     called: f64,
     returned: f64,
 }
 
-/// 200 answers one after another: at least 200 syncs, and between each request and its answer a whole one.
+/// 200 sequential calls need at least 200 fsyncs, with a complete one between each request and its reply.
 #[tokio::test]
-async fn each_of_200_answers_in_a_row_has_a_sync_of_its_own() -> Result<()> {
+async fn each_of_200_sequential_replies_waits_for_its_own_sync() -> Result<()> {
     if !binary::on_path("strace") {
         eprintln!("not tested: strace is not installed (cargo xtask setup installs it)");
         return Ok(());
@@ -54,8 +54,8 @@ async fn each_of_200_answers_in_a_row_has_a_sync_of_its_own() -> Result<()> {
     Ok(())
 }
 
-/// 64 writers: at least 20 commands share an fsync. The disk is made slow (20 ms a sync), so that the
-/// machine's own does not decide; what its own gives is printed beside it.
+/// With 64 writers, at least 20 commands share an fsync. The disk is slowed to 20 ms per fsync, so that the result does
+/// not depend on the machine. The figure for the real disk is printed too.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sixty_four_writers_share_their_syncs() -> Result<()> {
     let own = writers(Setup::new(Verb::Start)?.start().await?).await?;
@@ -66,7 +66,7 @@ async fn sixty_four_writers_share_their_syncs() -> Result<()> {
     Ok(())
 }
 
-/// Answered calls over the syncs they took.
+/// Runs the writers and returns the number of calls per fsync.
 async fn writers(node: Node) -> Result<f64> {
     const WRITERS: usize = 64;
     const EACH: usize = 60;
@@ -103,7 +103,8 @@ fn now() -> f64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_secs_f64()
 }
 
-/// `PID TIME fdatasync(12</…/log/…>) = 0 <0.000123>`, or the same in two lines when threads take turns.
+/// Parses lines such as `PID TIME fdatasync(12</…/log/…>) = 0 <0.000123>`. When threads interleave, strace splits a
+/// call into two lines.
 fn parse(trace: &Path) -> Result<Vec<Sync>> {
     let text = std::fs::read_to_string(trace)?;
     let mut open = std::collections::BTreeMap::new();

@@ -19,14 +19,15 @@ use tests::{Exit, Setup, Verb};
 
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
-/// A fault is met at once under load, and at the next flush (30 s) by the state engine.
+/// Under load the log meets a fault at once, and the state engine meets it at its next flush (30 s).
 const STOPS_WITHIN: Duration = Duration::from_secs(60);
 
 fn setup() -> Result<Setup> {
     Ok(Setup::new(Verb::Start)?.arg("--groups").arg("2"))
 }
 
-/// Load, then the fault: how the node ended. Then it starts without the fault and is held against every answer.
+/// Injects the fault under load and returns the node's exit. The node then restarts without the fault, and its data is
+/// checked against every reply.
 async fn fault(setup: Setup, failing: &Failing, name: &str) -> Result<Exit> {
     let mut node = setup.start().await?;
     let mut listeners = vec![];
@@ -72,21 +73,21 @@ async fn an_fsync_of_the_log_that_fails_once_ends_the_node() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_disk_that_syncs_no_more() -> Result<()> {
+async fn a_disk_whose_syncs_keep_failing_stops_the_node() -> Result<()> {
     on_log(Call::Sync, Which::From(5), EIO).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_write_to_the_log_that_fails_half_way() -> Result<()> {
+async fn a_partly_failed_log_write_stops_the_node() -> Result<()> {
     for nth in [1, 8] {
         on_log(Call::Write, Which::Only(nth), EIO).await?;
     }
     on_log(Call::Write, Which::From(3), ENOSPC).await
 }
 
-/// What cannot be flushed is not purged from the log: after the fault all of it is there.
+/// The log is not purged while the state cannot be flushed, so all data is there after the fault.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_flush_of_the_state_that_fails() -> Result<()> {
+async fn a_failed_flush_of_the_state_loses_nothing() -> Result<()> {
     for (call, errno) in [(Call::Sync, EIO), (Call::Write, EIO)] {
         let name = format!("state-{call:?}-{errno}");
         let (setup, failing) = Failing::on(setup()?, "state", call, Which::From(1), errno)?;
@@ -95,7 +96,7 @@ async fn a_flush_of_the_state_that_fails() -> Result<()> {
         check::create(&listeners[0]).await?;
         let told = collect(start(&name, &listeners, &mut StdRng::seed_from_u64(4), &Until::Done(100))).await?;
         failing.arm()?;
-        // A clean end flushes; one that cannot is no clean end.
+        // A clean stop flushes, so a stop that cannot flush must report a failure.
         let exit = node.stop().await?;
         ensure!(exit.code() == Some(1), "{name}: {}: {}", exit.status, exit.said);
         ensure!(exit.said.contains("the state can no longer be written"), "{name}: {}", exit.said);
@@ -107,9 +108,9 @@ async fn a_flush_of_the_state_that_fails() -> Result<()> {
     Ok(())
 }
 
-/// A disk with no room for the next segment: every "done" is there once there is room again.
+/// The disk has no space for the next segment. Every acknowledged write must be there once space is freed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_disk() -> Result<()> {
+async fn a_full_disk_loses_no_acknowledged_write() -> Result<()> {
     if !can_mount() {
         eprintln!("not tested: a full disk needs a mount namespace, which needs root");
         return Ok(());
@@ -120,7 +121,8 @@ async fn a_full_disk() -> Result<()> {
     let disk = Namespace::small_disk(&at, 96 << 20)?;
     let ballast = at.join("ballast");
     let data = at.join("data");
-    // The node knows its folder by its own name, the test sees it through the holder's root.
+    // The node uses the path inside its mount namespace. The test reaches it through the root of the namespace's
+    // process.
     let mut node = setup.data(disk.path(&data)).seen_as(&data).under(disk.enter()).start().await?;
     let listeners = vec![Listeners::of(&node).await?, Listeners::of(&node).await?];
     check::create(&listeners[0]).await?;
@@ -154,7 +156,7 @@ async fn a_full_disk() -> Result<()> {
     let (error, unsure) = refusal.context("a full disk must be noticed")?;
     println!("{} values of 60 KiB were kept, 50 of them before the disk was full; then: {error}", done.len());
     if node.is_running() {
-        // It may refuse and live; then whatever it says "done" to from here on is held as well.
+        // The node may reject writes and keep running. Any write that it acknowledges from here on must be kept too.
         let _ = client.call(cache::SetRequest { key: "late".into(), value: "v".into(), ..Default::default() }).await;
         node.kill()?;
     } else {
@@ -166,7 +168,7 @@ async fn a_full_disk() -> Result<()> {
             exit.said
         );
     }
-    // Still full: whether it starts or not, it says why and loses nothing.
+    // The disk is still full. Whether or not the node starts, it must report why and lose nothing.
     node.spawn()?;
     if node.ready().await.is_ok() {
         node.kill()?;

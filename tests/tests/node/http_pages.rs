@@ -20,7 +20,7 @@ async fn dev() -> Result<Node> {
     Setup::new(Verb::Dev)?.start().await
 }
 
-/// A method, who sends it, and with which headers.
+/// A method, a description of the sender, and the headers.
 type Row<'a> = (&'a str, &'a str, &'a [(&'a str, &'a str)]);
 
 #[tokio::test]
@@ -31,7 +31,7 @@ async fn pages_of_other_sites_are_refused() -> Result<()> {
     let rebound_origin = format!("http://{rebound}");
     let text = ("Content-Type", "text/plain");
     let rows: &[Row] = &[
-        // fetch() of a foreign page, as a form and as a beacon send it: without a question first.
+        // A foreign page's `fetch()`, form or beacon, which the browser sends without a preflight.
         ("POST", "a foreign page", &[("Origin", "https://evil.example"), ("Sec-Fetch-Site", "cross-site"), text]),
         ("POST", "a foreign page in an old browser", &[("Origin", "https://evil.example"), text]),
         ("POST", "a sandboxed frame or a file", &[("Origin", "null"), text]),
@@ -63,7 +63,7 @@ async fn pages_of_other_sites_are_refused() -> Result<()> {
 }
 
 #[tokio::test]
-async fn pages_and_programs_of_this_machine_are_welcome() -> Result<()> {
+async fn local_pages_and_programs_are_admitted() -> Result<()> {
     let node = dev().await?;
     let (http, port) = (node.caller(), node.http().port());
     let named = format!("localhost:{port}");
@@ -84,7 +84,7 @@ async fn pages_and_programs_of_this_machine_are_welcome() -> Result<()> {
     Ok(())
 }
 
-/// Sends a request over a WebSocket and gives the first frame back.
+/// Sends a request over a WebSocket and returns the first frame.
 async fn over_socket(node: &Node, headers: &[(&str, &str)]) -> Result<Value> {
     let mut request = format!("ws://{}/v1/wallet/Credit", node.http()).into_client_request()?;
     for (name, value) in headers {
@@ -96,9 +96,9 @@ async fn over_socket(node: &Node, headers: &[(&str, &str)]) -> Result<Value> {
     Ok(serde_json::from_str(frame.to_text()?)?)
 }
 
-/// No browser asks before it opens a WebSocket to another site: the node has to look.
+/// Browsers send no preflight before they open a WebSocket to another site, so the node must check the origin itself.
 #[tokio::test]
-async fn a_web_socket_of_another_site_is_told_so_and_makes_no_call() -> Result<()> {
+async fn a_web_socket_from_another_site_gets_an_error_and_makes_no_call() -> Result<()> {
     let node = dev().await?;
     let foreign: &[&[(&str, &str)]] = &[
         &[("Origin", "https://evil.example")],

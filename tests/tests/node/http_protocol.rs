@@ -19,13 +19,13 @@ async fn node() -> Result<Node> {
     Setup::new(Verb::Start)?.arg("--groups").arg("1").start().await
 }
 
-/// Says this and hears everything up to the end.
-async fn talk(node: &Node, text: &str) -> Result<String> {
+/// Sends `text` and returns everything that arrives until the connection closes.
+async fn exchange(node: &Node, text: &str) -> Result<String> {
     let mut stream = TcpStream::connect(node.http()).await?;
     stream.write_all(text.as_bytes()).await?;
-    let mut heard = String::new();
-    timeout(ANSWER_WITHIN, stream.read_to_string(&mut heard)).await.context("the node holds the connection")??;
-    Ok(heard)
+    let mut received = String::new();
+    timeout(ANSWER_WITHIN, stream.read_to_string(&mut received)).await.context("the node holds the connection")??;
+    Ok(received)
 }
 
 #[tokio::test]
@@ -40,8 +40,8 @@ async fn pipelined_requests_are_answered_in_order() -> Result<()> {
         )
     };
     let all: String = (0..50).map(|n| one(n, if n == 49 { "Connection: close\r\n" } else { "" })).collect();
-    let heard = talk(&node, &all).await?;
-    let names = heard.split("Hello ").skip(1).map(|rest| rest.split('"').next().unwrap_or_default());
+    let received = exchange(&node, &all).await?;
+    let names = received.split("Hello ").skip(1).map(|rest| rest.split('"').next().unwrap_or_default());
     assert_eq!(names.collect::<Vec<_>>(), (0..50).map(|n| n.to_string()).collect::<Vec<_>>());
     Ok(())
 }
@@ -50,15 +50,16 @@ async fn pipelined_requests_are_answered_in_order() -> Result<()> {
 async fn head_has_no_body_and_calls_nothing() -> Result<()> {
     let node = node().await?;
     for (path, code) in [("/healthz", "200"), ("/v1/wallet/Credit?amount=5&reference=x", "405")] {
-        let heard = talk(&node, &format!("HEAD {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")).await?;
-        ensure!(heard.starts_with(&format!("HTTP/1.1 {code}")) && heard.ends_with("\r\n\r\n"), "{heard}");
+        let received =
+            exchange(&node, &format!("HEAD {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")).await?;
+        ensure!(received.starts_with(&format!("HTTP/1.1 {code}")) && received.ends_with("\r\n\r\n"), "{received}");
     }
     Ok(())
 }
 
-/// As curl does before a body of over 1 MiB.
+/// curl sends `Expect: 100-continue` before a body of more than 1 MiB.
 #[tokio::test]
-async fn who_waits_to_be_told_to_go_on_is_told_or_refused() -> Result<()> {
+async fn expect_100_continue_gets_a_continue_or_an_early_error() -> Result<()> {
     let node = node().await?;
     let token = node.token().context("a token")?;
     let body = " ".repeat(2 << 20) + r#"{"name": "John"}"#;
@@ -89,7 +90,8 @@ async fn who_waits_to_be_told_to_go_on_is_told_or_refused() -> Result<()> {
 #[tokio::test]
 async fn http_2_with_many_streams_on_one_connection() -> Result<()> {
     let node = node().await?;
-    // As hyper's clients have it: with h2's own 64 KiB, a hundred small frames not read yet count as an attack.
+    // Use the same window as hyper's clients. With h2's default of 64 KiB, a hundred small unread frames count as an
+    // attack.
     let mut builder = h2::client::Builder::new();
     builder.initial_connection_window_size(5 << 20);
     let (client, connection) = builder.handshake(TcpStream::connect(node.http()).await?).await?;
@@ -120,7 +122,7 @@ async fn http_2_with_many_streams_on_one_connection() -> Result<()> {
             anyhow::Ok(())
         }
     };
-    // After one exchange the client knows how many streams the node takes at a time, and keeps the rest back.
+    // After one exchange the client knows the node's limit on concurrent streams, and queues the rest.
     ask(0).await?;
     let asked = futures::future::try_join_all((0..1000).map(ask));
     timeout(ANSWER_WITHIN, asked).await.context("no answers")??;
@@ -135,8 +137,8 @@ async fn open(node: &Node, path: &str) -> Result<WebSocketStream<TcpStream>> {
     Ok(client_async(request, TcpStream::connect(node.http()).await?).await?.0)
 }
 
-/// All text frames, and the code of the close.
-async fn hear(socket: &mut WebSocketStream<TcpStream>) -> Result<(Vec<Value>, u16)> {
+/// Returns all text frames and the close code.
+async fn read_until_close(socket: &mut WebSocketStream<TcpStream>) -> Result<(Vec<Value>, u16)> {
     let mut items = vec![];
     loop {
         match timeout(ANSWER_WITHIN, socket.next()).await.context("no frame")?.context("no close frame")?? {
@@ -152,7 +154,7 @@ async fn a_web_socket_takes_one_call_and_ends_with_it() -> Result<()> {
     let node = node().await?;
     let mut socket = open(&node, "/v1/helloworld/Stream?name=Ann").await?;
     socket.send(Message::text(r#"{"messages": "10000"}"#)).await?;
-    let (items, code) = hear(&mut socket).await?;
+    let (items, code) = read_until_close(&mut socket).await?;
     ensure!(
         items.len() == 10_000 && items.iter().all(|item| *item == json!({"message": "Hello Ann"})),
         "{}",
@@ -161,23 +163,23 @@ async fn a_web_socket_takes_one_call_and_ends_with_it() -> Result<()> {
     assert_eq!(code, 1000);
     let mut socket = open(&node, "/v1/wallet/Wallet/credit").await?;
     socket.send(Message::text(r#"{"amount": 5, "reference": "tip"}"#)).await?;
-    assert_eq!(hear(&mut socket).await?, (vec![json!({"balance": "5"})], 1000));
+    assert_eq!(read_until_close(&mut socket).await?, (vec![json!({"balance": "5"})], 1000));
     let mut socket = open(&node, "/v1/helloworld/Stream").await?;
     socket.send(Message::text(r#"{"messages": 10001}"#)).await?;
-    let (items, code) = hear(&mut socket).await?;
+    let (items, code) = read_until_close(&mut socket).await?;
     ensure!(items.len() == 1 && items[0]["reason"] == "bad_messages" && code == 1008, "{items:?} {code}");
     node.check_no_panic()
 }
 
 #[tokio::test]
-async fn a_stopping_node_closes_its_web_sockets_and_ends_well() -> Result<()> {
+async fn a_stopping_node_closes_its_web_sockets_and_exits_0() -> Result<()> {
     let mut node = node().await?;
     let mut idle = open(&node, "/v1/helloworld/Stream").await?;
     let mut gone = open(&node, "/v1/helloworld/Stream").await?;
     gone.send(Message::text(r#"{"messages": 10000}"#)).await?;
     node.signal("TERM")?;
-    let (heard, exit) = tokio::join!(hear(&mut idle), node.ended(ANSWER_WITHIN));
-    assert_eq!(heard?, (vec![], 1001));
+    let (received, exit) = tokio::join!(read_until_close(&mut idle), node.ended(ANSWER_WITHIN));
+    assert_eq!(received?, (vec![], 1001));
     assert_eq!(exit?.code(), Some(0));
     node.check_no_panic()
 }

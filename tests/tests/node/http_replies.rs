@@ -6,7 +6,7 @@ use std::io::read_to_string;
 use tests::{Setup, Verb};
 
 #[tokio::test]
-async fn replies_are_compressed_as_asked_but_for_secrets_and_streams() -> Result<()> {
+async fn replies_are_compressed_on_request_except_for_secrets_and_streams() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (http, long) = (node.caller(), json!({"key": "k", "value": "abc".repeat(1000)}));
     http.call("/v1/cache/Set", &long).await?.done()?;
@@ -39,7 +39,7 @@ async fn replies_are_compressed_as_asked_but_for_secrets_and_streams() -> Result
 }
 
 #[tokio::test]
-async fn a_traceparent_comes_back_if_it_is_one() -> Result<()> {
+async fn a_valid_traceparent_is_echoed() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
     for (sent, back) in [(parent, Some(parent)), ("nonsense", None)] {

@@ -11,8 +11,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// Longer than the node's own patience, which is 20 s for a head and 30 s for a body.
-const LET_GO_WITHIN: Duration = Duration::from_secs(60);
+/// This is longer than the node's own timeouts, which are 20 s for a head and 30 s for a body.
+const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// This equals the listener's own limit.
 const CONNECTIONS_MAX: usize = 4_096;
 
@@ -20,14 +20,14 @@ async fn node() -> Result<Node> {
     Setup::new(Verb::Start)?.arg("--groups").arg("1").start().await
 }
 
-/// The node serves somebody else.
+/// Checks that the node still serves another client.
 async fn serves(node: &Node) -> Result<()> {
     let reply = node.caller().call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "x"})).await?;
     ensure!(reply.code == 200, "answered {}: {}", reply.code, reply.text());
     node.check_no_panic()
 }
 
-/// A number of kB in `/proc/PID/status`.
+/// Returns a value from `/proc/PID/status`, in kB.
 fn memory_kb(node: &Node, name: &str) -> Result<u64> {
     let status = std::fs::read_to_string(format!("/proc/{}/status", node.pid()))?;
     let line = status.lines().find(|line| line.starts_with(name)).context("no such line")?;
@@ -38,24 +38,24 @@ fn open_files(node: &Node) -> Result<usize> {
     Ok(std::fs::read_dir(format!("/proc/{}/fd", node.pid()))?.count())
 }
 
-/// Everything up to the end of the connection.
-async fn to_the_end(stream: &mut TcpStream) -> Result<String> {
-    let mut heard = vec![];
-    let read = timeout(LET_GO_WITHIN, stream.read_to_end(&mut heard)).await;
-    // A reset is an end as well.
+/// Reads until the connection closes.
+async fn read_until_closed(stream: &mut TcpStream) -> Result<String> {
+    let mut received = vec![];
+    let read = timeout(DISCONNECT_TIMEOUT, stream.read_to_end(&mut received)).await;
+    // A reset also counts as closed.
     let _ = read.context("the node holds the connection")?;
-    Ok(String::from_utf8_lossy(&heard).into_owned())
+    Ok(String::from_utf8_lossy(&received).into_owned())
 }
 
-async fn say(node: &Node, text: &[u8]) -> Result<TcpStream> {
+async fn connect_and_send(node: &Node, text: &[u8]) -> Result<TcpStream> {
     let mut stream = TcpStream::connect(node.http()).await?;
-    // One that is refused early may be gone before all is said.
+    // The node may reject the request and close the connection before all of it is sent.
     let _ = stream.write_all(text).await;
     Ok(stream)
 }
 
 #[tokio::test]
-async fn hundreds_that_begin_and_do_not_go_on_hold_nobody_up_and_are_let_go() -> Result<()> {
+async fn hundreds_of_stalled_heads_block_nobody_and_are_disconnected() -> Result<()> {
     let node = node().await?;
     let before = open_files(&node)?;
     let begun: [&[u8]; 5] = [
@@ -67,28 +67,28 @@ async fn hundreds_that_begin_and_do_not_go_on_hold_nobody_up_and_are_let_go() ->
     ];
     let mut held = vec![];
     for n in 0..500 {
-        held.push(say(&node, begun[n % begun.len()]).await?);
+        held.push(connect_and_send(&node, begun[n % begun.len()]).await?);
     }
     serves(&node).await?;
-    // A letter now and then is no progress.
+    // Sending an occasional byte must not reset the timeout.
     wait::pass(Duration::from_secs(10)).await;
     for stream in &mut held {
         let _ = stream.write_all(b"x").await;
     }
     serves(&node).await?;
     for mut stream in held {
-        let heard = to_the_end(&mut stream).await?;
-        ensure!(!heard.contains("200 OK"), "{heard}");
+        let received = read_until_closed(&mut stream).await?;
+        ensure!(!received.contains("200 OK"), "{received}");
     }
     serves(&node).await?;
-    wait::until("end of all their connections", LET_GO_WITHIN, || async {
+    wait::until("end of all their connections", DISCONNECT_TIMEOUT, || async {
         Ok((open_files(&node)? <= before + 8).then_some(()))
     })
     .await
 }
 
 #[tokio::test]
-async fn bodies_that_do_not_come_hold_nobody_up_and_leave_with_their_clients() -> Result<()> {
+async fn stalled_bodies_block_nobody_and_are_released_when_their_clients_disconnect() -> Result<()> {
     let node = node().await?;
     let before = open_files(&node)?;
     let token = node.token().context("a token")?;
@@ -99,20 +99,20 @@ async fn bodies_that_do_not_come_hold_nobody_up_and_leave_with_their_clients() -
     let mut held = vec![];
     for n in 0..400 {
         let more = if n % 2 == 0 { "Content-Length: 1000000" } else { "Transfer-Encoding: chunked" };
-        held.push(say(&node, &head(more)).await?);
+        held.push(connect_and_send(&node, &head(more)).await?);
     }
     serves(&node).await?;
-    // Half of them close their side only: the request will never be whole.
+    // Half of the clients close only their sending side, so their requests will never be complete.
     for stream in held.iter_mut().step_by(2) {
         stream.shutdown().await?;
     }
     for mut stream in held.drain(..).step_by(2) {
-        let heard = to_the_end(&mut stream).await?;
-        ensure!(!heard.contains("200 OK"), "{heard}");
+        let received = read_until_closed(&mut stream).await?;
+        ensure!(!received.contains("200 OK"), "{received}");
     }
     drop(held);
     serves(&node).await?;
-    wait::until("end of all their connections", LET_GO_WITHIN, || async {
+    wait::until("end of all their connections", DISCONNECT_TIMEOUT, || async {
         Ok((open_files(&node)? <= before + 8).then_some(()))
     })
     .await
@@ -126,7 +126,7 @@ async fn heads_that_are_huge_are_refused() -> Result<()> {
         format!("GET /healthz HTTP/1.1\r\nHost: x\r\nX: {}\r\n\r\n", "x".repeat(64 << 10)),
         format!("GET /healthz HTTP/1.1\r\nHost: x\r\n{many}\r\n"),
         format!("GET /{} HTTP/1.1\r\nHost: x\r\n\r\n", "x".repeat(70_000)),
-        // Without an end.
+        // These heads never end.
         format!("GET /healthz HTTP/1.1\r\nHost: x\r\nX: {}", "x".repeat(8 << 20)),
         "x".repeat(8 << 20),
     ];
@@ -137,20 +137,22 @@ async fn heads_that_are_huge_are_refused() -> Result<()> {
             let _ = output.write_all(text.as_bytes()).await;
             output
         });
-        let mut heard = vec![];
-        let _ = timeout(LET_GO_WITHIN, input.read_to_end(&mut heard)).await.context("the node holds the connection")?;
+        let mut received = vec![];
+        let _ = timeout(DISCONNECT_TIMEOUT, input.read_to_end(&mut received))
+            .await
+            .context("the node holds the connection")?;
         drop(sending.await?);
-        let heard = String::from_utf8_lossy(&heard);
-        // With megabytes unread the answer may be lost to a reset.
-        let code = heard.split(' ').nth(1).unwrap_or("none");
-        ensure!(["431", "414", "400", "none"].contains(&code), "{heard}");
+        let received = String::from_utf8_lossy(&received);
+        // With megabytes unread, a connection reset may discard the response.
+        let code = received.split(' ').nth(1).unwrap_or("none");
+        ensure!(["431", "414", "400", "none"].contains(&code), "{received}");
         serves(&node).await?;
     }
     Ok(())
 }
 
 #[tokio::test]
-async fn bombs_are_stopped_and_cost_no_memory() -> Result<()> {
+async fn gzip_bombs_are_rejected_within_bounded_memory() -> Result<()> {
     let node = node().await?;
     let (http, before) = (node.caller(), memory_kb(&node, "VmHWM")?);
     let mut encoder = flate2::write::GzEncoder::new(vec![], flate2::Compression::best());
@@ -167,14 +169,14 @@ async fn bombs_are_stopped_and_cost_no_memory() -> Result<()> {
         ensure!(reply.json()?["reason"] == "too_large", "{}", reply.text());
     }
     let grew = (memory_kb(&node, "VmHWM")? - before) >> 10;
-    // 16 of them hold 8 MiB each at the most; unpacked they are 8 GiB.
+    // Each of the 16 requests holds at most 8 MiB. Fully decompressed, they would take 8 GiB.
     ensure!(grew < 512, "the node grew by {grew} MiB");
     serves(&node).await
 }
 
-/// The node is started as a shell would: with fewer files than it has connections.
+/// The node starts with a shell's usual soft limit, which allows fewer open files than it has connections.
 #[tokio::test]
-async fn five_thousand_connections_and_the_node_answers_afterwards() -> Result<()> {
+async fn the_node_still_answers_after_five_thousand_connections() -> Result<()> {
     let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile);
     let own = rustix::process::Rlimit { current: limit.maximum, ..limit };
     rustix::process::setrlimit(rustix::process::Resource::Nofile, own)?;
@@ -185,17 +187,17 @@ async fn five_thousand_connections_and_the_node_answers_afterwards() -> Result<(
     let few = ["sh", "-c", "ulimit -Sn 512; exec \"$@\"", "sh"];
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").under(few).start().await?;
     let before = memory_kb(&node, "VmRSS")?;
-    let connect = |_| async { say(&node, b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").await };
+    let connect = |_| async { connect_and_send(&node, b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").await };
     let mut held: Vec<TcpStream> = stream::iter(0..5_000).map(connect).buffer_unordered(64).try_collect().await?;
     let (mut answered, mut refused, mut hung_up) = (0, 0, 0);
     for stream in &mut held {
         let mut start = [0; 12];
-        let read = timeout(LET_GO_WITHIN, stream.read_exact(&mut start)).await.context("no answer and no end")?;
+        let read = timeout(DISCONNECT_TIMEOUT, stream.read_exact(&mut start)).await.context("no answer and no end")?;
         match (read, &start) {
             (Ok(_), b"HTTP/1.1 200") => answered += 1,
             (Ok(_), b"HTTP/1.1 503") => refused += 1,
             (Ok(_), other) => anyhow::bail!("{}", String::from_utf8_lossy(other)),
-            // A flood is not answered one by one.
+            // In a flood, most excess connections are closed without a response.
             (Err(_), _) => hung_up += 1,
         }
     }
@@ -203,9 +205,10 @@ async fn five_thousand_connections_and_the_node_answers_afterwards() -> Result<(
     ensure!(answered + refused + hung_up == 5_000 && refused > 0, "{answered}, {refused}, {hung_up}");
     let grew = (memory_kb(&node, "VmRSS")?.saturating_sub(before)) >> 10;
     ensure!(grew < 400, "the node grew by {grew} MiB");
-    // Still full, if idle ones were not let go already; then they leave, and others have room.
+    // The node is still full, unless it has closed the idle connections. Once they are dropped, other clients can
+    // connect.
     drop(held);
-    wait::until("answer after the flood", LET_GO_WITHIN, || async {
+    wait::until("answer after the flood", DISCONNECT_TIMEOUT, || async {
         let reply = node.caller().get("/healthz").await;
         Ok(reply.is_ok_and(|reply| reply.code == 200).then_some(()))
     })

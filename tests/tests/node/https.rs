@@ -79,7 +79,7 @@ async fn a_certificate_is_renewed_without_a_gap() -> Result<()> {
 }
 
 #[tokio::test]
-async fn another_certificates_key_stops_the_start() -> Result<()> {
+async fn a_key_that_does_not_match_the_certificate_prevents_a_start() -> Result<()> {
     let exit = spawn(&pair()?, &pair()?)?.ended(SOON).await?;
     assert!(!exit.status.success() && exit.said.contains("does not go with --tls-cert"), "{}", exit.said);
     Ok(())

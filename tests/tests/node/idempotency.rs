@@ -60,7 +60,7 @@ async fn another_payload_under_the_id_is_refused_and_does_nothing() -> Result<()
         node.kill()?;
         node.restart().await?;
     }
-    // Ids are counted by endpoint: a debit's `k` is another one.
+    // Request ids are scoped to an endpoint, so `k` is a new id for a debit.
     assert_eq!(node.caller().call_once(DEBIT, &amount(2), "k").await?.done()?, json!({"balance": "3"}));
     Ok(())
 }
@@ -82,7 +82,7 @@ async fn a_refusal_stays_refused() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn side_by_side_under_one_id_it_counts_once() -> Result<()> {
+async fn concurrent_calls_under_one_id_take_effect_once() -> Result<()> {
     let node = node().await?;
     for round in 1..=20 {
         let calls = (0..16).map(|_| {
@@ -100,7 +100,7 @@ async fn side_by_side_under_one_id_it_counts_once() -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_id_that_is_none_is_refused() -> Result<()> {
+async fn an_invalid_request_id_is_rejected() -> Result<()> {
     let node = node().await?;
     for key in ["", " ", "two words", &"x".repeat(256), "t\u{00e9}"] {
         let reply = node.caller().call_once(CREDIT, &amount(1), key).await?;

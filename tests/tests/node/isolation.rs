@@ -13,7 +13,7 @@ use tests::http::Http;
 use tests::{Setup, Verb};
 use wire::{Endpoint, Kind};
 
-/// Short links and the ids of functions and apps are each one name space, and anybody may look them up.
+/// Short links and the ids of functions and apps each form one global namespace, which anybody may look up.
 const PUBLIC: &[&str] = &[
     "url.create",
     "url.resolve",
@@ -26,7 +26,7 @@ const PUBLIC: &[&str] = &[
 ];
 
 #[derive(Debug, PartialEq)]
-struct Heard {
+struct Observed {
     done: bool,
     body: Value,
 }
@@ -48,26 +48,27 @@ fn clear_provider_times(value: &mut Value) {
     }
 }
 
-async fn send(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) -> Result<Heard> {
+async fn send(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) -> Result<Observed> {
     if endpoint.kind == Kind::Stream {
-        return Ok(Heard { done: http.follow(&path(endpoint), request).await.is_ok(), body: Value::Null });
+        return Ok(Observed { done: http.follow(&path(endpoint), request).await.is_ok(), body: Value::Null });
     }
     let reply = http.call_once(&path(endpoint), request, &format!("{}-{step}", endpoint.service)).await?;
     let mut body = reply.json()?;
     clear_provider_times(&mut body);
-    Ok(Heard { done: reply.code == 200, body })
+    Ok(Observed { done: reply.code == 200, body })
 }
 
-/// A feed hears of a change after its command is answered: whoever goes on behind the first one has read that before.
-async fn send_as_owner(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) -> Result<Heard> {
+/// A feed receives a change only after its command has been answered. So before resuming after the first change, wait
+/// until it has arrived.
+async fn send_as_owner(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) -> Result<Observed> {
     if endpoint.name == "Events" && request["after"] == "1" {
         http.follow(&path(endpoint), &json!({"after": "0"})).await?.next().await?.context("the first change")?;
     }
-    let heard = send(http, endpoint, request, step).await?;
+    let observed = send(http, endpoint, request, step).await?;
     if endpoint.service == "app" {
         wait_for_deployments(http).await?;
     }
-    Ok(heard)
+    Ok(observed)
 }
 
 /// Apps are deployed in the background, and the next example would be refused while that lasts.
@@ -80,7 +81,7 @@ async fn wait_for_deployments(http: &Http) -> Result<()> {
     deployed.await
 }
 
-/// Every value as text, by its place; except countdowns.
+/// Returns every leaf value as text, by its path, except for TTLs.
 fn leaves(value: &Value, at: String) -> BTreeMap<String, String> {
     match value {
         _ if at.ends_with("ttl") => BTreeMap::new(),
@@ -93,17 +94,17 @@ fn leaves(value: &Value, at: String) -> BTreeMap<String, String> {
     }
 }
 
-/// What a node has really answered, by what the examples say it does: ids, tokens, cursors.
+/// Maps the ids, tokens and cursors in the examples to those that the node actually returned.
 #[derive(Default)]
-struct Real(BTreeMap<String, String>);
+struct ActualValues(BTreeMap<String, String>);
 
-impl Real {
-    /// Tells whether it is just as documented.
-    fn learn(&mut self, documented: &Value, heard: &Value) -> bool {
-        let (documented, heard) = (leaves(documented, String::new()), leaves(heard, String::new()));
+impl ActualValues {
+    /// Records the values of a reply, and returns whether it equals the documented one.
+    fn learn(&mut self, documented: &Value, observed: &Value) -> bool {
+        let (documented, observed) = (leaves(documented, String::new()), leaves(observed, String::new()));
         let ids = documented.iter().filter(|(_, text)| text.len() >= 6);
-        self.0.extend(ids.filter_map(|(at, text)| Some((text.clone(), heard.get(at)?.clone()))));
-        documented == heard
+        self.0.extend(ids.filter_map(|(at, text)| Some((text.clone(), observed.get(at)?.clone()))));
+        documented == observed
     }
 
     fn put_in(&self, request: &Value) -> Value {
@@ -116,7 +117,7 @@ impl Real {
     }
 }
 
-/// A new account tries it on both nodes.
+/// Sends the request from a new account on both nodes, and compares the replies.
 async fn intrude(nodes: &[Http; 2], endpoint: &Endpoint, request: &Value, step: usize) -> Result<()> {
     if PUBLIC.contains(&endpoint.id().as_str()) {
         return Ok(());
@@ -124,16 +125,16 @@ async fn intrude(nodes: &[Http; 2], endpoint: &Endpoint, request: &Value, step: 
     let name = format!("intruder-{:x}", rand::random::<u64>());
     let beside = send(&nodes[0].new_account(&name).await?, endpoint, request, step).await?;
     let apart = send(&nodes[1].new_account(&name).await?, endpoint, request, step).await?;
-    // What is made gets ids and times of its own; what has no rows has nothing to give away.
+    // Created objects get different ids and times, and a stateless endpoint has no data to leak.
     let is_fixed = !apart.done || (endpoint.reads && endpoint.kind != Kind::Local);
-    let places = |heard: &Heard| leaves(&heard.body, String::new()).into_keys().collect::<Vec<_>>();
+    let places = |observed: &Observed| leaves(&observed.body, String::new()).into_keys().collect::<Vec<_>>();
     let same = if is_fixed { beside == apart } else { beside.done && places(&beside) == places(&apart) };
     ensure!(same, "{} {request}:\nbeside the owner {beside:?}\nelsewhere {apart:?}", endpoint.id());
     Ok(())
 }
 
 #[tokio::test]
-async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()> {
+async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
     let start = async || {
         Setup::new(Verb::Start)?.arg("--public-url").arg("https://example.com").arg("--mail=outbox").start().await
     };
@@ -157,24 +158,24 @@ async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()
         {
             provider.configure(operator).await?;
         }
-        let (mut real, mut fared) = (Real::default(), Vec::new());
+        let (mut real, mut fared) = (ActualValues::default(), Vec::new());
         for (step, (endpoint, example)) in steps.iter().enumerate() {
             let request = real.put_in(&example.request);
             leaks.extend(intrude(&nodes, endpoint, &request, step).await.err().map(|why| format!("{why:#}")));
-            let heard = send_as_owner(&owner, endpoint, &request, step).await?;
+            let observed = send_as_owner(&owner, endpoint, &request, step).await?;
             leaks.extend(intrude(&nodes, endpoint, &request, step).await.err().map(|why| format!("{why:#}")));
-            fared.push((real.learn(&example.response, &heard.body), heard));
+            fared.push((real.learn(&example.response, &observed.body), observed));
         }
-        let mut real = Real::default();
-        for (step, ((endpoint, example), (as_documented, heard))) in steps.iter().zip(fared).enumerate() {
+        let mut real = ActualValues::default();
+        for (step, ((endpoint, example), (as_documented, observed))) in steps.iter().zip(fared).enumerate() {
             let alone = send_as_owner(&undisturbed, endpoint, &real.put_in(&example.request), step).await?;
-            // Each cluster has its own word of the day: one of the two may be as documented by luck.
+            // Each cluster has its own word of the day, so one of the two may match the example by chance.
             let is_chance = endpoint.kind == Kind::Local || endpoint.service == "wordle";
             let is_fixed = real.learn(&example.response, &alone.body) && !is_chance;
-            if heard.done != alone.done || is_fixed && !as_documented {
-                leaks.push(format!("{}: {heard:?}, alone {alone:?}", endpoint.id()));
+            if observed.done != alone.done || is_fixed && !as_documented {
+                leaks.push(format!("{}: {observed:?}, alone {alone:?}", endpoint.id()));
             }
-            refused.extend((!heard.done).then(|| endpoint.id()));
+            refused.extend((!observed.done).then(|| endpoint.id()));
             tried += 1;
         }
     }
@@ -184,21 +185,21 @@ async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()
 }
 
 #[tokio::test]
-async fn a_stream_hears_its_own_account_only() -> Result<()> {
+async fn a_stream_receives_only_its_own_accounts_items() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (ours, theirs) = (node.caller().new_account("ours").await?, node.caller().new_account("theirs").await?);
     for (listen, say) in [("mq/Subscribe", "mq/Publish"), ("event/Consume", "event/Publish")] {
-        let mut heard = ours.follow(&format!("/v1/{listen}"), &json!({"topic": "t"})).await?;
+        let mut observed = ours.follow(&format!("/v1/{listen}"), &json!({"topic": "t"})).await?;
         for (http, from) in [(&theirs, "theirs"), (&ours, "ours")] {
             http.call(&format!("/v1/{say}"), &json!({"topic": "t", "message": {"from": from}})).await?.done()?;
         }
-        assert_eq!(heard.next().await?.context("an item")?["message"]["from"], "ours", "{listen}");
+        assert_eq!(observed.next().await?.context("an item")?["message"]["from"], "ours", "{listen}");
     }
     node.check_no_panic()
 }
 
 #[tokio::test]
-async fn a_scope_too_small_is_refused_at_every_endpoint() -> Result<()> {
+async fn an_insufficient_scope_is_rejected_at_every_endpoint() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (root, all) = (node.caller(), services::all());
     let (reader, writer) = (root.new_token("", &["*:read"]).await?, root.new_token("", &["*:write"]).await?);
@@ -208,7 +209,7 @@ async fn a_scope_too_small_is_refused_at_every_endpoint() -> Result<()> {
         let stranger = client::Client::builder().node(node.listen().to_string()).token(stranger).connect().await?;
         for endpoint in service.endpoints().filter(|endpoint| !endpoint.internal) {
             let (may, may_not) = if endpoint.reads { (&reader, &writer) } else { (&writer, &reader) };
-            // No object: whoever is let in gets as far as the body.
+            // The body is not an object, so an authorised call fails with 400 when it is parsed.
             assert_eq!(may.call(&path(endpoint), &json!(1)).await?.code, 400, "{}", endpoint.id());
             assert_eq!(may_not.call(&path(endpoint), &json!(1)).await?.code, 403, "{}", endpoint.id());
             let refused = stranger.call_json(endpoint.service, endpoint.name, &json!({})).await.unwrap_err();

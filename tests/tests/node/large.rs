@@ -11,15 +11,15 @@ use tokio::time::timeout;
 const SOON: Duration = Duration::from_secs(60);
 const MIB: u64 = 1 << 20;
 
-/// More by hand.
-fn by_hand(name: &str, usual: u64) -> u64 {
+/// Returns a size that an environment variable can raise for a manual run.
+fn size_from_env(name: &str, usual: u64) -> u64 {
     std::env::var(name).ok().and_then(|said| said.parse().ok()).unwrap_or(usual)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn streams_that_wait_cost_little() -> Result<()> {
+async fn idle_streams_use_little_memory() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("4").start().await?;
-    let streams = by_hand("IDLE_STREAMS", 1000);
+    let streams = size_from_env("IDLE_STREAMS", 1000);
     let (mut topics, mut feeds, mut clients) = (vec![], vec![], vec![]);
     let before = node.memory("VmRSS")?;
     for n in 0..streams / 2 {
@@ -34,14 +34,14 @@ async fn streams_that_wait_cost_little() -> Result<()> {
     let after = node.memory("VmRSS")?;
     println!("{streams} idle streams: {} MiB, {} before", after / MIB, before / MIB);
     ensure!(after < before + streams * (40 << 10), "{} bytes a stream", (after - before) / streams);
-    // They live.
+    // The streams still deliver items.
     let said = event::PublishRequest { topic: "t7".into(), ..Default::default() };
     clients[0].call(said).await?;
     timeout(SOON, feeds[7].next()).await?.context("an end")??;
     node.check_no_panic()
 }
 
-/// The median of many, in microseconds.
+/// Returns the median latency of 101 calls, in microseconds.
 async fn median(mut look: impl AsyncFnMut() -> Result<()>) -> Result<u128> {
     let mut took = vec![];
     for _ in 0..101 {
@@ -54,12 +54,13 @@ async fn median(mut look: impl AsyncFnMut() -> Result<()>) -> Result<u128> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_page_is_a_page_however_many_rows_there_are() -> Result<()> {
+async fn a_page_can_be_read_however_many_rows_there_are() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("16").start().await?;
     let client = node.client().await?;
-    let (rows, mut there) = (by_hand("ROWS", 1000), 0);
+    let (rows, mut there) = (size_from_env("ROWS", 1000), 0);
     for wanted in [1000, 10_000, 100_000, 1_000_000].into_iter().filter(|wanted| *wanted <= rows) {
-        // Channels lie in an index of all entities, events in a table of one, cache's keys in their own order.
+        // Channels are listed from an index over all entities, events from one entity's table, and cache keys in key
+        // order.
         let news = |from: u64| event::PublishBatchRequest {
             topic: "t".into(),
             events: (from..from + 1000).map(|_| event::News::default()).collect(),
@@ -100,12 +101,12 @@ async fn a_page_is_a_page_however_many_rows_there_are() -> Result<()> {
     node.check_no_panic()
 }
 
-/// The byte at a place, whoever asks.
+/// Returns deterministic content for the given offset and length.
 fn content(at: u64, length: usize) -> Vec<u8> {
     (at..at + length as u64).map(|at| (at.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 56) as u8).collect()
 }
 
-/// Sends the file from `at` on, and `breaks` off there.
+/// Uploads the file from offset `at` on. If `breaks` is set, the upload is interrupted at that offset.
 async fn put(http: &Http, size: u64, at: u64, breaks: Option<u64>) -> Result<String> {
     let mut stream = TcpStream::connect(http.at).await?;
     let head = format!(
@@ -130,7 +131,7 @@ async fn put(http: &Http, size: u64, at: u64, breaks: Option<u64>) -> Result<Str
     Ok(reply)
 }
 
-/// Reads the file from `at` on, to `end`.
+/// Downloads and checks the file from offset `at` to `end`.
 async fn get(http: &Http, at: u64, end: u64) -> Result<()> {
     let mut stream = TcpStream::connect(http.at).await?;
     let head = format!(
@@ -156,9 +157,9 @@ async fn get(http: &Http, at: u64, end: u64) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_large_file_goes_up_and_down_past_a_kill_and_is_never_held_whole() -> Result<()> {
+async fn a_large_transfer_resumes_after_a_kill_and_is_never_held_in_memory() -> Result<()> {
     let mut node = Setup::new(Verb::Start)?.arg("--groups").arg("4").start().await?;
-    let size = by_hand("FILE_MIB", 100) * MIB + 77;
+    let size = size_from_env("FILE_MIB", 100) * MIB + 77;
     let http = node.caller();
     put(&http, size, 0, Some(size / 2)).await?;
     node.kill()?;
@@ -185,7 +186,7 @@ async fn a_large_file_goes_up_and_down_past_a_kill_and_is_never_held_whole() -> 
         before / MIB
     );
     ensure!(most < before + 128 * MIB, "it held {} MiB more than before", (most - before) / MIB);
-    // What is deleted is gone for whoever asks.
+    // A deleted file can no longer be read.
     ensure!(http.send("DELETE", "/v1/file/site/big", &[], b"").await?.code == 204);
     wait::until("no file", SOON, || async { Ok((http.get("/v1/file/site/big").await?.code == 404).then_some(())) })
         .await?;

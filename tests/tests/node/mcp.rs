@@ -21,7 +21,7 @@ async fn tools(http: &Http) -> Result<Vec<String>> {
 }
 
 #[tokio::test]
-async fn it_is_off_unless_the_operator_names_scopes() -> Result<()> {
+async fn mcp_is_off_unless_the_operator_names_scopes() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     assert_eq!(node.caller().call("/mcp", &request("tools/list", json!({}))).await?.code, 404);
     for (scope, said) in [("admin", "only the catalogue's"), ("walet", "did you mean \"wallet\"")] {
@@ -67,7 +67,7 @@ async fn tools_are_calls_like_any_other() -> Result<()> {
 }
 
 #[tokio::test]
-async fn both_eras_of_the_protocol_are_spoken_and_nonsense_is_named() -> Result<()> {
+async fn old_and_new_protocol_revisions_work_and_invalid_requests_get_errors() -> Result<()> {
     let node = Setup::new(Verb::Dev)?.env("COMMONS_MCP", "*").start().await?;
     let http = node.caller();
     let post = async |headers: &[(&str, &str)], body: &Value| {

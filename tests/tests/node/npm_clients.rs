@@ -6,11 +6,12 @@ use std::path::Path;
 use tests::npm::Program;
 use tests::{Node, Setup, Verb};
 
-/// All that the clients' users saw, by client and step.
+/// Runs the clients and returns everything that their users saw, by client and step.
 async fn seen_by_users_of(node: &Node) -> Result<Value> {
-    // Of this run: clones share a target folder, and may have been built elsewhere.
-    let room = std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo says it");
-    let folder = Path::new(&room).join("clients/npm");
+    // Read the variable at run time, because clones share a target directory and this test may have been built in
+    // another.
+    let crate_dir = std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo says it");
+    let folder = Path::new(&crate_dir).join("clients/npm");
     let (address, token) = (format!("http://{}/", node.http()), node.token().unwrap_or_default());
     let driven = tokio::task::spawn_blocking(move || {
         Program::new(&folder, "drive.js", Path::new(env!("CARGO_TARGET_TMPDIR")))?.run(&[&address, &token])
@@ -19,17 +20,17 @@ async fn seen_by_users_of(node: &Node) -> Result<Value> {
     serde_json::from_str(&out).with_context(|| format!("no JSON: {out}"))
 }
 
-/// The reply of a step, but for what differs from run to run.
+/// Asserts the reply of a step, without the parts that differ from run to run.
 fn replied(seen: &Value, step: &str, want: Value) {
     assert_eq!(seen[step]["reply"], want, "{step}: {}", seen[step]);
 }
 
-/// Some fields of a reply, and the shape of the rest.
+/// Asserts that the reply of a step satisfies `check`.
 fn replied_like(seen: &Value, step: &str, check: impl Fn(&Value) -> bool) {
     assert!(check(&seen[step]["reply"]), "{step}: {}", seen[step]);
 }
 
-/// The error as a rejected promise has it: M3O's four fields.
+/// Asserts that a step's promise was rejected with M3O's four error fields.
 fn refused(seen: &Value, step: &str, code: u16, id: &str, detail: &str) {
     is_error(&seen[step]["error"], code, id, detail, step);
 }
@@ -40,12 +41,12 @@ fn is_error(error: &Value, code: u16, id: &str, detail: &str, step: &str) {
     assert!(error["status"].as_str().is_some_and(|status| !status.is_empty()), "{step}: {error}");
 }
 
-/// A stream with these items, ended well.
+/// Asserts that a stream delivered these items and closed normally.
 fn streamed(seen: &Value, step: &str, items: Value) {
     assert_eq!(seen[step], json!({"items": items, "code": 1000}), "{step}");
 }
 
-/// A stream of nothing but an error: the socket opened all the same, or the client would have thrown.
+/// Asserts that a stream delivered only an error. The socket must still have opened, or the client would have thrown.
 fn stream_refused(seen: &Value, step: &str, code: u16, id: &str, detail: &str) {
     let items = seen[step]["items"].as_array().unwrap_or_else(|| panic!("{step}: {}", seen[step]));
     assert_eq!((items.len(), &seen[step]["code"]), (1, &json!(1008)), "{step}: {}", seen[step]);
@@ -156,12 +157,12 @@ async fn both_clients_drive(verb: Verb) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_node_with_a_key() -> Result<()> {
+async fn both_clients_work_with_a_token() -> Result<()> {
     both_clients_drive(Verb::Start).await
 }
 
-/// Without a key: these clients then send "undefined" for one.
+/// Without a token, these clients send "undefined" as their token.
 #[tokio::test]
-async fn a_node_for_development() -> Result<()> {
+async fn both_clients_work_in_dev_mode() -> Result<()> {
     both_clients_drive(Verb::Dev).await
 }

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 const SOON: Duration = Duration::from_secs(60);
 
 #[tokio::test]
-async fn metrics_count_calls_and_have_all_that_ops_asks_for() -> Result<()> {
+async fn metrics_count_calls_and_include_all_that_the_alerts_and_dashboard_use() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let http = node.caller();
     for endpoint in ["Debit", "Credit", "Credit", "MadeUp"] {
@@ -24,7 +24,7 @@ async fn metrics_count_calls_and_have_all_that_ops_asks_for() -> Result<()> {
     let backup = tests::cli::commons(["--node", &listen, "--token", &token, "backup", "create", "--to", to])?;
     assert_eq!(backup.code, Some(0), "{backup:?}");
     assert_eq!(Http::new(node.http(), None).get("/metrics").await?.code, 401);
-    // A busy machine leaves out what takes too long.
+    // On a busy machine, a scrape omits the metrics that take too long to collect.
     let reply = wait::until("a whole scrape", SOON, || async {
         let reply = http.get("/metrics").await?;
         Ok(["commons_cluster_", "commons_outbox_", "commons_backup_age"]
@@ -54,7 +54,7 @@ async fn metrics_count_calls_and_have_all_that_ops_asks_for() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_slow_call_is_logged_with_its_account_and_nothing_it_carried() -> Result<()> {
+async fn a_slow_call_is_logged_with_its_account_but_without_its_payload() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--slow-call-ms=0").start().await?;
     let root = node.caller();
     let alice = root.new_account("alice").await?;
@@ -97,7 +97,7 @@ async fn a_slow_call_is_logged_with_its_account_and_nothing_it_carried() -> Resu
     node.check_no_panic()
 }
 
-/// Takes one request and answers it with `status`: its head and its first span.
+/// Accepts one request and answers it with `status`. Returns its head and its first span.
 async fn collect(listener: &TcpListener, status: u16) -> Result<(String, Value)> {
     let (mut stream, mut head) = (timeout(SOON, listener.accept()).await??.0, String::new());
     while !head.ends_with("\r\n\r\n") {

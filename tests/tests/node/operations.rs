@@ -28,7 +28,7 @@ async fn forwarded(node: &Node, token: &str, client: &str, path: &str, body: &Va
 }
 
 #[tokio::test]
-async fn idle_connections_leave_storage_its_files() -> Result<()> {
+async fn idle_connections_leave_enough_file_descriptors_for_storage() -> Result<()> {
     let node = small()?.under(["sh", "-c", "ulimit -n 256; exec \"$@\"", "sh"]).start().await?;
     let client = node.client().await?;
     let mut idle = vec![];
@@ -130,7 +130,7 @@ async fn root_leaves_no_files_in_another_users_data_directory() -> Result<()> {
 async fn the_scrubber_finds_damage_in_rows_that_nobody_reads() -> Result<()> {
     let mut node = small()?.arg("--scrub-interval").arg("1s").start().await?;
     let mut random = StdRng::seed_from_u64(1);
-    // The damage is in the middle one, and so not in the first slice that the scrubber reads.
+    // The damage is in the middle row, so it is not in the first slice that the scrubber reads.
     for key in 0..5 {
         let row = json!({"key": key.to_string(), "value": Alphanumeric.sample_string(&mut random, 200 << 10)});
         node.caller().call("/v1/cache/Set", &row).await?.done()?;

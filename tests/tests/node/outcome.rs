@@ -8,7 +8,7 @@ use tests::{Setup, Verb};
 const CREDIT: &str = "/v1/wallet/Credit";
 
 #[tokio::test]
-async fn what_became_of_a_request_id() -> Result<()> {
+async fn the_outcome_of_a_request_id_can_be_looked_up_after_a_kill() -> Result<()> {
     let mut node = Setup::new(Verb::Start)?.start().await?;
     let http = node.caller();
     let tip = json!({"amount": 5, "reference": "tip"});
@@ -39,7 +39,7 @@ async fn what_became_of_a_request_id() -> Result<()> {
 }
 
 #[tokio::test]
-async fn nobody_else_hears_it() -> Result<()> {
+async fn an_outcome_lookup_needs_a_token_and_valid_parameters() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let stranger = tests::http::Http::new(node.http(), None);
     assert_eq!(stranger.get("/v1/_/outcome/k").await?.code, 401);

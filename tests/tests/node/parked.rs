@@ -9,7 +9,7 @@ use tests::{Setup, Verb};
 const ID: &str = "wallet.1.local.17.wallet.1.1";
 
 #[tokio::test]
-async fn an_operator_is_told_what_is_parked_and_what_is_not() -> Result<()> {
+async fn the_parked_commands_report_empty_lists_and_unknown_ids() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (key, address) = (node.token().unwrap_or_default(), node.listen().to_string());
     let cli = |line: &str| commons(["--node", &address, "--token", &key].into_iter().chain(line.split(' ')));
@@ -40,7 +40,7 @@ async fn an_operator_is_told_what_is_parked_and_what_is_not() -> Result<()> {
 }
 
 #[tokio::test]
-async fn over_http_it_is_the_same_and_for_nobody_without_the_token() -> Result<()> {
+async fn the_parked_endpoints_work_over_http_and_need_the_token() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (http, stranger) = (node.caller(), tests::http::Http::new(node.http(), None));
     for (endpoint, body, told) in [

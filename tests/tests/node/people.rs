@@ -19,7 +19,7 @@ fn mail() -> Value {
     json!({"email": "joe@example.com", "subject": "Hi", "textContent": "$micro_verification_link", "redirectUrl": "https://example.com/#/yes"})
 }
 
-/// A call and its repetition, which has the same answer.
+/// Makes a call twice under one request id, and checks that both replies are the same.
 async fn twice(http: &Http, endpoint: &str, body: &Value) -> Result<Value> {
     let path = format!("/v1/user/{endpoint}");
     let first = http.call_once(&path, body, endpoint).await?.done()?;
@@ -39,7 +39,7 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
     )
     .await?;
     let session = twice(&http, "Login", &json!({"username": "joe", "password": new})).await?["session"]["id"].clone();
-    // Or a request id would be a way to guess without being counted.
+    // Reusing a request id must not allow password guesses that are not counted.
     for (password, code) in [("a guess", 401), ("another", 422), (new, 422)] {
         let guess = json!({"username": "joe", "password": password});
         assert_eq!(http.call_once("/v1/user/Login", &guess, "guess").await?.code, code);
@@ -78,7 +78,7 @@ async fn provider(listener: &TcpListener, status: u16) -> Result<String> {
 }
 
 #[tokio::test]
-async fn mail_goes_to_the_provider_once_and_without_one_the_flag_is_named() -> Result<()> {
+async fn mail_is_sent_once_and_without_a_provider_the_error_names_the_flag() -> Result<()> {
     const SEND: &str = "/v1/user/SendVerificationEmail";
     let bare = Setup::new(Verb::Start)?.start().await?;
     let refused = bare.caller().call(SEND, &mail()).await?;
@@ -100,7 +100,7 @@ async fn mail_goes_to_the_provider_once_and_without_one_the_flag_is_named() -> R
         let (reply, heard) = tokio::join!(http.call_once(SEND, &mail, id), asked);
         assert_eq!(reply?.code, code);
         assert!(heard??.contains("Bearer SG.key\r\n"));
-        // Nobody would answer a second mail.
+        // The provider accepts no second mail, so the retry must return the stored reply.
         let again = http.call_once(SEND, &mail, id).await?;
         assert!(again.code == code && !again.text().contains("provider"), "{}", again.text());
     }

@@ -9,7 +9,7 @@ use tests::{Setup, Verb};
 const PICTURE: &[u8] = include_bytes!("../../../services/support/picture/src/tests/files/sideways.jpeg");
 
 #[tokio::test]
-async fn an_upload_outlives_its_node_and_is_public_until_deleted() -> Result<()> {
+async fn an_upload_survives_a_kill_and_is_public_until_deleted() -> Result<()> {
     let mut node = Setup::new(Verb::Start)?.start().await?;
     let file: Vec<u8> = PICTURE.iter().copied().chain((0..251).cycle()).take(1_500_000).collect();
     let head = b"--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a\"\r\n\r\n";
@@ -24,7 +24,7 @@ async fn an_upload_outlives_its_node_and_is_public_until_deleted() -> Result<()>
     let shown = visitor.get(path).await?;
     assert_eq!((shown.code, shown.header("content-type"), shown.body == file), (200, Some("image/jpeg"), true));
     node.caller().call("/v1/image/Delete", &json!({"url": url})).await?.done()?;
-    // The same call again is told the same, and brings nothing back.
+    // A retry of the upload gets the same reply, and does not restore the deleted picture.
     assert_eq!(node.caller().send("POST", "/v1/image/Upload", &headers, &form).await?.done()?, kept);
     assert_eq!(visitor.get(path).await?.code, 404);
     assert_eq!(visitor.get("/avatar/ada.png?size=16").await?.header("content-type"), Some("image/png"));

@@ -26,15 +26,15 @@ fn chaos(args: &[&str]) -> Result<(Option<i32>, String)> {
 }
 
 #[test]
-fn chaos_finds_nothing_on_a_node_that_keeps_its_word() -> Result<()> {
+fn chaos_finds_no_violation_on_a_correct_node() -> Result<()> {
     let (code, out) = chaos(&["--nodes", "1", "--rounds", "3", "--seed", "11"])?;
     ensure!(code == Some(0) && out.contains("3 rounds, seed 11") && out.contains("no violation"), "{out}");
     Ok(())
 }
 
-/// A harness that finds nothing on a folder that lost its last minute finds nothing ever.
+/// A harness that misses a data directory's lost writes would never find anything.
 #[test]
-fn chaos_finds_what_was_lost() -> Result<()> {
+fn chaos_detects_lost_writes() -> Result<()> {
     let (code, out) = chaos(&["--nodes", "1", "--rounds", "5", "--seed", "12", "--sabotage"])?;
     ensure!(code == Some(1), "{out}");
     let line = out.lines().find(|line| line.starts_with("VIOLATION")).context(out.clone())?;
@@ -49,14 +49,15 @@ fn chaos_finds_what_was_lost() -> Result<()> {
 }
 
 #[test]
-fn chaos_says_what_it_takes() -> Result<()> {
+fn chaos_rejects_invalid_arguments() -> Result<()> {
     for args in [&["--nodes", "10"][..], &["--rounds", "many"], &["--nodes"], &["--what", "1"]] {
         ensure!(chaos(args)?.0 == Some(2), "{args:?}");
     }
     Ok(())
 }
 
-/// What tests start goes with them, even when they are killed: nothing may be left on a person's machine.
+/// The processes that a test starts must end with it, even if it is killed, so that none is left on a developer's
+/// machine.
 #[tokio::test]
 async fn a_harness_that_is_killed_leaves_no_process() -> Result<()> {
     let mut chaos = Command::new(env!("CARGO_BIN_EXE_chaos"));
@@ -76,7 +77,7 @@ async fn a_harness_that_is_killed_leaves_no_process() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_strangers_service_runs_in_a_node_of_its_own() -> Result<()> {
+async fn a_third_party_service_runs_in_its_own_binary() -> Result<()> {
     let node = Setup::new(Verb::Start)?.program(Some(binary::program("poll")?)).start().await?;
     let http = node.caller();
     http.call("/v1/poll/Create", &json!({"id": "lunch", "question": "What?", "choices": ["soup", "rice"]}))
@@ -84,7 +85,7 @@ async fn a_strangers_service_runs_in_a_node_of_its_own() -> Result<()> {
         .done()?;
     let mut live = http.follow("/v1/poll/Watch", &json!({"id": "lunch"})).await?;
     assert_eq!(live.next().await?.context("how it stands")?["votes"], json!({"rice": "0", "soup": "0"}));
-    // By the plain `commons`, which learns of the service from the node.
+    // Vote with the standard `commons` binary, which learns about the service from the node.
     let voted = tests::cli::call(&node, "poll Vote --id lunch --voter ada --choice soup".split(' '))?;
     ensure!(voted.code == Some(0), "{voted:?}");
     assert_eq!(live.next().await?.context("the vote")?["votes"], json!({"rice": "0", "soup": "1"}));

@@ -38,7 +38,7 @@ async fn a_short_link_redirects_and_counts_visits_only() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_public_file_comes_whole_by_range_or_not_again() -> Result<()> {
+async fn a_public_file_supports_full_range_and_conditional_requests() -> Result<()> {
     let node = node().await?;
     let (http, text) = (node.caller(), (0..100_000).map(|n| format!("{n:05}\n")).collect::<String>());
     let link = publish(&http, "/a/é ?.csv", &text).await?;
@@ -62,7 +62,7 @@ async fn a_public_file_comes_whole_by_range_or_not_again() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_private_file_looks_like_none_by_any_path() -> Result<()> {
+async fn a_private_file_looks_missing_by_any_path() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     let link = publish(&http, "open.txt", "for all").await?;

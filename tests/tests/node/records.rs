@@ -15,7 +15,7 @@ use wire::JsonObject;
 
 const BATCH: usize = 100;
 
-fn by_hand(name: &str, usual: usize) -> usize {
+fn size_from_env(name: &str, usual: usize) -> usize {
     std::env::var(name).ok().and_then(|said| said.parse().ok()).unwrap_or(usual)
 }
 
@@ -25,7 +25,7 @@ fn person(n: usize) -> JsonObject {
     serde_json::from_value(person).expect("an object")
 }
 
-/// Writes batches, four at a time; `write` is given the first number of each.
+/// Writes batches, four at a time. `write` receives the first record number of each.
 async fn fill(records: usize, write: impl AsyncFn(usize) -> Result<()>) -> Result<()> {
     let began = Instant::now();
     stream::iter((0..records).step_by(BATCH)).map(|first| write(first)).buffer_unordered(4).try_collect::<()>().await?;
@@ -33,10 +33,10 @@ async fn fill(records: usize, write: impl AsyncFn(usize) -> Result<()>) -> Resul
     Ok(())
 }
 
-/// One call after the other, each about another number below `below`.
+/// Measures sequential calls, each with a different number below `below`.
 async fn measure(what: &str, below: usize, call: impl AsyncFn(usize) -> Result<()>) -> Result<()> {
     let mut times = vec![];
-    for round in 1..=by_hand("RECORDS_QUERIES", 5) {
+    for round in 1..=size_from_env("RECORDS_QUERIES", 5) {
         let began = Instant::now();
         call(round * 2_654_435_761 % below).await?;
         times.push(began.elapsed());
@@ -46,7 +46,7 @@ async fn measure(what: &str, below: usize, call: impl AsyncFn(usize) -> Result<(
     Ok(())
 }
 
-/// `query(n)` is to find `count` records from number n on.
+/// Checks that `query(n)` uses an index and finds `count` records from number `n` on.
 async fn read(client: &Client, records: usize, query: fn(usize) -> String, order_by: &str, count: usize) -> Result<()> {
     let explain = db::ExplainRequest { query: query(7), order_by: order_by.into(), limit: 100, ..Default::default() };
     let plan = client.call(explain).await?;
@@ -63,8 +63,8 @@ async fn read(client: &Client, records: usize, query: fn(usize) -> String, order
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_indexed_query_reads_only_its_page() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
-    let (client, records) = (node.client().await?, by_hand("DB_RECORDS", 3000));
-    let split_rows = by_hand("DB_SPLIT_ROWS", 2500) as i64;
+    let (client, records) = (node.client().await?, size_from_env("DB_RECORDS", 3000));
+    let split_rows = size_from_env("DB_SPLIT_ROWS", 2500) as i64;
     client.call(db::ConfigureTableRequest { split_rows, ..Default::default() }).await?;
     client.call(db::CreateIndexRequest { field: "email".into(), ..Default::default() }).await?;
     let write = async |first: usize| {
@@ -88,9 +88,9 @@ async fn an_indexed_query_reads_only_its_page() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_search_counts_all_that_have_its_word() -> Result<()> {
+async fn a_search_counts_all_matching_records() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
-    let (client, records) = (node.client().await?, by_hand("SEARCH_RECORDS", 500).next_multiple_of(BATCH));
+    let (client, records) = (node.client().await?, size_from_env("SEARCH_RECORDS", 500).next_multiple_of(BATCH));
     let write = async |first: usize| {
         let records = (first..first + BATCH).map(|n| search::Record { id: String::new(), data: person(n) }).collect();
         Ok(client.call(search::IndexManyRequest { index: "i".into(), records, replace: false }).await.map(drop)?)

@@ -15,7 +15,7 @@ use wire::rpc::{Body, Call, Credit, Hello, RequestId};
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 
-/// A connection on which nothing was said yet.
+/// A raw connection to the RPC port.
 struct Raw {
     stream: TcpStream,
     read: BytesMut,
@@ -26,7 +26,7 @@ impl Raw {
         Ok(Raw { stream: TcpStream::connect(node.listen()).await?, read: BytesMut::new() })
     }
 
-    /// One that has shown the key.
+    /// Connects and completes the handshake with the node's token.
     async fn welcome(node: &Node) -> Result<Raw> {
         let mut raw = Raw::connect(node).await?;
         let hello = Hello { token: node.token().context("a token")?, cluster: None, agent: "garbage".into() };
@@ -42,7 +42,7 @@ impl Raw {
         Ok(self.stream.write_all(&out).await?)
     }
 
-    /// The next frame; `None` once the node has hung up.
+    /// Returns the next frame, or `None` once the node has disconnected.
     async fn next(&mut self) -> Result<Option<Frame>> {
         let reading = async {
             loop {
@@ -62,7 +62,8 @@ async fn node() -> Result<Node> {
     Setup::new(Verb::Start)?.arg("--groups").arg("1").start().await
 }
 
-/// It serves, and nobody's garbage was written to the one group of services. (In meta the node renews its lease.)
+/// Checks that the node still serves, and that nothing was written to its only service group. The meta group is not
+/// checked, because the node renews its lease there.
 async fn serves(node: &Node, before: &serde_json::Value) -> Result<()> {
     node.client().await?.call(services::wallet::BalanceRequest::default()).await?;
     assert_eq!(node.status().await?["groups"][1], *before, "something was written");
@@ -70,7 +71,7 @@ async fn serves(node: &Node, before: &serde_json::Value) -> Result<()> {
 }
 
 #[tokio::test]
-async fn noise_instead_of_a_greeting() -> Result<()> {
+async fn random_bytes_instead_of_a_hello_are_rejected() -> Result<()> {
     let node = node().await?;
     let before = node.status().await?["groups"][1].clone();
     let mut random = StdRng::seed_from_u64(1);
@@ -79,7 +80,7 @@ async fn noise_instead_of_a_greeting() -> Result<()> {
         let mut noise = vec![0; random.random_range(1..200)];
         random.fill(&mut noise[..]);
         if n % 2 == 0 {
-            // A length that is believed for a while.
+            // A plausible length makes the node wait for more bytes.
             noise.splice(..4.min(noise.len()), 60_u32.to_le_bytes());
         }
         let _ = raw.stream.write_all(&noise).await;
@@ -92,7 +93,7 @@ async fn noise_instead_of_a_greeting() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_call_before_the_greeting_is_not_made() -> Result<()> {
+async fn a_call_before_the_hello_does_not_run() -> Result<()> {
     let node = node().await?;
     let before = node.status().await?["groups"][1].clone();
     let mut raw = Raw::connect(&node).await?;
@@ -112,7 +113,7 @@ async fn a_call_before_the_greeting_is_not_made() -> Result<()> {
 }
 
 #[tokio::test]
-async fn lengths_that_lie() -> Result<()> {
+async fn invalid_frame_lengths_close_the_connection() -> Result<()> {
     let node = node().await?;
     let before = node.status().await?["groups"][1].clone();
     for length in [0, 1, HEADER_BYTES as u32 - 1, FRAME_BYTES_MAX as u32 + 1, u32::MAX] {
@@ -125,9 +126,10 @@ async fn lengths_that_lie() -> Result<()> {
     serves(&node, &before).await
 }
 
-/// Every endpoint's own schema, and bytes that are none of its values: a typed error, the connection lives.
+/// Sends each endpoint its own schema hash with bytes that do not decode. The result is a typed error, and the
+/// connection stays open.
 #[tokio::test]
-async fn bodies_that_do_not_decode() -> Result<()> {
+async fn bodies_that_do_not_decode_get_typed_errors() -> Result<()> {
     let node = node().await?;
     let before = node.status().await?["groups"][1].clone();
     let mut raw = Raw::welcome(&node).await?;
@@ -156,7 +158,7 @@ async fn bodies_that_do_not_decode() -> Result<()> {
                 let (service, name) = (endpoint.service.to_string(), endpoint.name.to_string());
                 let call = Call { service, endpoint: name, request_id: RequestId::None, body, stale_ok: false };
                 raw.send(&Frame::new(Kind::Call, stream, wire::codec::encode(&call)?)).await?;
-                // A stream's first word waits for room at its reader, an error as well.
+                // A stream's first message needs credit from its reader, even if it is an error.
                 raw.send(&Frame::new(Kind::Credit, stream, wire::codec::encode(&Credit { items: 1 })?)).await?;
                 let named = || format!("{}: {what}", endpoint.id());
                 let answer = raw.next().await.with_context(named)?.with_context(|| format!("hung up: {}", named()))?;
@@ -173,9 +175,9 @@ async fn bodies_that_do_not_decode() -> Result<()> {
     serves(&node, &before).await
 }
 
-/// A good conversation with one bit wrong, hundreds of times.
+/// Sends a valid call with one flipped bit, hundreds of times.
 #[tokio::test]
-async fn frames_with_a_flipped_bit() -> Result<()> {
+async fn frames_with_a_flipped_bit_cause_no_write_or_panic() -> Result<()> {
     let node = node().await?;
     let mut random = StdRng::seed_from_u64(2);
     let request = services::wallet::BalanceRequest::default();

@@ -9,10 +9,10 @@ use tests::{Setup, Verb};
 const GENERATE: &str = "/v1/otp/Generate";
 
 #[tokio::test]
-async fn a_code_a_password_and_a_kept_secret_are_nowhere_but_in_their_replies() -> Result<()> {
+async fn codes_passwords_and_stored_secrets_appear_only_in_their_replies() -> Result<()> {
     let mut node = Setup::new(Verb::Start)?.env("RUST_LOG", "trace").start().await?;
     let http = node.caller();
-    // Ten letters do not come up by chance.
+    // A code of ten letters does not appear in a file by chance.
     let asked = json!({"id": "a@b", "size": 10, "expiry": 3600, "alphabet": "letters"});
     let made = http.call_once(GENERATE, &asked, "k").await?.done()?;
     let code = made["code"].as_str().context("a code")?.to_string();

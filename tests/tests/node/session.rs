@@ -10,23 +10,23 @@ use tests::{Node, Setup, Verb, wait};
 
 const SESSION: &str = include_str!("session.txt");
 
-/// With a file of contexts of its own.
-fn type_in(node: &Node, env: &[(&'static str, &str)], line: &str) -> Result<Ran> {
+/// Runs a command line with a separate configuration file for contexts.
+fn run_cli(node: &Node, env: &[(&'static str, &str)], line: &str) -> Result<Ran> {
     let line =
         line.replace("$NODE", &node.listen().to_string()).replace("$TOKEN_FILE", &node.path("token").to_string_lossy());
     let config = ("COMMONS_CONFIG", node.setup.folder().join("config.toml").into());
     commons_in(env.iter().map(|(name, value)| (*name, value.into())).chain([config]).collect(), line.split(' '))
 }
 
-/// Its words, without those that differ from run to run. A reply in JSON stays whole.
-fn steady(line: &str) -> Vec<&str> {
+/// Returns the words of a line, without those that differ from run to run. A JSON reply is kept whole.
+fn stable_words(line: &str) -> Vec<&str> {
     let varies =
         |word: &&str| !word.starts_with('{') && word.contains(|letter: char| letter.is_ascii_digit() || letter == '█');
     line.split([' ', '=']).filter(|word| !word.is_empty() && (line.starts_with("[exit") || !varies(word))).collect()
 }
 
 #[tokio::test]
-async fn ten_usual_tasks_read_as_captured() -> Result<()> {
+async fn ten_common_tasks_print_the_captured_output() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--slow-call-ms=0").start().await?;
     let (mut captured, mut trace) = (String::new(), String::new());
     for line in SESSION.lines().filter(|line| line.starts_with("# ") || line.starts_with("$ ")) {
@@ -35,7 +35,7 @@ async fn ten_usual_tasks_read_as_captured() -> Result<()> {
             continue;
         };
         let ran = wait::until(line, Duration::from_secs(30), || async {
-            let ran = type_in(&node, &[], &typed.replace("$TRACE", &trace))?;
+            let ran = run_cli(&node, &[], &typed.replace("$TRACE", &trace))?;
             // That span is added a moment after the reply.
             Ok((!typed.contains("$TRACE") || ran.out.contains("fsync")).then_some(ran))
         });
@@ -54,13 +54,13 @@ async fn ten_usual_tasks_read_as_captured() -> Result<()> {
     }
     assert!(!captured.contains('\x1b'), "colours are for terminals");
     for (now, then) in captured.lines().chain(["end"]).zip(SESSION.lines().chain(["end"])) {
-        assert_eq!(steady(now), steady(then), "in\n{captured}");
+        assert_eq!(stable_words(now), stable_words(then), "in\n{captured}");
     }
     node.check_no_panic()
 }
 
 #[tokio::test]
-async fn a_contexts_key_is_kept_private_and_goes_to_its_own_cluster_only() -> Result<()> {
+async fn a_contexts_token_is_kept_private_and_sent_only_to_its_own_cluster() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (key, at) = (node.token().context("a token")?, node.listen().to_string());
     for (env, line, code) in [
@@ -78,7 +78,7 @@ async fn a_contexts_key_is_kept_private_and_goes_to_its_own_cluster_only() -> Re
         (&[], "context delete prod", 0),
         (&[], "status --context prod", 2),
     ] {
-        let ran = type_in(&node, env, line)?;
+        let ran = run_cli(&node, env, line)?;
         assert!(ran.code == Some(code) && !format!("{ran:?}").contains(&key), "{env:?} {line}: {ran:?}");
     }
     assert_eq!(node.setup.folder().join("config.toml").metadata()?.permissions().mode() & 0o777, 0o600);
@@ -92,7 +92,7 @@ async fn unknown_fields_are_reported_or_refused() -> Result<()> {
     let ran = call(&node, ["helloworld", "Call", request])?;
     assert!(ran.code == Some(0) && ran.out.contains("Ann") && ran.err.contains("fields: colour"), "{ran:?}");
 
-    let strict = type_in(&node, &[], "--node $NODE --token-file $TOKEN_FILE token create --scope * --strict")?;
+    let strict = run_cli(&node, &[], "--node $NODE --token-file $TOKEN_FILE token create --scope * --strict")?;
     assert_eq!(strict.code, Some(0), "{strict:?}");
     call(&node, ["db", "Create", r#"{"record":{"id":"1"}}"#])?.json()?;
     for args in [
@@ -145,7 +145,7 @@ async fn dev_can_require_a_token() -> Result<()> {
     let [missing, damaged] = hints;
     assert_ne!(missing?, damaged?);
     assert_eq!(node.caller().call("/v1/wallet/Balance", &json!({})).await?.code, 401);
-    let ran = type_in(&node, &[], "--node $NODE --token-file $TOKEN_FILE call wallet Balance")?;
+    let ran = run_cli(&node, &[], "--node $NODE --token-file $TOKEN_FILE call wallet Balance")?;
     assert_eq!(ran.code, Some(0), "{ran:?}");
     node.check_no_panic()
 }

@@ -12,7 +12,7 @@ const PIECE: usize = 256 << 10;
 const SOON: Duration = Duration::from_secs(60);
 
 #[tokio::test]
-async fn a_form_is_stored_once_as_what_its_bytes_are() -> Result<()> {
+async fn a_form_upload_is_stored_once_with_its_detected_content_type() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (http, png) = (node.caller(), [&b"\x89PNG\r\n\x1a\n"[..], &content(3 * PIECE)].concat());
     let part = |head, text| format!("--b\r\nContent-Disposition: form-data; name={head}\r\n\r\n{text}");
@@ -32,7 +32,7 @@ async fn a_form_is_stored_once_as_what_its_bytes_are() -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_upload_that_breaks_off_is_no_object_and_goes_on_after_a_kill() -> Result<()> {
+async fn an_interrupted_upload_is_not_listed_and_resumes_after_a_kill() -> Result<()> {
     let mut node = Setup::new(Verb::Start)?.start().await?;
     let mib = std::env::var("SPACE_MIB").map_or(Ok(2), |said| said.parse::<usize>())?;
     let (http, anybody, whole) = (node.caller(), node.caller().visitor(), content((mib << 20) + 5));
@@ -45,7 +45,7 @@ async fn an_upload_that_breaks_off_is_no_object_and_goes_on_after_a_kill() -> Re
     };
     wait::until("first piece", SOON, arrived).await?;
     stream.shutdown().await?;
-    // However the node hangs up, it has seen the end by then.
+    // However the node closes the connection, it has seen the end of the upload by then.
     let _ = stream.read_to_end(&mut vec![]).await;
     node.kill()?;
     node.restart().await?;
@@ -64,7 +64,8 @@ async fn an_upload_that_breaks_off_is_no_object_and_goes_on_after_a_kill() -> Re
     node.check_no_panic()
 }
 
-/// `link` with each of its parts in turn (route, account, etag, name, expiry, signature), and each run of them, taken from `other`.
+/// Returns variants of `link` in which each of its parts (route, account, etag, name, expiry, signature), and each run
+/// of them, is taken from `other`.
 fn crossed(link: &str, other: &str) -> Vec<String> {
     let [ours, theirs] = [link, other].map(|link| link.split_inclusive(['/', '?', '&']).collect::<Vec<_>>());
     let runs = (1..ours.len()).flat_map(|from| (from + 1..=ours.len()).map(move |to| (from, to)));
@@ -73,7 +74,7 @@ fn crossed(link: &str, other: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_signed_link_cannot_be_bent_to_another_account_object_method_or_time() -> Result<()> {
+async fn a_signed_link_cannot_be_altered_to_another_account_object_method_or_expiry() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (root, anybody) = (node.caller(), node.caller().visitor());
     let (ann, bob) = (root.new_account("ann").await?, root.new_account("bob").await?);

@@ -22,16 +22,16 @@ use round::{Chaos, Counts};
 use std::process::ExitCode;
 use std::time::Instant;
 
-/// What was asked for.
-struct Wanted {
+/// The command-line options.
+struct Options {
     nodes: usize,
     rounds: u64,
     seed: u64,
     clients: usize,
     sabotage: bool,
-    /// One kind of fault instead of all.
+    /// Restricts the run to one kind of fault.
     only: Option<many::Kind>,
-    /// An operator is at work as well.
+    /// Whether operator actions run alongside the faults.
     moves: bool,
 }
 
@@ -65,7 +65,7 @@ fn main() -> ExitCode {
     }
 }
 
-async fn run(wanted: &Wanted) -> Result<()> {
+async fn run(wanted: &Options) -> Result<()> {
     let started = Instant::now();
     let mut chaos = Chaos::begin(wanted.seed, wanted.clients, wanted.sabotage).await?;
     let mut total = Counts::default();
@@ -96,9 +96,9 @@ async fn run(wanted: &Wanted) -> Result<()> {
     Ok(())
 }
 
-fn parse(args: &[String]) -> Result<Wanted> {
+fn parse(args: &[String]) -> Result<Options> {
     let seed = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH)?.as_nanos() as u64 % 1_000_000;
-    let mut wanted = Wanted { nodes: 1, rounds: 15, seed, clients: 12, sabotage: false, only: None, moves: false };
+    let mut wanted = Options { nodes: 1, rounds: 15, seed, clients: 12, sabotage: false, only: None, moves: false };
     let mut args = args.iter();
     while let Some(flag) = args.next() {
         match flag.as_str() {

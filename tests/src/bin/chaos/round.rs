@@ -12,16 +12,17 @@ use tests::load::check::{self, Kept};
 use tests::load::{Entry, Fate, Listeners, Record, Until, WALLETS, collect, start};
 use tests::{Node, Setup, Verb, place, wait};
 
-/// Rounds with the same wallets: lists stay short enough to be read whole each time.
+/// The number of rounds in an *era*, which all use the same wallets. This keeps their transaction lists short enough to
+/// read in full in every round.
 pub const ERA: u64 = 5;
-/// Answers of earlier rounds that are asked for again in each round.
-pub const ASKED_AGAIN: usize = 12;
+/// The number of earlier calls that each round repeats, to check that they get the same reply.
+pub const REPEATED_CALLS: usize = 12;
 
-/// A node, its clients, and what they were told.
+/// A node, its clients, and the replies that they received.
 pub struct Chaos {
     random: StdRng,
     node: Node,
-    /// One for each client.
+    /// The listeners of each client.
     listeners: Vec<Listeners>,
     records: Vec<Record>,
     before: [Vec<Entry>; WALLETS],
@@ -30,7 +31,7 @@ pub struct Chaos {
     sabotage: bool,
 }
 
-/// How many operations ended how.
+/// The number of operations with each outcome.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Counts {
     done: u64,
@@ -57,11 +58,11 @@ impl Chaos {
             self.begin_era(era).await?;
         }
         let kill = Kill::random(&mut self.random);
-        let mut told = self.load(round, &kill).await?;
-        let counts = Counts::of(&told, 1 + kill.stillborn.len() as u64);
-        self.records.append(&mut told);
+        let mut records = self.load(round, &kill).await?;
+        let counts = Counts::of(&records, 1 + kill.interrupted_starts.len() as u64);
+        self.records.append(&mut records);
         let kept = check::era(&self.listeners[0], &self.records, &mut self.before).await?;
-        self.ask_again().await?;
+        self.repeat_calls().await?;
         if round.is_multiple_of(ERA) {
             self.kept.extend(kept);
         }
@@ -82,7 +83,7 @@ impl Chaos {
         check::create(&self.listeners[0]).await
     }
 
-    /// Clients at work, the kill, the node back, and every client's last answer.
+    /// Runs the clients through the kill and the restart, and collects all their replies.
     async fn load(&mut self, round: u64, kill: &Kill) -> Result<Vec<Record>> {
         let before = self.node.setup.folder().join("before");
         if self.sabotage {
@@ -92,19 +93,19 @@ impl Chaos {
         let stop = Arc::new(AtomicBool::new(false));
         let until = match kill.moment {
             Moment::UnderLoad(_) => Until::Told(stop.clone()),
-            Moment::BehindBurst(each) | Moment::AtRest(each, _) => Until::Done(each),
+            Moment::AfterBurst(each) | Moment::AtRest(each, _) => Until::Done(each),
         };
         let clients = start(&format!("r{round}"), &self.listeners, &mut self.random, &until);
-        let (clients, told) = match kill.moment {
+        let (clients, records) = match kill.moment {
             Moment::UnderLoad(after) => {
                 wait::pass(after).await;
                 (Some(clients), vec![])
             }
-            Moment::BehindBurst(_) => (None, collect(clients).await?),
+            Moment::AfterBurst(_) => (None, collect(clients).await?),
             Moment::AtRest(_, rest) => {
-                let told = collect(clients).await?;
+                let records = collect(clients).await?;
                 wait::pass(rest).await;
-                (None, told)
+                (None, records)
             }
         };
         self.node.kill()?;
@@ -116,13 +117,13 @@ impl Chaos {
         kill.revive(&mut self.node).await?;
         match clients {
             Some(clients) => collect(clients).await,
-            None => Ok(told),
+            None => Ok(records),
         }
     }
 
-    async fn ask_again(&mut self) -> Result<()> {
+    async fn repeat_calls(&mut self) -> Result<()> {
         let answered: Vec<&Record> = self.records.iter().filter(|record| record.op.has_id()).collect();
-        for _ in 0..ASKED_AGAIN.min(answered.len()) {
+        for _ in 0..REPEATED_CALLS.min(answered.len()) {
             let record = answered[self.random.random_range(0..answered.len())];
             let client = self.random.random_range(0..self.listeners.len());
             check::asked_again(&self.listeners[client], record).await?;
@@ -130,7 +131,7 @@ impl Chaos {
         Ok(())
     }
 
-    /// Everything that was ever left is still there.
+    /// Checks that the data of all earlier eras is still there.
     pub async fn end(&mut self) -> Result<String> {
         for one in &self.kept {
             check::kept(&self.listeners[0].client, one).await?;
@@ -148,7 +149,7 @@ impl Chaos {
         ))
     }
 
-    /// Puts the node's folder where the next run does not remove it.
+    /// Copies the node's directory to a place where the next run does not remove it.
     pub fn keep(&mut self) -> Result<PathBuf> {
         self.node.kill()?;
         let path = std::env::temp_dir().join(format!("commons-chaos-{}", self.seed));
@@ -158,9 +159,9 @@ impl Chaos {
 }
 
 impl Counts {
-    pub fn of(told: &[Record], faults: u64) -> Counts {
+    pub fn of(records: &[Record], faults: u64) -> Counts {
         let mut counts = Counts { faults, ..Counts::default() };
-        for record in told {
+        for record in records {
             *match record.fate {
                 Fate::Done(_) => &mut counts.done,
                 Fate::Refused(_) => &mut counts.refused,

@@ -6,16 +6,16 @@ use std::fmt;
 use std::time::Duration;
 use tests::cluster::Cluster;
 
-/// Writes of one phase.
+/// The write latencies of one phase.
 #[derive(Default)]
-pub struct Took {
+pub struct Latencies {
     times: Vec<Duration>,
-    /// Since the run began, and how long.
+    /// For each write, its start time since the run began and its latency.
     when: Vec<(Duration, Duration)>,
     failed: usize,
 }
 
-impl Took {
+impl Latencies {
     pub fn add(&mut self, due: Duration, time: Duration, failed: bool) {
         self.times.push(time);
         self.when.push((due, time));
@@ -29,7 +29,7 @@ impl Took {
         sorted.get(at).copied().unwrap_or_default()
     }
 
-    /// The slowest, in the order in which they came: whether one thing delayed them or many.
+    /// Formats the slowest writes in chronological order, which shows whether one event delayed them or many.
     pub fn slowest(&self, most: usize) -> String {
         let mut slow = self.when.clone();
         slow.sort_unstable_by_key(|(_, time)| std::cmp::Reverse(*time));
@@ -39,13 +39,13 @@ impl Took {
         slow.iter().map(one).collect::<Vec<_>>().join(", ")
     }
 
-    /// Of their 99th percentiles.
-    pub fn ratio(one: &Took, other: &Took) -> f64 {
+    /// Returns the ratio of the two 99th percentiles.
+    pub fn ratio(one: &Latencies, other: &Latencies) -> f64 {
         one.at(990).as_secs_f64() / other.at(990).as_secs_f64()
     }
 }
 
-impl fmt::Display for Took {
+impl fmt::Display for Latencies {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ms = |per_mille| self.at(per_mille).as_secs_f64() * 1000.0;
         let (n, failed) = (self.times.len(), self.failed);
@@ -60,13 +60,14 @@ impl fmt::Display for Took {
     }
 }
 
-/// Replicas that are placed on a node, as it says itself.
+/// Returns the number of replicas that are placed on a node, according to its own status.
 pub fn placed(status: &Value) -> usize {
     let groups = status["groups"].as_array().map(Vec::as_slice).unwrap_or_default();
     groups.iter().filter(|group| group["nodes"].as_array().is_some_and(|on| on.contains(&status["node"]))).count()
 }
 
-/// Groups that are not as they are to be: those who lead them say who votes and who only learns.
+/// Returns the number of groups whose membership is still changing, judging by the voters and learners that their
+/// leaders report.
 pub fn unsettled(statuses: &[Value], replicas: usize) -> usize {
     let led = statuses.iter().flat_map(|status| status["groups"].as_array().into_iter().flatten());
     let led = led.filter(|group| !group["leads_in_term"].is_null());
@@ -75,7 +76,7 @@ pub fn unsettled(statuses: &[Value], replicas: usize) -> usize {
     led.filter(moving).count()
 }
 
-/// Where the machine's counters were.
+/// A reading of the machine's counters.
 pub struct Machine {
     loopback_bytes: u64,
     cpu: Vec<u64>,
@@ -87,7 +88,7 @@ impl Machine {
         Ok(Machine { loopback_bytes: loopback_bytes()?, cpu })
     }
 
-    /// What has passed since, of bytes and of processor.
+    /// Prints the network traffic and the CPU use since this reading.
     pub fn since(self, cluster: &Cluster, elapsed: Duration) -> Result<()> {
         let now = Machine::now(cluster)?;
         let mib = (now.loopback_bytes - self.loopback_bytes) >> 20;

@@ -10,7 +10,7 @@ mod writes;
 
 use anyhow::{Context, Result, bail};
 use client::Client;
-use figures::{Machine, Took};
+use figures::{Latencies, Machine};
 use services::cache::SetRequest;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -20,20 +20,20 @@ use tests::cluster::{Cluster, Size};
 use tests::{Setup, Verb, wait};
 use writes::{Phase, Writes};
 
-/// Values of the filling: just under the most that `cache` takes.
+/// The size of the values that fill the cluster, which is just under the limit of `cache`.
 const VALUE_BYTES: usize = 60 << 10;
-/// How many fill at once.
+/// The number of concurrent writers that fill the cluster.
 const FILLERS: u64 = 8;
-/// Steady writes before the join, and after all is spread.
-const CALM: Duration = Duration::from_secs(20);
-/// To spread a gigabyte on a bad day.
+/// How long the steady writes run before the join, and again after the rebalancing.
+const STEADY_PERIOD: Duration = Duration::from_secs(20);
+/// The time limit for rebalancing, which allows for a gigabyte on a slow machine.
 const SPREAD_WITHIN: Duration = Duration::from_secs(900);
 
 #[derive(Clone, Copy)]
-struct Wanted {
+struct Options {
     mib: u64,
     rate: u64,
-    /// The nodes' `--move-rate`; by default theirs.
+    /// The nodes' `--move-rate` in MiB. The default is the same as the nodes' own.
     move_mib: u64,
     groups: u16,
     nodes: usize,
@@ -42,9 +42,9 @@ struct Wanted {
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let run = || -> Result<()> {
-        let wanted = parse(&args)?;
+        let options = parse(&args)?;
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
-        runtime.block_on(run(wanted))
+        runtime.block_on(run(options))
     };
     match run() {
         Ok(()) => ExitCode::SUCCESS,
@@ -55,39 +55,39 @@ fn main() -> ExitCode {
     }
 }
 
-fn parse(args: &[String]) -> Result<Wanted> {
-    let mut wanted = Wanted { mib: 1024, rate: 200, move_mib: 5, groups: 16, nodes: 3 };
+fn parse(args: &[String]) -> Result<Options> {
+    let mut options = Options { mib: 1024, rate: 200, move_mib: 5, groups: 16, nodes: 3 };
     for pair in args.chunks(2) {
         let [name, value] = pair else { bail!("{} needs a number", pair[0]) };
         let number: u64 = value.parse().with_context(|| format!("{name} {value}"))?;
         match name.as_str() {
-            "--mib" => wanted.mib = number,
-            "--rate" => wanted.rate = number.max(1),
-            "--move-mib" => wanted.move_mib = number,
-            "--groups" => wanted.groups = u16::try_from(number)?,
-            "--nodes" => wanted.nodes = usize::try_from(number)?,
+            "--mib" => options.mib = number,
+            "--rate" => options.rate = number.max(1),
+            "--move-mib" => options.move_mib = number,
+            "--groups" => options.groups = u16::try_from(number)?,
+            "--nodes" => options.nodes = usize::try_from(number)?,
             other => {
                 bail!("no flag {other}; usage: spread [--mib N] [--rate N] [--move-mib N] [--groups N] [--nodes N]")
             }
         }
     }
-    Ok(wanted)
+    Ok(options)
 }
 
-async fn run(wanted: Wanted) -> Result<()> {
-    let (size, rate) = (Size { nodes: wanted.nodes, groups: wanted.groups }, format!("{}MiB", wanted.move_mib));
+async fn run(options: Options) -> Result<()> {
+    let (size, rate) = (Size { nodes: options.nodes, groups: options.groups }, format!("{}MiB", options.move_mib));
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--move-rate").arg(&rate))).await?;
     cluster.settled(Duration::from_secs(60)).await?;
     let client = cluster.client(0).await?;
     let began = Instant::now();
-    fill(&client, wanted.mib).await?;
-    println!("{} MiB written in {:.1} s", wanted.mib, began.elapsed().as_secs_f32());
+    fill(&client, options.mib).await?;
+    println!("{} MiB written in {:.1} s", options.mib, began.elapsed().as_secs_f32());
     cluster.settled(Duration::from_secs(60)).await?;
-    // What the filling left to flush and to compact is not to be measured.
-    wait::pass(CALM).await;
+    // Let the flushes and compactions from the filling finish, so that they are not measured.
+    wait::pass(STEADY_PERIOD).await;
 
-    let writes = Writes::start(client.clone(), wanted.rate);
-    wait::pass(CALM).await;
+    let writes = Writes::start(client.clone(), options.rate);
+    wait::pass(STEADY_PERIOD).await;
     writes.now(Phase::Joining);
     let (machine, joined) = (Machine::now(&cluster)?, Instant::now());
     add(&mut cluster).await?;
@@ -96,19 +96,19 @@ async fn run(wanted: Wanted) -> Result<()> {
     let spread = joined.elapsed();
     machine.since(&cluster, spread)?;
     writes.now(Phase::After);
-    wait::pass(CALM).await;
+    wait::pass(STEADY_PERIOD).await;
     let took = writes.end().await?;
     println!("spread evenly after {:.1} s", spread.as_secs_f32());
     let [before, meanwhile, after] = took;
     for (when, took) in [("before", &before), ("meanwhile", &meanwhile), ("after", &after)] {
         println!("writes {when:<10} {took}");
     }
-    println!("slowest meanwhile (it joined at {:.2} s): {}", CALM.as_secs_f32(), meanwhile.slowest(30));
-    println!("p99 meanwhile ÷ before: {:.1}", Took::ratio(&meanwhile, &before));
+    println!("slowest meanwhile (it joined at {:.2} s): {}", STEADY_PERIOD.as_secs_f32(), meanwhile.slowest(30));
+    println!("p99 meanwhile ÷ before: {:.1}", Latencies::ratio(&meanwhile, &before));
     cluster.check_no_panic()
 }
 
-/// Writes so many MiB, each key once.
+/// Writes `mib` MiB of values, each under a new key.
 async fn fill(client: &Client, mib: u64) -> Result<()> {
     let (count, next) = (mib * (1 << 20) / VALUE_BYTES as u64, Arc::new(AtomicU64::new(0)));
     let mut filling = tokio::task::JoinSet::new();
@@ -131,7 +131,7 @@ async fn fill(client: &Client, mib: u64) -> Result<()> {
     Ok(())
 }
 
-/// One more node.
+/// Adds one node to the cluster.
 async fn add(cluster: &mut Cluster) -> Result<()> {
     let first = &cluster.nodes[0];
     let token = first.token().context("the first node has a token")?;
@@ -141,12 +141,12 @@ async fn add(cluster: &mut Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Until every group has its voters and nothing else, and the new node its share of them.
+/// Waits until every group has only its voters, and the new node has its share of the replicas.
 async fn watch(cluster: &Cluster, joined: Instant) -> Result<()> {
     let newest = cluster.nodes.len() - 1;
-    // Meta among them.
+    // The meta group counts too.
     let share = (usize::from(cluster.size.groups) + 1) * 3 / cluster.nodes.len();
-    let mut said = usize::MAX;
+    let mut last_printed = usize::MAX;
     loop {
         let mut statuses = vec![];
         for number in 0..cluster.nodes.len() {
@@ -154,8 +154,8 @@ async fn watch(cluster: &Cluster, joined: Instant) -> Result<()> {
         }
         let left = figures::unsettled(&statuses, 3);
         let placed = statuses.get(newest).map_or(0, figures::placed);
-        if left != said {
-            said = left;
+        if left != last_printed {
+            last_printed = left;
             println!(
                 "{:>6.1} s: {placed} replicas placed on the new node, {left} groups on their way",
                 joined.elapsed().as_secs_f32()

@@ -1,6 +1,6 @@
 //! An open-loop writer: it writes at a fixed rate without waiting for earlier replies.
 
-use super::figures::Took;
+use super::figures::Latencies;
 use anyhow::Result;
 use client::Client;
 use rand::distr::{Alphanumeric, SampleString};
@@ -11,9 +11,9 @@ use std::time::{Duration, Instant};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{MissedTickBehavior, interval};
 
-/// Bytes of a value.
+/// The size of each value.
 const VALUE_BYTES: usize = 1 << 10;
-/// Keys that are written again and again.
+/// The number of keys, which are overwritten in turn.
 const KEYS: u64 = 5_000;
 
 #[derive(Clone, Copy)]
@@ -26,10 +26,10 @@ pub enum Phase {
 pub struct Writes {
     phase: Arc<AtomicUsize>,
     over: Arc<AtomicBool>,
-    writing: JoinHandle<Result<[Took; 3]>>,
+    writing: JoinHandle<Result<[Latencies; 3]>>,
 }
 
-/// Text that does not compress.
+/// Returns random text that does not compress.
 pub fn text(bytes: usize) -> String {
     Alphanumeric.sample_string(&mut rand::rng(), bytes)
 }
@@ -41,22 +41,22 @@ impl Writes {
         Writes { phase, over, writing }
     }
 
-    /// What begins from now on counts there.
+    /// Attributes the writes that start from now on to `phase`.
     pub fn now(&self, phase: Phase) {
         self.phase.store(phase as usize, Ordering::Relaxed);
     }
 
-    pub async fn end(self) -> Result<[Took; 3]> {
+    pub async fn end(self) -> Result<[Latencies; 3]> {
         self.over.store(true, Ordering::Relaxed);
         self.writing.await?
     }
 }
 
-async fn write(client: Client, rate: u64, phase: Arc<AtomicUsize>, over: Arc<AtomicBool>) -> Result<[Took; 3]> {
+async fn write(client: Client, rate: u64, phase: Arc<AtomicUsize>, over: Arc<AtomicBool>) -> Result<[Latencies; 3]> {
     let mut beat = interval(Duration::from_secs(1) / u32::try_from(rate)?);
-    // Each write has a moment of its own: what the machine delays counts as waited.
+    // Each write keeps its scheduled time, so a delay by the machine counts as latency.
     beat.set_missed_tick_behavior(MissedTickBehavior::Burst);
-    let (mut took, mut writes) = (<[Took; 3]>::default(), JoinSet::new());
+    let (mut took, mut writes) = (<[Latencies; 3]>::default(), JoinSet::new());
     let (began, mut number) = (Instant::now(), 0);
     while !over.load(Ordering::Relaxed) {
         let due: Instant = beat.tick().await.into();
@@ -79,7 +79,7 @@ async fn write(client: Client, rate: u64, phase: Arc<AtomicUsize>, over: Arc<Ato
 
 type Done = (usize, Duration, Duration, Option<client::Error>);
 
-fn note(took: &mut [Took; 3], (phase, due, time, failed): Done) {
+fn note(took: &mut [Latencies; 3], (phase, due, time, failed): Done) {
     if let Some(error) = &failed {
         eprintln!("a write failed: {error}");
     }

@@ -181,7 +181,7 @@ async fn differences(endpoint: &Endpoint, beside: &[Http], apart: &[Http]) -> Re
     for request in requests(endpoint) {
         for (beside, apart) in beside.iter().zip(apart) {
             let (got, expected) = (reply(beside, endpoint, &request).await?, reply(apart, endpoint, &request).await?);
-            // What is created, and the intruder's own user, have ids and times of their own.
+            // Created objects and the intruder's own user have different ids and times in each account.
             let is_fixed = endpoint.reads && endpoint.service != "user";
             let is_same = if is_fixed { got == expected } else { got["reason"] == expected["reason"] };
             if got.to_string().contains(SECRET) || !is_same {
@@ -207,7 +207,7 @@ async fn nothing_is_read_counted_or_changed_that_no_rule_allows() -> Result<()> 
     let public = services.iter().flat_map(|service| service.endpoints()).filter(|endpoint| !endpoint.internal);
     for path in public.map(path).chain(OF_THE_NODE.split(' ').map(String::from)) {
         for caller in &beside {
-            // The body is no object, so a caller who is admitted gets no further than that.
+            // The body is not an object, so an admitted call fails when it is parsed.
             if reason(caller, &path, json!(1)).await? != "closed_to_end_users" {
                 open.insert(path.clone());
             }

@@ -22,7 +22,7 @@ fn children(node: &Node) -> Result<Vec<u32>> {
 }
 
 #[tokio::test]
-async fn each_runaway_ends_with_its_error_while_another_account_goes_on() -> Result<()> {
+async fn each_runaway_function_fails_without_affecting_another_account() -> Result<()> {
     let node = node().await?;
     let (wild, calm) = (node.caller().new_account("wild").await?, node.caller().new_account("calm").await?);
     calm.deploy("counts", COUNTS, json!({})).await?;

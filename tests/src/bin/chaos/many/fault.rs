@@ -9,28 +9,28 @@ use tests::Exit;
 use tests::cluster::Cluster;
 use tests::faults::Cut;
 
-/// Which node it happens to.
+/// The node that a fault hits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Whom {
+pub enum Target {
     Node(usize),
-    /// Whoever leads this group just then.
+    /// The node that leads this group at that moment.
     LeaderOf(u64),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum What {
-    /// kill -9.
+    /// Sends `kill -9`.
     Kill,
-    /// SIGSTOP, later SIGCONT.
+    /// Sends SIGSTOP, and later SIGCONT.
     Pause,
-    /// SIGTERM; it ends by itself.
+    /// Sends SIGTERM and lets the node exit by itself.
     Restart,
-    /// kill -9 of all nodes.
+    /// Sends `kill -9` to all nodes.
     KillAll,
     Cut(Cut),
 }
 
-/// Kinds of faults, as they are asked for.
+/// The kinds of fault that `--only` can select.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Kill,
@@ -59,7 +59,7 @@ impl Kind {
         Kind::NAMES.iter().find(|(_, kind)| *kind == self).map_or("", |(name, _)| name)
     }
 
-    /// With the weights of a mixed schedule: kills are what happens most.
+    /// Picks a kind for a mixed schedule, in which kills are the most frequent.
     fn random(random: &mut StdRng, cuts: bool) -> Kind {
         match random.random_range(0..if cuts { 12 } else { 8 }) {
             0..4 => Kind::Kill,
@@ -71,24 +71,24 @@ impl Kind {
     }
 }
 
-/// One round's.
+/// The fault of one round.
 #[derive(Clone, Copy, Debug)]
 pub struct Fault {
-    pub whom: Whom,
+    pub target: Target,
     pub what: What,
-    /// Load before it.
+    /// How long the load runs before the fault.
     pub after: Duration,
-    /// From then until it is undone.
+    /// How long the fault lasts before it is undone.
     pub lasts: Duration,
 }
 
 impl Fault {
-    /// One that may happen to any of `nodes`.
+    /// Returns a random fault that may hit any of `nodes`.
     pub fn random(random: &mut StdRng, nodes: &[usize], only: Option<Kind>, cuts: bool) -> Fault {
         let ms = |random: &mut StdRng, range| Duration::from_millis(random.random_range::<u64, _>(range));
-        let whom = match random.random_range(0..3) {
-            0 => Whom::LeaderOf(random.random_range(0..4)),
-            _ => Whom::Node(nodes[random.random_range(0..nodes.len())]),
+        let target = match random.random_range(0..3) {
+            0 => Target::LeaderOf(random.random_range(0..4)),
+            _ => Target::Node(nodes[random.random_range(0..nodes.len())]),
         };
         let what = match only.unwrap_or_else(|| Kind::random(random, cuts)) {
             Kind::Kill => What::Kill,
@@ -102,37 +102,37 @@ impl Fault {
             (What::Pause, 0) => ms(random, 8_000..40_000),
             (What::Pause, _) => ms(random, 1_000..8_000),
             (What::Restart | What::KillAll, _) => ms(random, 0..500),
-            // Back before anybody has noticed, or well after.
+            // The node returns either before the others have noticed, or well after.
             (_, 0..2) => ms(random, 0..300),
             _ => ms(random, 300..5_000),
         };
-        Fault { whom, what, after, lasts }
+        Fault { target, what, after, lasts }
     }
 
-    /// The node it happens to now.
+    /// Returns the node that the fault would hit now.
     pub async fn aim(&self, cluster: &Cluster) -> usize {
-        let group = match self.whom {
-            Whom::Node(number) => return number,
-            Whom::LeaderOf(group) => group,
+        let group = match self.target {
+            Target::Node(number) => return number,
+            Target::LeaderOf(group) => group,
         };
         let members = cluster.members();
         for number in &members {
-            // One that is down leads nothing.
+            // A node that is down leads no group.
             if cluster.led_by(*number).await.is_ok_and(|led| led.contains(&group)) {
                 return *number;
             }
         }
-        // Between two leaders.
+        // The group has no leader at the moment.
         members[0]
     }
 
-    /// Begins it. Whom it hit: nobody, if that node does not run just then.
-    pub fn strike(&self, cluster: &mut Cluster, node: usize) -> Result<Vec<usize>> {
+    /// Injects the fault and returns the nodes that it hit. A node that is not running is not hit.
+    pub fn inject(&self, cluster: &mut Cluster, node: usize) -> Result<Vec<usize>> {
         let aimed = if self.what == What::KillAll { cluster.members() } else { vec![node] };
         let hit: Vec<usize> = aimed.into_iter().filter(|number| cluster.nodes[*number].is_running()).collect();
         for number in hit.iter().copied() {
             match self.what {
-                // As close to each other as signals go: power that fails.
+                // Signal all nodes before waiting for any, so that they die almost at once, as in a power failure.
                 What::Kill | What::KillAll => cluster.nodes[number].signal("KILL")?,
                 What::Pause => cluster.nodes[number].signal("STOP")?,
                 What::Restart => cluster.nodes[number].signal("TERM")?,
@@ -145,16 +145,16 @@ impl Fault {
         Ok(hit)
     }
 
-    /// Ends it when it has lasted. The cluster may still be busy with it.
+    /// Undoes the fault. The cluster may still be recovering when this returns.
     pub async fn undo(&self, cluster: &mut Cluster, hit: &[usize]) -> Result<()> {
         for number in hit.iter().copied() {
             let node = &mut cluster.nodes[number];
             match self.what {
-                // The operator was faster.
+                // The operator has already restarted the node.
                 What::Kill | What::KillAll if node.is_running() => {}
                 What::Restart => {
                     let exit = node.ended(Duration::from_secs(20)).await?;
-                    graceful(number, &exit)?;
+                    check_graceful_exit(number, &exit)?;
                     node.spawn()?;
                 }
                 What::Kill | What::KillAll => node.spawn()?,
@@ -178,8 +178,8 @@ impl Fault {
         }
     }
 
-    /// Does it take leaders from their groups, so that it can be measured when others lead? What lasts too short may end
-    /// before anybody has noticed.
+    /// Returns a label if the fault takes leaders from their groups, so that the failover time can be measured. A very
+    /// short fault may end before other nodes notice it.
     pub fn takes_leaders(&self) -> Option<&'static str> {
         match self.what {
             What::Kill => Some("kill -9"),
@@ -193,8 +193,8 @@ impl Fault {
     }
 }
 
-/// After SIGTERM. A process that has said nothing had not come so far as to heed it.
-pub fn graceful(number: usize, exit: &Exit) -> Result<()> {
+/// Checks a node's exit after SIGTERM. A process without any output was stopped before it could handle the signal.
+pub fn check_graceful_exit(number: usize, exit: &Exit) -> Result<()> {
     let number = number + 1;
     ensure!(
         exit.code() == Some(0) || exit.said.is_empty(),
@@ -207,12 +207,12 @@ pub fn graceful(number: usize, exit: &Exit) -> Result<()> {
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let whom = match (self.what, self.whom) {
+        let target = match (self.what, self.target) {
             (What::KillAll, _) => String::new(),
-            (_, Whom::Node(number)) => format!(", node {}", number + 1),
-            (_, Whom::LeaderOf(group)) => format!(", leader of g{group}"),
+            (_, Target::Node(number)) => format!(", node {}", number + 1),
+            (_, Target::LeaderOf(group)) => format!(", leader of g{group}"),
         };
         let what = self.name();
-        f.pad(&format!("{what}{whom}, at {} for {} ms", self.after.as_millis(), self.lasts.as_millis()))
+        f.pad(&format!("{what}{target}, at {} for {} ms", self.after.as_millis(), self.lasts.as_millis()))
     }
 }

@@ -18,10 +18,10 @@ mod stage;
 
 pub use fault::Kind;
 
-use crate::Wanted;
+use crate::Options;
 use anyhow::{Context, Result, bail};
 use fault::Fault;
-use moves::{Crew, Move};
+use moves::{Membership, Move};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use round::{Many, REST_WITHIN};
@@ -30,8 +30,8 @@ use std::fmt;
 use std::time::{Duration, Instant};
 use tests::faults::Network;
 
-/// Rounds of the wanted size. What is done and when comes from the seed alone; it is printed before the first round.
-pub async fn run(wanted: &Wanted) -> Result<()> {
+/// Runs the requested rounds. The seed alone decides the schedule, which is printed before the first round.
+pub async fn run(wanted: &Options) -> Result<()> {
     let started = Instant::now();
     let network = match Network::missing() {
         Some(missing) => {
@@ -40,7 +40,7 @@ pub async fn run(wanted: &Wanted) -> Result<()> {
         }
         None => match Network::make(wanted.nodes) {
             Ok(network) => Some(network),
-            // A container may have the programs and not the right.
+            // A container may have the tools but not the permission to use them.
             Err(why) => {
                 println!("no cuts: a network that can be cut is not to be had here: {why:#}");
                 None
@@ -86,22 +86,22 @@ pub async fn run(wanted: &Wanted) -> Result<()> {
     Ok(())
 }
 
-/// What a round does.
+/// The fault and the operator action of one round.
 pub struct Plan {
     fault: Fault,
     wanted: Option<Move>,
 }
 
-fn schedule(wanted: &Wanted, random: &mut StdRng, cuts: bool) -> Vec<Plan> {
-    let mut crew = Crew::new(wanted.nodes);
+fn schedule(wanted: &Options, random: &mut StdRng, cuts: bool) -> Vec<Plan> {
+    let mut membership = Membership::new(wanted.nodes);
     let one = |_| {
-        let (act, present) = if wanted.moves { crew.random(random) } else { (None, crew.members.clone()) };
+        let (act, present) = if wanted.moves { membership.random(random) } else { (None, membership.members.clone()) };
         Plan { fault: Fault::random(random, &present, wanted.only, cuts), wanted: act }
     };
     (0..wanted.rounds).map(one).collect()
 }
 
-/// How often each was done.
+/// Counts how often each fault and action occurs in the schedule.
 fn kinds(schedule: &[Plan]) -> BTreeMap<&'static str, usize> {
     let mut kinds = BTreeMap::new();
     let names = schedule.iter().flat_map(|plan| [Some(plan.fault.name()), plan.wanted.as_ref().map(Move::name)]);

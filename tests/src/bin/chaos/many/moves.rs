@@ -9,52 +9,52 @@ use serde_json::{Value, json};
 use std::fmt;
 use std::time::Duration;
 
-/// As many nodes more than at first.
-const MORE: usize = 2;
-/// A group has three replicas: with fewer nodes every drain would be refused.
-const LEAST: usize = 3;
+/// The most nodes that the cluster may gain over its initial size.
+const EXTRA_NODES_MAX: usize = 2;
+/// The fewest nodes. A group has three replicas, so with fewer nodes every drain would be rejected.
+const NODES_MIN: usize = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Act {
-    /// A new node with an empty folder.
+    /// A new node joins with an empty data directory.
     Join(usize),
-    /// Drained, stopped, started again, undrained.
+    /// The node is drained, stopped, restarted and undrained.
     Drain(usize),
-    /// Drained, stopped, and then removed for good.
+    /// The node is drained, stopped and then permanently removed.
     DrainAndRemove(usize),
-    /// Removed for good while it works.
+    /// The node is permanently removed while it runs.
     Remove(usize),
-    /// Restarted with another weight.
+    /// The node is restarted with another weight.
     Weigh(usize, u32),
     /// All nodes are restarted, one after another.
     Roll,
 }
 
-/// One round's.
+/// The operator action of one round.
 #[derive(Clone, Copy, Debug)]
 pub struct Move {
     pub act: Act,
-    /// Load before it.
+    /// How long the load runs before the action.
     after: Duration,
 }
 
-/// The members as they will be: what the schedule goes by. Every move comes to its end in its round.
+/// The membership that the schedule predicts. The prediction holds because every action completes in its round.
 #[derive(Debug)]
-pub struct Crew {
+pub struct Membership {
     pub members: Vec<usize>,
     next: usize,
     most: usize,
 }
 
-impl Crew {
-    pub fn new(nodes: usize) -> Crew {
-        Crew { members: (0..nodes).collect(), next: nodes, most: nodes + MORE }
+impl Membership {
+    pub fn new(nodes: usize) -> Membership {
+        Membership { members: (0..nodes).collect(), next: nodes, most: nodes + EXTRA_NODES_MAX }
     }
 
-    /// The next move; and everybody to whom something may happen meanwhile.
+    /// Picks the next action. Also returns the nodes that a fault may hit while it runs.
     pub fn random(&mut self, random: &mut StdRng) -> (Option<Move>, Vec<usize>) {
         let one = self.members[random.random_range(0..self.members.len())];
-        let (few, many) = (self.members.len() <= LEAST, self.members.len() >= self.most);
+        let (few, many) = (self.members.len() <= NODES_MIN, self.members.len() >= self.most);
         let act = match random.random_range(0..16) {
             0..5 if !many => Act::Join(self.next),
             0..5 => Act::Remove(one),
@@ -126,13 +126,13 @@ impl Move {
     }
 }
 
-/// The node as requests name it.
+/// Returns the request body that identifies the node.
 async fn id(stage: &mut Stage<'_>, number: usize) -> Result<Value> {
     let node = shown(stage, number, "number of a node", |node| !node.is_null()).await?;
     Ok(json!({"node": node["node"]}))
 }
 
-/// Waits until the node is shown as wanted.
+/// Waits until the cluster's description of the node satisfies `is`.
 async fn shown(stage: &mut Stage<'_>, number: usize, what: &str, is: impl Fn(&Value) -> bool) -> Result<Value> {
     let what = format!("{what}: node {}", number + 1);
     stage
@@ -155,7 +155,7 @@ async fn remove(stage: &mut Stage<'_>, number: usize, id: Value) -> Result<()> {
     let ran = stage.cluster.nodes[number].is_running();
     stage.ask("Remove", id).await?;
     shown(stage, number, "node that is none any more", Value::is_null).await?;
-    // It hears so and ends, at once or when it is started again.
+    // The node learns of its removal and exits, either at once or when it is restarted.
     stage.clear(Some(number)).await?;
     stage.ended(number).await?;
     let said = stage.cluster.nodes[number].said();
@@ -163,7 +163,7 @@ async fn remove(stage: &mut Stage<'_>, number: usize, id: Value) -> Result<()> {
     stage.cluster.leave(number)
 }
 
-/// An operator who looks before each step: the next node is restarted only when all is well.
+/// Performs a careful rolling restart: each node is restarted only once the cluster has settled.
 async fn roll(stage: &mut Stage<'_>) -> Result<()> {
     for number in stage.cluster.members() {
         stage.clear(None).await?;
@@ -195,10 +195,13 @@ mod tests {
     #[test]
     fn no_schedule_leaves_too_few_nodes_or_makes_too_many() {
         for seed in 0..200 {
-            let (mut random, mut crew) = (StdRng::seed_from_u64(seed), Crew::new(3));
+            let (mut random, mut membership) = (StdRng::seed_from_u64(seed), Membership::new(3));
             for _ in 0..200 {
-                crew.random(&mut random);
-                assert!((LEAST..=3 + MORE).contains(&crew.members.len()), "seed {seed}: {crew:?}");
+                membership.random(&mut random);
+                assert!(
+                    (NODES_MIN..=3 + EXTRA_NODES_MAX).contains(&membership.members.len()),
+                    "seed {seed}: {membership:?}"
+                );
             }
         }
     }

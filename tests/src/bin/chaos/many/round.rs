@@ -2,8 +2,8 @@
 
 use super::stage::Stage;
 use super::{Plan, sabotage};
-use crate::Wanted;
-use crate::round::{ASKED_AGAIN, Counts, ERA};
+use crate::Options;
+use crate::round::{Counts, ERA, REPEATED_CALLS};
 use anyhow::{Context, Result, ensure};
 use rand::Rng;
 use rand::rngs::StdRng;
@@ -18,17 +18,17 @@ use tests::load::check::{self, Kept};
 use tests::load::{Entry, Keys, Listeners, Record, Until, WALLETS, collect, read_all, start};
 use tests::wait;
 
-/// Meta aside. Enough that each node leads some.
+/// The number of groups besides meta. It is enough for each node to lead some.
 const GROUPS: u16 = 8;
-/// After the end of what a round does. A node that was away for long gets snapshots.
+/// The time limit for settling after a round's fault and action. A node that was away for long needs snapshots.
 pub const REST_WITHIN: Duration = Duration::from_secs(60);
-/// Load goes on for so long when the cluster is whole again.
+/// How long the load continues after the cluster has recovered.
 const TAIL: Duration = Duration::from_millis(300);
 
 pub struct Many {
     random: StdRng,
     cluster: Cluster,
-    /// One for each client, at all nodes in turn.
+    /// The listeners of each client. The clients are spread over all nodes.
     listeners: Vec<Listeners>,
     leaders: Leaders,
     recorder: Recorder,
@@ -43,7 +43,7 @@ pub struct Many {
 }
 
 impl Many {
-    pub async fn begin(wanted: &Wanted, network: Option<Network>, random: StdRng) -> Result<Many> {
+    pub async fn begin(wanted: &Options, network: Option<Network>, random: StdRng) -> Result<Many> {
         let cluster = Cluster::start(Size { nodes: wanted.nodes, groups: GROUPS }, network).await?;
         if let Err(why) = cluster.at_rest(REST_WITHIN).await {
             let mut cluster = cluster;
@@ -72,16 +72,16 @@ impl Many {
         })
     }
 
-    /// How its calls ended, and how long after all else the cluster was at rest.
+    /// Runs one round. Returns the outcomes of its calls, and how long the cluster took to settle at the end.
     pub async fn round(&mut self, round: u64, plan: &Plan) -> Result<(Counts, Duration)> {
         if (round - 1).is_multiple_of(ERA) {
             self.begin_era((round - 1) / ERA).await?;
         }
         let (counts, rest) = self.load(round, plan).await?;
-        self.turn_to_members();
+        self.point_clients_at_members();
         self.counts.add(&counts);
         let kept = check::era(&self.listeners[0], &self.records, &mut self.before).await?;
-        self.ask_again().await?;
+        self.repeat_calls().await?;
         if round.is_multiple_of(ERA) {
             self.kept.extend(kept);
         }
@@ -94,8 +94,9 @@ impl Many {
         Ok((counts, rest))
     }
 
-    /// HTTP clients know who is there; Rust clients were told the first nodes and have found the others by themselves.
-    fn turn_to_members(&mut self) {
+    /// Points the HTTP clients at the current members. The Rust clients got the initial nodes, and discover the others
+    /// by themselves.
+    fn point_clients_at_members(&mut self) {
         for (n, listeners) in self.listeners.iter_mut().enumerate() {
             let mut https = self.cluster.https(n);
             listeners.http = https.remove(0);
@@ -112,7 +113,7 @@ impl Many {
         check::create(&self.listeners[0]).await
     }
 
-    /// Clients at work, the fault and the move and their end, the cluster at rest, and every client's last answer.
+    /// Runs the clients through the fault and the action until the cluster has settled, and collects all their replies.
     async fn load(&mut self, round: u64, plan: &Plan) -> Result<(Counts, Duration)> {
         if self.sabotage {
             sabotage::prepare(&self.cluster)?;
@@ -135,21 +136,21 @@ impl Many {
         }
         wait::pass(TAIL).await;
         stop.store(true, Ordering::Relaxed);
-        let mut told = collect(money).await?;
+        let mut records = collect(money).await?;
         let mut events = collect(readers).await?;
         let reads = read_all(&self.listeners, &self.recorder, &events).await?;
         events.extend(reads);
-        // A search may take a while; the nodes go on meanwhile.
+        // The search may take a while, so it runs on a blocking thread while the nodes continue.
         let checked = tokio::task::spawn_blocking(move || history::check(&events)).await??;
         self.checked.add(checked);
-        let counts = Counts::of(&told, 1);
-        self.records.append(&mut told);
+        let counts = Counts::of(&records, 1);
+        self.records.append(&mut records);
         Ok((counts, rest))
     }
 
-    async fn ask_again(&mut self) -> Result<()> {
+    async fn repeat_calls(&mut self) -> Result<()> {
         let answered: Vec<&Record> = self.records.iter().filter(|record| record.op.has_id()).collect();
-        for _ in 0..ASKED_AGAIN.min(answered.len()) {
+        for _ in 0..REPEATED_CALLS.min(answered.len()) {
             let record = answered[self.random.random_range(0..answered.len())];
             let client = self.random.random_range(0..self.listeners.len());
             check::asked_again(&self.listeners[client], record).await?;
@@ -157,7 +158,7 @@ impl Many {
         Ok(())
     }
 
-    /// Everything that was ever left is still there, and all nodes stop when told.
+    /// Checks that the data of all earlier eras is still there, and that every node stops cleanly.
     pub async fn end(&mut self) -> Result<String> {
         for one in &self.kept {
             check::kept(&self.listeners[0].client, one).await?;

@@ -4,7 +4,7 @@ use anyhow::Result;
 use tests::cluster::Cluster;
 use tests::place;
 
-/// Copies all folders.
+/// Copies the data directories of all nodes.
 pub fn prepare(cluster: &Cluster) -> Result<()> {
     for number in cluster.members() {
         let node = &cluster.nodes[number];
@@ -15,8 +15,8 @@ pub fn prepare(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// All nodes die, and start on what was copied.
-pub fn strike(cluster: &mut Cluster) -> Result<Vec<usize>> {
+/// Kills all nodes and restarts them on the copies.
+pub fn inject(cluster: &mut Cluster) -> Result<Vec<usize>> {
     let members = cluster.members();
     for number in &members {
         cluster.nodes[*number].kill()?;

@@ -1,6 +1,6 @@
 //! The cluster of one round. It injects the round's fault while the round is waiting for something else.
 
-use super::fault::{Fault, What, graceful};
+use super::fault::{Fault, What, check_graceful_exit};
 use super::sabotage;
 use anyhow::{Context, Error, Result, anyhow, bail, ensure};
 use std::time::{Duration, Instant};
@@ -8,11 +8,11 @@ use tests::cluster::{Asked, Cluster, Leaders, Probe};
 use tests::wait;
 use tokio::time::timeout;
 
-/// Between two looks.
-const LOOK: Duration = Duration::from_millis(20);
-const ASK_WITHIN: Duration = Duration::from_secs(4);
-/// Whatever an operator waits for comes within this, once nothing is in the way.
-const WITHIN: Duration = Duration::from_secs(90);
+/// The interval between polls.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const ASK_TIMEOUT: Duration = Duration::from_secs(4);
+/// The time limit for anything that the operator waits for, counted from the end of the fault.
+const OPERATOR_TIMEOUT: Duration = Duration::from_secs(90);
 
 pub struct Stage<'a> {
     pub cluster: &'a mut Cluster,
@@ -22,15 +22,15 @@ pub struct Stage<'a> {
     groups: u16,
     sabotage: bool,
     state: State,
-    /// A node that the operator stops: a second SIGTERM would end it at once.
+    /// The node that the operator is stopping. A second SIGTERM would make it exit at once.
     stopping: Option<usize>,
     probe: Option<Probe>,
 }
 
 #[derive(Debug)]
 enum State {
-    Ahead,
-    On { hit: Vec<usize>, since: Instant },
+    Pending,
+    Active { hit: Vec<usize>, since: Instant },
     Over { hit: Vec<usize>, since: Instant },
 }
 
@@ -42,11 +42,12 @@ impl<'a> Stage<'a> {
         groups: u16,
         sabotage: bool,
     ) -> Stage<'a> {
-        let (state, began) = (State::Ahead, Instant::now());
+        let (state, began) = (State::Pending, Instant::now());
         Stage { cluster, leaders, began, fault, groups, sabotage, state, stopping: None, probe: None }
     }
 
-    /// Waits until there is something, or says why there is not; the fault happens meanwhile, if its time has come.
+    /// Polls `ask` until it succeeds, and returns its last error after the time limit. Meanwhile the fault begins and
+    /// ends on schedule.
     pub async fn until<T>(
         &mut self,
         what: &str,
@@ -55,28 +56,30 @@ impl<'a> Stage<'a> {
         let began = Instant::now();
         loop {
             self.step().await.with_context(|| format!("the fault, while waiting for {what}"))?;
-            // Whoever is asked may stand still, until the fault ends: that must not wait for the answer.
-            let asked = timeout(ASK_WITHIN, ask(self.cluster)).await;
-            let why = match asked.unwrap_or_else(|_| Err(anyhow!("no answer within {ASK_WITHIN:?}"))) {
+            // The polled node may be paused until the fault ends, so ending the fault must not wait for its reply.
+            let asked = timeout(ASK_TIMEOUT, ask(self.cluster)).await;
+            let why = match asked.unwrap_or_else(|_| Err(anyhow!("no answer within {ASK_TIMEOUT:?}"))) {
                 Ok(found) => return Ok(found),
                 Err(why) => why,
             };
             let clear = match self.state {
-                State::Ahead | State::On { .. } => None,
+                State::Pending | State::Active { .. } => None,
                 State::Over { since, .. } => Some(since.max(began)),
             };
-            if clear.is_some_and(|clear| clear.elapsed() > WITHIN) {
-                return Err(why.context(format!("{WITHIN:?} after the fault's end there was still no {what}")));
+            if clear.is_some_and(|clear| clear.elapsed() > OPERATOR_TIMEOUT) {
+                return Err(
+                    why.context(format!("{OPERATOR_TIMEOUT:?} after the fault's end there was still no {what}"))
+                );
             }
-            wait::pass(LOOK).await;
+            wait::pass(POLL_INTERVAL).await;
         }
     }
 
     /// Begins or ends the fault when it is time.
     async fn step(&mut self) -> Result<()> {
         match &self.state {
-            State::Ahead if self.began.elapsed() >= self.fault.after => self.strike().await,
-            State::On { since, hit } if since.elapsed() >= self.fault.lasts => {
+            State::Pending if self.began.elapsed() >= self.fault.after => self.inject().await,
+            State::Active { since, hit } if since.elapsed() >= self.fault.lasts => {
                 if !self.sabotage {
                     self.fault.undo(self.cluster, hit).await?;
                 }
@@ -87,40 +90,40 @@ impl<'a> Stage<'a> {
         }
     }
 
-    async fn strike(&mut self) -> Result<()> {
+    async fn inject(&mut self) -> Result<()> {
         let node = self.fault.aim(self.cluster).await;
-        // It is still to join, or ends already.
+        // The node has not joined yet, or is already stopping.
         if node >= self.cluster.nodes.len() || (self.fault.what == What::Restart && self.stopping == Some(node)) {
             return Ok(());
         }
         let led = self.cluster.led_by(node).await.unwrap_or_default();
         let since = Instant::now();
         let hit = match self.sabotage {
-            true => sabotage::strike(self.cluster)?,
-            false => self.fault.strike(self.cluster, node)?,
+            true => sabotage::inject(self.cluster)?,
+            false => self.fault.inject(self.cluster, node)?,
         };
         if self.fault.takes_leaders().is_some() && !hit.is_empty() {
             let others: Vec<_> = self.cluster.members().into_iter().filter(|n| *n != node).collect();
             let listeners: Vec<_> = others.into_iter().map(|n| self.cluster.http(n)).collect();
             self.probe = (!listeners.is_empty()).then(|| Probe::start(&led, self.groups, &listeners, since));
         }
-        self.state = State::On { hit, since };
+        self.state = State::Active { hit, since };
         Ok(())
     }
 
-    /// Did the fault happen to this node?
+    /// Returns whether the fault hit this node.
     pub fn was_hit(&self, number: usize) -> bool {
         match &self.state {
-            State::Ahead => false,
-            State::On { hit, .. } | State::Over { hit, .. } => hit.contains(&number),
+            State::Pending => false,
+            State::Active { hit, .. } | State::Over { hit, .. } => hit.contains(&number),
         }
     }
 
-    /// Waits for the fault's end, and for how long groups had no answer.
+    /// Waits for the fault to end, and returns how long each affected group did not answer.
     pub async fn end(mut self) -> Result<Option<Vec<Duration>>> {
         while !matches!(self.state, State::Over { .. }) {
             self.step().await?;
-            wait::pass(LOOK).await;
+            wait::pass(POLL_INTERVAL).await;
         }
         match self.probe.take() {
             Some(probe) => Ok(Some(probe.gaps().await?)),
@@ -128,29 +131,29 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Until then only the fault happens.
+    /// Waits until `after` has passed since the round began, while the fault runs on schedule.
     pub async fn pass(&mut self, after: Duration) -> Result<()> {
         while self.began.elapsed() < after {
             self.step().await?;
-            wait::pass(LOOK).await;
+            wait::pass(POLL_INTERVAL).await;
         }
         Ok(())
     }
 
-    /// Waits for the end of a fault that is at work on this node, or on any.
+    /// Waits for the end of a fault that is active on the given node or, with `None`, on any node.
     pub async fn clear(&mut self, of: Option<usize>) -> Result<()> {
-        let at_work = |stage: &Self| match &stage.state {
-            State::On { hit, .. } => of.is_none_or(|number| hit.contains(&number)),
+        let is_active = |stage: &Self| match &stage.state {
+            State::Active { hit, .. } => of.is_none_or(|number| hit.contains(&number)),
             _ => false,
         };
-        while at_work(self) {
+        while is_active(self) {
             self.step().await?;
-            wait::pass(LOOK).await;
+            wait::pass(POLL_INTERVAL).await;
         }
         Ok(())
     }
 
-    /// Asks the cluster until it has an answer.
+    /// Calls an operator endpoint, and retries until the cluster gives a final answer.
     pub async fn ask(&mut self, endpoint: &str, body: serde_json::Value) -> Result<()> {
         let what = format!("answer to {endpoint} {body}");
         let asked = self.until(&what, async |cluster| match cluster.ask(endpoint, &body).await {
@@ -161,9 +164,9 @@ impl<'a> Stage<'a> {
         Ok(())
     }
 
-    /// SIGTERM; it ends by itself, unless the fault ends it.
+    /// Sends SIGTERM and waits for the node to exit, by itself or because the fault kills it.
     pub async fn stop(&mut self, number: usize) -> Result<()> {
-        // Nobody stops what is down, stands still or cannot be heard.
+        // An operator would not stop a node that is down, paused or partitioned.
         self.clear(Some(number)).await?;
         let before = self.was_hit(number);
         self.stopping = Some(number);
@@ -174,11 +177,11 @@ impl<'a> Stage<'a> {
         if self.was_hit(number) && !before {
             return self.cluster.nodes[number].kill();
         }
-        let exit = self.cluster.nodes[number].ended(LOOK).await?;
-        graceful(number, &exit)
+        let exit = self.cluster.nodes[number].ended(POLL_INTERVAL).await?;
+        check_graceful_exit(number, &exit)
     }
 
-    /// Waits until its process is no more.
+    /// Waits until the node's process has exited.
     pub async fn ended(&mut self, number: usize) -> Result<()> {
         let what = format!("end of node {}", number + 1);
         self.until(&what, async |cluster| {
@@ -188,7 +191,7 @@ impl<'a> Stage<'a> {
         .await
     }
 
-    /// Starts it, and waits until it is ready.
+    /// Starts the node, and waits until it is ready.
     pub async fn start(&mut self, number: usize) -> Result<()> {
         if !self.cluster.nodes[number].is_running() {
             self.cluster.nodes[number].spawn()?;
