@@ -71,7 +71,7 @@ async fn no_token_is_required_and_all_calls_use_one_account() -> Result<()> {
 /// A method, a path, headers and the expected status.
 type Row = (&'static str, &'static str, &'static [(&'static str, &'static str)], u16);
 
-/// P21 over a real socket.
+/// Tests the origin checks of dev mode (P21) over a real socket.
 #[tokio::test]
 async fn foreign_pages_cannot_call_the_node() -> Result<()> {
     let node = dev().await?;

@@ -156,8 +156,7 @@ impl Engine for Rocks {
         loop {
             match self.flush() {
                 Err(error) if !error.is_fatal() && asked.elapsed() < SPACE_TIMEOUT => {
-                    // tidy: sleep because RocksDB polls for free space on a timer and does not report when it finds
-                    // some
+                    // tidy: sleep because RocksDB polls for free space on a timer and reports no result
                     std::thread::sleep(SPACE_POLL_INTERVAL);
                 }
                 flushed => return flushed,

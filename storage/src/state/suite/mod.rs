@@ -60,8 +60,8 @@ suites! {
         a_visit_stops_at_break empty_and_inverted_ranges_hold_nothing a_batch_applies_in_order
         a_range_delete_does_not_affect_later_writes a_view_does_not_change_during_concurrent_writes;
     durable: a_flush_survives_a_crash a_crash_loses_only_unflushed_batches a_clean_stop_keeps_everything
-        a_crash_loses_an_unflushed_range_delete_entirely a_flipped_bit_is_reported_with_its_key a_misdirected_read_is_found
-        a_damaged_row_harms_no_other;
+        a_crash_loses_an_unflushed_range_delete_entirely a_flipped_bit_is_reported_with_its_key
+        a_misdirected_read_is_found a_damaged_row_harms_no_other;
     random: random_batches_agree_with_a_map;
 }
 

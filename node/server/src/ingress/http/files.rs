@@ -98,7 +98,7 @@ async fn delete(ingress: &IngressState, target: &FileTarget, id: RequestId, part
     if target.path.is_empty() || target.path.ends_with('/') {
         return Err(bad("this is a folder: file.Delete deletes all below it").at("file.delete"));
     }
-    // Asked twice, it must not delete what somebody has put there meanwhile.
+    // A retry needs a request id, or it could delete a file that was written in the meantime.
     let id = match id {
         RequestId::None => RequestId::Caller(format!("{:032x}", rand::random::<u128>())),
         id => id,

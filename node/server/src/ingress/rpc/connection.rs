@@ -137,7 +137,11 @@ impl Connection {
                     if !self.is_busy() && self.last_received.elapsed() >= self.limits.idle {
                         return Ok(());
                     }
-                    let next = if self.is_busy() { Instant::now() + CHECK_INTERVAL } else { self.last_received + self.limits.idle };
+                    let next = if self.is_busy() {
+                        Instant::now() + CHECK_INTERVAL
+                    } else {
+                        self.last_received + self.limits.idle
+                    };
                     timer.as_mut().reset(next.into());
                 }
                 () = left.as_mut(), if !self.leaving => self.begin_to_leave(),
