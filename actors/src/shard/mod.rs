@@ -41,8 +41,8 @@ use outgoing::ShardId;
 pub(crate) use parked::{ParkedFilter, ParkedId, ScanLimit, Unpark, find as find_parked, read as read_parked, unpark};
 pub use reconcile::{Channels, Reconciled};
 pub use replies::{Replies, ReplyTo};
-pub(crate) use sessions::SESSIONS_FULL;
 pub(crate) use saga::{ABANDON_SAGA, SAGA, parse_saga_key, saga_of_message};
+pub(crate) use sessions::SESSIONS_FULL;
 pub(crate) use timers::{AHEAD_NS, next as next_timer};
 
 use crate::messaging::{Ack, IncomingBatch, Launch, MessageBatch, ShardAddress};
