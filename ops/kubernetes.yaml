@@ -71,7 +71,7 @@ spec:
                 matchLabels: {app: commons}
       containers:
         - name: commons
-          image: registry.example.com/commons:0.1.0
+          image: registry.example.com/commons:0.1.2
           args: [start]
           env:
             - name: POD_NAME

@@ -181,9 +181,10 @@ mod tests {
     use super::*;
     use crate::peers::{NoPeers, PeerError};
     use bytes::Bytes;
+    use cluster::contact::CutOff;
     use futures::future::BoxFuture;
     use std::sync::atomic::{AtomicI64, Ordering};
-    use wire::ids::NodeId;
+    use wire::ids::{GroupId, NodeId};
 
     const START: i64 = 1_000_000_000_000;
     const SECOND: i64 = 1_000_000_000;
@@ -280,8 +281,8 @@ mod tests {
             NoPeers::new(self.me()).call(to, body, deadline)
         }
 
-        fn cut_off(&self) -> bool {
-            false
+        fn cut_off(&self, _: GroupId) -> Option<CutOff> {
+            None
         }
 
         fn clock_off(&self) -> Option<wire::Error> {

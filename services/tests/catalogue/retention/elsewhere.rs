@@ -7,7 +7,7 @@ use std::path::Path;
 pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     (
         "every service",
-        "A request id that a caller, an end user, a function, a trigger or a schedule uses",
+        "A request id that a caller, an end user, a function or an app uses",
         "24 hours",
         "actors",
         "p5_a_callers_id_is_good_for_24_hours",
@@ -21,7 +21,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     ),
     (
         "every service",
-        "The request ids of a job's calls",
+        "The request ids of the calls of a job, an event trigger or a schedule",
         "7 days",
         "actors",
         "a_record_lasts_as_long_as_its_call_may_be_retried",
