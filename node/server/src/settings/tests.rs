@@ -1,4 +1,4 @@
-//! Tests the stored form of settings, and keeps `docs/settings.md` equal to the declarations.
+//! Tests the stored form of settings, and keeps `docs/operations/settings.md` equal to the declarations.
 
 use super::store::{ReadSettingsRequest, WriteSettingRequest};
 use super::*;
@@ -50,11 +50,11 @@ fn the_derived_reference_lists_every_setting() {
         let cells = [format!("`{key}`"), kind, default, description].map(|cell| cell.replace('|', "\\|"));
         table += &format!("| {} |\n", cells.join(" | "));
     }
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/settings.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/operations/settings.md");
     let current = std::fs::read_to_string(path).unwrap();
     let derived = format!("{}{MARKER}{table}", current.split_once(MARKER).unwrap().0);
     if std::env::var_os("COMMONS_WRITE_DERIVED").is_some() {
         return std::fs::write(path, derived).unwrap();
     }
-    assert!(current == derived, "docs/settings.md is out of date: run `cargo xtask openapi`");
+    assert!(current == derived, "docs/operations/settings.md is out of date: run `cargo xtask openapi`");
 }
