@@ -12,6 +12,7 @@ x-node: &node
   image: commons
   command: [start]
   restart: on-failure
+  # A node exits within 15 s after its shutdown delay, which is at most 8 s by default.
   stop_grace_period: 30s
   mem_limit: 1g
   read_only: true

@@ -53,6 +53,7 @@ spec:
     metadata:
       labels: {app: commons}
     spec:
+      # A node serves for 8 s after SIGTERM (COMMONS_SHUTDOWN_DELAY), and then exits within 15 s.
       terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
       enableServiceLinks: false

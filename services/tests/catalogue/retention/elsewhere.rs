@@ -88,6 +88,27 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     ("event", "A replaced webhook secret", "24 hours", "services/event", "a_replaced_secret_signs_for_another_day"),
     ("file", "An unfinished upload", "1 day", "services/file", "an_upload_that_nobody_ends_is_dropped"),
     (
+        "function",
+        "The stored response of a call with a request id",
+        "24 hours",
+        "services/function",
+        "the_first_response_is_returned_until_the_id_expires",
+    ),
+    (
+        "function",
+        "The stored response of a call in a session of the Rust client",
+        "10 minutes",
+        "services/function",
+        "the_first_response_is_returned_until_the_id_expires",
+    ),
+    (
+        "function",
+        "The stored response of a call by an event trigger or a schedule",
+        "7 days",
+        "services/function",
+        "the_first_response_is_returned_until_the_id_expires",
+    ),
+    (
         "minecraft",
         "A cached reply",
         "10 seconds",
@@ -162,6 +183,13 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     ),
     ("wallet", "An `idempotency_key`", "7 days", "services/wallet", "keys_are_kept_for_seven_days_and_no_longer"),
     ("wallet", "A hold", "`ttl`", "services/wallet", "a_hold_ends_to_the_nanosecond_swept_or_not"),
+    (
+        "wallet",
+        "The record of a deleted wallet, for audits",
+        "7 days",
+        "services/wallet",
+        "the_same_again_while_the_first_is_in_flight_is_neither_done_nor_run",
+    ),
 ];
 
 fn contains(path: &Path, text: &str) -> bool {

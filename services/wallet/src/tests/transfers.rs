@@ -198,7 +198,10 @@ fn the_same_again_while_the_first_is_in_flight_is_neither_done_nor_run() {
     delete(&wallets, "a").unwrap();
     delete(&wallets, "b").unwrap();
     assert_eq!(wallets.row_count(), 4, "only the two deletions and their expiry entries are left, and not the key");
-    wallets.advance(Duration::from_secs(7 * 86_400));
+    wallets.advance(Duration::from_secs(7 * 86_400 - 1));
+    wallets.sweep().unwrap();
+    assert_eq!(wallets.row_count(), 4, "the deletions are still recorded one second before the limit");
+    wallets.advance(Duration::from_secs(1));
     wallets.sweep().unwrap();
     assert_eq!(wallets.row_count(), 0, "a deletion is recorded for a week");
 }
