@@ -14,11 +14,11 @@ pub enum Error {
     Unreachable { node: String, why: String, outcome: Outcome },
     /// The peer's certificate was not issued by the cluster CA that the client trusts.
     #[error(
-        "{node} is no node of the cluster whose CA certificate was given: check the address, or get the certificate anew with `commons secret ca`"
+        "{node} is not a node of the cluster whose CA certificate was given: check the address, or get the certificate again with `commons secret ca`"
     )]
     Untrusted { node: String },
     /// The connection was lost, and no retry was left.
-    #[error("the connection to {node} was lost while the call was under way")]
+    #[error("the connection to {node} was lost while the call was in flight")]
     Lost { node: String, outcome: Outcome },
     /// No answer arrived before the deadline.
     #[error("no answer within {after:?}")]

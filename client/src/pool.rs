@@ -187,7 +187,7 @@ impl Pool {
     async fn connect(&self, address: &str, deadline: Instant) -> Result<Arc<Link>, Error> {
         if self.tls.is_none() && !self.nodes.iter().any(|given| given == address) && !is_loopback(address) {
             // The token would be sent unencrypted, possibly to a host that is no longer a node.
-            return Err(unreachable(address, "without the cluster's CA certificate only this machine is asked"));
+            return Err(unreachable(address, "the cluster's CA certificate is required to connect to another machine"));
         }
         let hello = Hello { cluster: self.cluster.get().copied(), ..self.hello.clone() };
         let (link, cluster) = link::connect(address, self.tls.as_ref(), &hello, deadline).await?;
@@ -268,7 +268,7 @@ mod tests {
     #[tokio::test]
     async fn a_token_goes_to_other_machines_only_under_tls() {
         let text = pool().connect("192.0.2.1:7070", Instant::now()).await.err().unwrap().to_string();
-        assert!(text.contains("only this machine is asked"), "{text}");
+        assert!(text.contains("CA certificate is required to connect to another machine"), "{text}");
         let here = ["127.0.0.1:1", "[::1]:1", "localhost:1"].map(is_loopback);
         assert_eq!((here, is_loopback("10.0.0.1:1")), ([true; 3], false));
     }
@@ -280,7 +280,7 @@ mod tests {
         let untrusted = || Error::Untrusted { node: "c:1".into() };
         assert!(error_to_report(vec![]).is_none());
         let all = error_to_report(vec![untrusted(), unreachable("shut"), unreachable("silent")]).unwrap().to_string();
-        assert!(all.starts_with("cannot reach a:1: shut; c:1 is no node") && all.ends_with("silent"), "{all}");
+        assert!(all.starts_with("cannot reach a:1: shut; c:1 is not a node") && all.ends_with("silent"), "{all}");
         let of = |failures| error_to_report(failures).unwrap();
         assert!(matches!(of(vec![unreachable("shut"), untrusted(), refused(401)]), Error::Answered(_)));
         assert!(matches!(of(vec![unreachable("shut"), refused(503)]), Error::Unreachable { .. }));

@@ -175,7 +175,7 @@ impl Open {
                     let node = client.inner.pool.name();
                     return Err(Error::Unreachable {
                         node,
-                        why: "no room to send in time".into(),
+                        why: "the send queue stayed full until the deadline".into(),
                         outcome: Outcome::NotRun,
                     });
                 }

@@ -162,12 +162,14 @@ impl SkewStatus {
             |ms: i64| format!("{:.1} s {}", ms.abs() as f64 / 1000.0, if ms < 0 { "behind" } else { "ahead of" });
         match self {
             SkewStatus::Unknown | SkewStatus::Fine => None,
-            SkewStatus::Off(0) => Some("this node's clock was off its peers' median, and none of them is heard".into()),
+            SkewStatus::Off(0) => {
+                Some("this node's clock was off its peers' median, and none of them is reachable now".into())
+            }
             SkewStatus::Off(ms) => {
                 Some(format!("this node's clock is {} its peers' median: set it (chrony, ntpd)", describe(ms)))
             }
             SkewStatus::Unclear(ms) => Some(format!(
-                "this node's clock is {} that of half of the nodes, and nobody can tell which is wrong: set them (chrony, ntpd)",
+                "this node's clock is {} that of half of the nodes, and it is unknown which clocks are wrong: set them (chrony, ntpd)",
                 describe(ms)
             )),
         }
@@ -222,7 +224,7 @@ mod tests {
         for peers in [&[10_000][..], &[-10_000], &[10_000, 10_000, 0]] {
             assert!(matches!(standing(peers), SkewStatus::Unclear(_)), "{peers:?}: {:?}", standing(peers));
         }
-        assert!(standing(&[10_000]).describe().unwrap().contains("nobody can tell"));
+        assert!(standing(&[10_000]).describe().unwrap().contains("unknown which clocks are wrong"));
     }
 
     #[test]

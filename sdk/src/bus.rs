@@ -145,7 +145,7 @@ impl Subscription for BusReceiver {
     fn next(&mut self) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async {
             let message = self.messages.recv().await.ok_or_else(|| {
-                SLOW_READER.refuse("too much waited for this reader, and what came since is lost: open it again")
+                SLOW_READER.refuse("this reader fell too far behind and has missed items: open the stream again")
             })?;
             self.waiting.took(message.len() + MESSAGE_BYTES);
             Ok(message)

@@ -187,7 +187,7 @@ impl Fetch {
         for (name, value) in &self.headers {
             let is_token = |c: u8| c.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&c);
             if name.is_empty() || !name.bytes().all(is_token) {
-                return Err(format!("headers: {name:?} is no name"));
+                return Err(format!("headers: {name:?} is not a valid header name"));
             }
             // A line's end in here would begin another header, or another request.
             if !value.bytes().all(|c| c == b'\t' || (b' '..=b'~').contains(&c)) {

@@ -111,7 +111,7 @@ impl Service {
     fn check_name(&self, name: &str) {
         let mut names = self.tables.iter().map(|table| table.name).chain(self.orders.iter().copied());
         assert!(names.all(|known| known != name), "table {name} is there twice");
-        assert!(!name.is_empty() && !name.contains(['\0', '~']), "{name:?} is no name of a table");
+        assert!(!name.is_empty() && !name.contains(['\0', '~']), "{name:?} is not a valid table name");
     }
 
     /// Registers the function of a command, which reads and writes one entity.
@@ -340,7 +340,7 @@ fn wanted<R: Page>(body: &[u8]) -> Result<PageRequest> {
     let (limit, cursor) = request.wanted();
     let skip = usize::try_from(request.skip()).unwrap_or(0);
     if skip > SKIP_MAX {
-        return Err(reasons::BAD_BODY.refuse(format!("offset: {skip} is over {SKIP_MAX}: go on with the cursor")));
+        return Err(reasons::BAD_BODY.refuse(format!("offset: {skip} is over {SKIP_MAX}: continue with the cursor")));
     }
     Ok(PageRequest { limit: page_limit(R::LIMIT, limit)?, skip, cursor: cursor.to_string() })
 }

@@ -45,7 +45,7 @@ impl Timer {
             return Ok(None);
         }
         let (account, entity, _) =
-            keys::parse_row(service, TIMERS, key).ok_or_else(|| broken_row(TIMERS, "its key makes no sense"))?;
+            keys::parse_row(service, TIMERS, key).ok_or_else(|| broken_row(TIMERS, "its key is malformed"))?;
         let timer = codec::decode(&value.payload).map_err(|e| broken_row(TIMERS, e))?;
         let due = wire::Rfc3339(value.due_ns);
         Ok(Some(Due { row: Bytes::copy_from_slice(key), due, account, entity, timer }))

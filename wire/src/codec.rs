@@ -18,7 +18,7 @@ pub enum CodecError {
     Empty,
     #[error("encoded with format {found}, this program reads up to {VERSION}: upgrade it")]
     Newer { found: u8 },
-    #[error("{0} bytes left over behind the value")]
+    #[error("{0} bytes left over after the value")]
     Trailing(usize),
     #[error("cannot encode: {0}")]
     Encode(#[from] bincode::error::EncodeError),

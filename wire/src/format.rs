@@ -79,7 +79,7 @@ impl Formats {
             false => "it skips a release",
         };
         Some(format!(
-            "{what}: start this node on the same folder with a program that knows {active} (`commons version` tells what a program knows)"
+            "{what}: start this node on the same data directory with a program that knows {active} (`commons version` tells what a program knows)"
         ))
     }
 
@@ -109,7 +109,7 @@ impl FromStr for Formats {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Formats, String> {
-        let number = |text: &str| text.parse().map(Format).map_err(|why| format!("{text:?} is no format: {why}"));
+        let number = |text: &str| text.parse().map(Format).map_err(|why| format!("{text:?} is not a format: {why}"));
         let (oldest, newest) = text.split_once('-').unwrap_or((text, text));
         let formats = Formats { oldest: number(oldest)?, newest: number(newest)? };
         if formats.oldest > formats.newest { Err(format!("{text}: the older one comes first")) } else { Ok(formats) }

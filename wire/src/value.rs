@@ -174,7 +174,7 @@ impl<'de> Deserialize<'de> for Rfc3339 {
         let moment = OffsetDateTime::parse(&text, &well_known::Rfc3339).map_err(de::Error::custom)?;
         i64::try_from(moment.unix_timestamp_nanos())
             .map(Rfc3339)
-            .map_err(|_| de::Error::custom("a moment must lie between 1677 and 2262"))
+            .map_err(|_| de::Error::custom("a timestamp must be between 1677 and 2262"))
     }
 }
 

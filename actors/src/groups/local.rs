@@ -96,17 +96,17 @@ impl LocalGroups {
             Ok(Ok(reply)) => reply,
             // The actor failed while it held the command.
             Ok(Err(_)) => Err(reasons::LEADER_LOST
-                .refuse("the service's actor failed; ask again under the same request id")
+                .refuse("the service's actor failed; retry with the same request id")
                 .with_outcome(Outcome::Unknown)),
             // The command is committed, but its saga is not known to have ended.
             Err(_) if progress.ran.load(Ordering::Acquire) => Err(reasons::SETTLING
                 .refuse(format!(
-                    "{} ran, and what it began has not ended yet: ask again under the same request id",
+                    "{} ran, but its follow-up steps have not finished: retry with the same request id",
                     endpoint.id()
                 ))
                 .with_outcome(Outcome::Ran)),
             Err(_) => Err(reasons::DEADLINE
-                .refuse("no answer in time; it may still happen: ask again under the same request id")
+                .refuse("no answer in time; the call may still take effect: retry with the same request id")
                 .with_outcome(Outcome::Unknown)),
         };
         span.stages(group, progress.stages.as_deref());

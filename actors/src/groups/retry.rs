@@ -59,11 +59,11 @@ impl Failure {
                 (unknown(format!("node {node} had the call, and the link to it broke: {why}")), true, false)
             }
             PeerError::TimedOut if has_time_left => {
-                (unknown(format!("node {node} had the call and says nothing")), true, false)
+                (unknown(format!("node {node} received the call and has stopped responding")), true, false)
             }
             PeerError::TimedOut => {
                 let error = reasons::DEADLINE
-                    .refuse("no answer in time; it may still happen: ask again under the same request id");
+                    .refuse("no answer in time; the call may still take effect: retry with the same request id");
                 (error.with_outcome(Outcome::Unknown), false, false)
             }
             PeerError::Refused(error) => {
@@ -145,7 +145,7 @@ impl<'a> Retries<'a> {
         self.rounds += 1;
         let until = monotonic_now() + wait;
         if until >= self.deadline {
-            let late = || reasons::DEADLINE.refuse("nobody who leads was found in time");
+            let late = || reasons::DEADLINE.refuse("no leader was found in time");
             let error = self.last_error.take().unwrap_or_else(late);
             return Err(self.final_error(error));
         }

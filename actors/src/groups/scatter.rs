@@ -188,7 +188,7 @@ impl Scatter {
                 (node, group, response.result.map_err(|error| Failure::remote(error, response.leader)))
             }
             None => {
-                let error = reasons::NO_LEADER.refuse(format!("node {node} says nothing of group {group}"));
+                let error = reasons::NO_LEADER.refuse(format!("node {node} reported nothing about group {group}"));
                 (node, group, Err(Failure::remote(error, None)))
             }
         });

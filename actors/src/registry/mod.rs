@@ -43,7 +43,7 @@ impl ServiceRegistry {
 
     /// The service that a request from another node names. That node may run another release.
     pub(crate) fn require(&self, name: &str) -> Result<&Arc<ServiceEntry>, Error> {
-        let missing = || reasons::NO_SUCH_SERVICE.refuse(format!("this node's program has no service {name:?}"));
+        let missing = || reasons::NO_SUCH_SERVICE.refuse(format!("this node's binary has no service {name:?}"));
         self.get(name).ok_or_else(missing)
     }
 
@@ -90,7 +90,7 @@ impl ServiceEntry {
     /// An endpoint and its implementation.
     pub(crate) fn endpoint(&self, name: &str) -> Result<&(Endpoint, Run), Error> {
         self.definition.run(name).ok_or_else(|| {
-            reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's program has no {}.{name}", self.name()))
+            reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's binary has no endpoint {}.{name}", self.name()))
         })
     }
 

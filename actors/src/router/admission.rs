@@ -34,7 +34,7 @@ impl Admission {
         let mut used = self.lock();
         let usage = used.get(account).copied().unwrap_or_default();
         let more = usage.with(bytes, ACCOUNT_MAX).ok_or_else(|| {
-            reasons::OVERLOADED.refuse("the account has too many calls under way").retry_after_ms(100)
+            reasons::OVERLOADED.refuse("the account has too many calls in flight").retry_after_ms(100)
         })?;
         used.insert(account.clone(), more);
         Ok(Permit { admission: self.clone(), account: account.clone(), bytes })

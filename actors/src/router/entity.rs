@@ -155,7 +155,7 @@ impl EntityRouter {
         trusted: TrustedReplicas,
     ) -> Result<Bytes, Error> {
         let Run::Query(run) = &service.endpoint(call.endpoint.name)?.1 else {
-            return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is no query", call.endpoint.id())));
+            return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is not a query", call.endpoint.id())));
         };
         let (entity, group) = self.locate(&call, None)?;
         let (until, is_local) = (monotonic_now() + timeout, self.cluster.has_replica(group));
@@ -276,7 +276,7 @@ impl EntityRouter {
                 biased;
                 received = sent => received,
                 () = self.leader_changed(group, node), if watch_leader => {
-                    Err(PeerError::Lost("another node leads by now".into()))
+                    Err(PeerError::Lost("another node has become the leader".into()))
                 }
             };
             let response: PeerResponse<PeerReply> = match received {

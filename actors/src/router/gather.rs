@@ -161,7 +161,7 @@ impl GroupOperation for Gather<'_> {
 }
 
 fn not_a_gather() -> Error {
-    reasons::NO_SUCH_ENDPOINT.refuse("it is no gather")
+    reasons::NO_SUCH_ENDPOINT.refuse("the endpoint is not a gather")
 }
 
 #[cfg(test)]

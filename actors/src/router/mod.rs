@@ -213,7 +213,7 @@ impl Dispatch for Router {
 /// report an unknown outcome (P14).
 fn check_deadline(deadline: Instant) -> Result<(), Error> {
     if deadline <= monotonic_now() {
-        return Err(reasons::DEADLINE.refuse("the call's time was over before it ran"));
+        return Err(reasons::DEADLINE.refuse("the call's deadline passed before it ran"));
     }
     Ok(())
 }

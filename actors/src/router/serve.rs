@@ -166,7 +166,7 @@ impl Router {
         let (service, call, codec) = self.accept_forwarded(request, deadline)?;
         let endpoint = call.endpoint.clone();
         let Answer::Items(items) = self.parts.handlers.run(self, service, call).await? else {
-            return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is no stream on this node", endpoint.id())));
+            return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is not a stream on this node", endpoint.id())));
         };
         let id = self.parts.cluster.env.random().random();
         self.parts.hosted_streams.insert(id, items, service.clone(), endpoint, codec);

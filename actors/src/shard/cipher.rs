@@ -27,7 +27,7 @@ impl ReplyCipher {
 
     pub(super) fn open(&self, row_key: &[u8], sealed: &[u8]) -> Result<Vec<u8>, Error> {
         let opened = self.cipher.open(row_key, sealed);
-        opened.ok_or_else(|| reasons::STORAGE.refuse("a kept reply was sealed under another key"))
+        opened.ok_or_else(|| reasons::STORAGE.refuse("a stored reply was encrypted with another key"))
     }
 
     /// A keyed hash for payloads that are too short to hash plainly. Without the key, an attacker cannot try all

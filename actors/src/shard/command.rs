@@ -117,10 +117,10 @@ impl Shard {
     /// Checks the conditions that depend on no row.
     fn admit(&self, command: &Command, now: Now) -> Result<(), Error> {
         if command.deadline <= now.instant || command.reply.is_gone() {
-            return Err(reasons::DEADLINE.refuse("the call's time was over before it ran"));
+            return Err(reasons::DEADLINE.refuse("the call's deadline passed before it ran"));
         }
         if let Some(rest) = self.quarantine.remaining(&command.account, &command.entity, now.instant) {
-            let error = reasons::OVERLOADED.refuse("calls to this entity failed again and again: it rests");
+            let error = reasons::OVERLOADED.refuse("this entity is quarantined because calls to it failed repeatedly");
             return Err(error.retry_after_ms(rest.as_millis() as u32 + 1));
         }
         if let RequestId::Session { client, n, .. } = command.request_id {

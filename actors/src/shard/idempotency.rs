@@ -138,7 +138,7 @@ impl IdempotencyRecord {
         match self.result(key, cipher)? {
             Some(result) => Ok(result),
             None => {
-                let detail = "this request id was given up: its outcome was asked for with a fence; use a new one";
+                let detail = "this request id was fenced by an outcome lookup; use a new one";
                 Err(reasons::ID_GIVEN_UP.refuse(detail))
             }
         }
@@ -271,7 +271,7 @@ pub(crate) fn find_records(
         let Some((service, endpoint, entity)) = keys::parse_once(&key) else { continue };
         let Some(record) = find(rows, &key, now)? else { continue };
         let settling = record.saga().map(|_| {
-            let detail = "it ran, and what it began has not ended yet";
+            let detail = "the call ran, but its follow-up steps have not finished";
             Err(reasons::SETTLING.refuse(detail).with_outcome(Outcome::Ran))
         });
         let result = record.result(&key, &cipher)?.or(settling);
@@ -287,7 +287,7 @@ pub(super) fn due(command: &Command, now: Time, until: Option<Time>) -> Option<T
 }
 
 fn broken(error: codec::CodecError) -> Error {
-    reasons::STORAGE.refuse(format!("a kept reply does not decode: {error}"))
+    reasons::STORAGE.refuse(format!("a stored reply cannot be decoded: {error}"))
 }
 
 #[cfg(test)]

@@ -160,7 +160,7 @@ impl Shard {
         let Some((endpoint, Run::Command(run))) = service.run(&letter.endpoint) else {
             // A node with a newer binary may become the leader and run it.
             let id = format!("{}.{}", service.name(), letter.endpoint);
-            return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's program has no command {id}")));
+            return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's binary has no command {id}")));
         };
         if let Some(full) = disk_full.filter(|_| !endpoint.frees) {
             return Err(full.clone());

@@ -279,7 +279,7 @@ pub(super) fn channel_prefix(tag: u8, service: &str, other: &ShardAddress) -> Ve
 }
 
 pub(super) fn end_of(rest: &[u8]) -> Result<ShardAddress, Error> {
-    let broken = || reasons::STORAGE.refuse("a lane's row has a key that makes no sense");
+    let broken = || reasons::STORAGE.refuse("a channel's row has a malformed key");
     let at = rest.iter().position(|byte| *byte == 0).ok_or_else(broken)?;
     let service = String::from_utf8(rest[..at].to_vec()).map_err(|_| broken())?;
     let group = rest[at + 1..].try_into().map_err(|_| broken())?;

@@ -116,7 +116,7 @@ impl FromStr for ParkedId {
             // Only the printed form is accepted, so that one message has exactly one id.
             (id.to_string() == text).then_some(id)
         };
-        parsed().ok_or_else(|| reasons::BAD_BODY.refuse(format!("{text:?} is no parked message's name")))
+        parsed().ok_or_else(|| reasons::BAD_BODY.refuse(format!("{text:?} is not the name of a parked message")))
     }
 }
 
@@ -181,7 +181,7 @@ pub(crate) fn find(
             if found.len() >= filter.limit.rows || bytes >= filter.limit.bytes {
                 return Ok((found, true));
             }
-            let broken = || reasons::STORAGE.refuse("a parked message's row has a key that makes no sense");
+            let broken = || reasons::STORAGE.refuse("a parked message's row has a malformed key");
             bytes += value.len();
             found.push((ParkedId::of_key(group, &key).ok_or_else(broken)?, value));
             from = [&key[..], &[0]].concat();
@@ -228,7 +228,7 @@ fn message_to_resend(parked: &Parked, service: &Service) -> Result<runtime::Enve
     let (letter, _) = parked.invocation().ok_or_else(|| reasons::STORAGE.refuse("a report was parked"))?;
     let Some((endpoint, Run::Command(_))) = service.run(&letter.endpoint) else {
         let id = format!("{}.{}", service.name(), letter.endpoint);
-        return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's program has no command {id}")));
+        return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's binary has no command {id}")));
     };
     Ok(runtime::Envelope { endpoint: endpoint.clone(), entity: letter.entity.clone(), body: letter.body.0.clone() })
 }

@@ -44,7 +44,7 @@ impl Channels {
 
     /// Adds a row with one of the [`Channels::TAGS`]. A group's rows must be added in the order of their keys.
     pub(crate) fn add(&mut self, group: GroupId, key: &[u8], value: &[u8]) -> Result<(), Error> {
-        let broken = || reasons::STORAGE.refuse("a lane's row has a key that makes no sense");
+        let broken = || reasons::STORAGE.refuse("a channel's row has a malformed key");
         let service = keys::service_of(key).ok_or_else(broken)?;
         let (tag, mut rest, mut skipped_from) = (key[0], key.get(service.len() + 2..).ok_or_else(broken)?, 0);
         if matches!(tag, SENDER_SKIP | RECEIVER_SKIP) {

@@ -147,8 +147,8 @@ impl Replies {
 
 pub(super) fn lost(outcome: Outcome) -> Error {
     let detail = match outcome {
-        Outcome::Unknown => "leadership was lost while the call was under way; ask again under the same request id",
-        _ => "leadership was lost before the call took effect; ask again",
+        Outcome::Unknown => "leadership was lost while the call was in flight; retry with the same request id",
+        _ => "leadership was lost before the call took effect; try again",
     };
     reasons::LEADER_LOST.refuse(detail).with_outcome(outcome).retry_after_ms(100)
 }

@@ -144,7 +144,7 @@ fn page_size(limit: i64) -> usize {
 /// Rebuilds the call of a system operation that another node sent, as a call to the endpoint `R`.
 fn peer_call<R: Request>(header: CallHeader, deadline: Instant) -> Result<Call, Error> {
     let Body::Binary { bytes, .. } = header.body else {
-        return Err(reasons::BAD_BODY.refuse("the runtime's own are asked for in binary"));
+        return Err(reasons::BAD_BODY.refuse("the runtime's own endpoints take only binary requests"));
     };
     Ok(Call {
         account: header.account.as_str().into(),

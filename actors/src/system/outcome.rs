@@ -73,7 +73,7 @@ pub struct CallOutcome {
 pub(super) async fn outcome(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     let request: OutcomeRequest = decode(&call.body)?;
     if request.id.is_empty() {
-        return Err(reasons::BAD_BODY.refuse("id: which request id?"));
+        return Err(reasons::BAD_BODY.refuse("id: a request id is required"));
     }
     system.services.matching(&request.service)?;
     // The caller decides what to do next from this answer, so it must never be stale.

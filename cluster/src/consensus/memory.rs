@@ -58,7 +58,7 @@ impl Memory {
             first.index,
             self.cut.index.0
         );
-        assert!(first.index <= self.last() + 1, "entry {} leaves a gap behind {}", first.index, self.last());
+        assert!(first.index <= self.last() + 1, "entry {} leaves a gap after {}", first.index, self.last());
         for dropped in self.entries.drain(self.position(first.index)..) {
             self.bytes -= cost(&dropped);
         }

@@ -37,11 +37,11 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     }
     // Raft §2: raft-rs would panic. A replica whose log lost committed entries must be replaced.
     if log.hard_state.commit > before.index {
-        return Err(damaged(format!("commit {} lies behind the last entry {}", log.hard_state.commit, before.index)));
+        return Err(damaged(format!("commit {} is beyond the last entry {}", log.hard_state.commit, before.index)));
     }
     let applied = Start { index: seed.state.applied, term: seed.state.applied_term };
     if applied.index < log.start.index {
-        return Err(damaged(format!("the log starts behind {}, the state ends at {}", log.start.index, applied.index)));
+        return Err(damaged(format!("the log starts after {}, the state ends at {}", log.start.index, applied.index)));
     }
     let mut hard_state = hard_state_from_log(&log.hard_state);
     let log_term = term_at(seed, applied.index);

@@ -119,7 +119,7 @@ pub enum GossipError {
     Control { field: &'static str },
     #[error("gossip's `{field}` is missing")]
     Missing { field: &'static str },
-    #[error("gossip's `{field}` is no number")]
+    #[error("gossip's `{field}` is not a number")]
     Number { field: &'static str },
     #[error("UDP {bind} is in use, perhaps by another Commons node: stop that one, or listen elsewhere with --listen")]
     AddressInUse { bind: SocketAddr },
@@ -128,7 +128,7 @@ pub enum GossipError {
     #[error("`{advertise}` is where others should send gossip to, but it has no address ({error})")]
     Advertise { advertise: String, error: io::Error },
     #[error(
-        "bound to {bind}, which is every address of this machine: say with --advertise which of them others should send to"
+        "bound to {bind}, which is every address of this machine: use --advertise to name the one that other nodes should send to"
     )]
     AdvertiseMissing { bind: SocketAddr },
     #[error("no thread for gossip ({0})")]

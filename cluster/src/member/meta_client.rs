@@ -38,7 +38,7 @@ impl MemberState {
     /// Sends a request to the meta leader. An error describes the last failure.
     pub(super) async fn ask_leader(&self, request: &MetaRequest) -> Result<MetaResponse, String> {
         let mut next = self.leader_candidates();
-        let mut why = "nobody is known who holds meta".to_string();
+        let mut why = "no node is known to hold a replica of meta".to_string();
         for _ in 0..TRIES {
             if next.is_empty() {
                 break;

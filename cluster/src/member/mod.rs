@@ -126,7 +126,7 @@ impl Member {
         network.set_active_format(parts.meta.active);
         let (meta, _) = watch::channel(parts.meta.clone());
         let (registered, _) =
-            watch::channel(Err(RegistrationBlocker::For("the first answer of whoever leads meta".into())));
+            watch::channel(Err(RegistrationBlocker::For("the first answer from the meta leader".into())));
         let inner = MemberState {
             handles: running.handles.clone(),
             slots: running.slots.clone(),

@@ -249,7 +249,7 @@ async fn register(inner: Arc<MemberState>) {
                 inner.search().await;
                 Err(RegistrationBlocker::For(why))
             }
-            Ok(other) => Err(RegistrationBlocker::For(format!("an answer that makes sense; it was {other:?}"))),
+            Ok(other) => Err(RegistrationBlocker::For(format!("a valid answer; the last one was {other:?}"))),
         };
         let (done, refused) = (state.is_ok(), matches!(state, Err(RegistrationBlocker::Refused(_))));
         let _before = inner.registered.send_replace(state);

@@ -62,8 +62,8 @@ pub fn register(meta: &mut Meta, row: NodeRow) -> Result<(), String> {
         Some(known) if *known == row => {}
         Some(known) if known.incarnation >= row.incarnation => {
             return Err(format!(
-                "{} was started {} times and this folder knows of {}: it is a copy or an old backup of that node's folder. \
-                 Start the newer one, or join with an empty folder as a new node",
+                "{} was started {} times but this data directory records {}: it is a copy or an old backup of \
+                 that node's directory. Start the newer one, or join with an empty directory as a new node",
                 row.node, known.incarnation.0, row.incarnation.0
             ));
         }

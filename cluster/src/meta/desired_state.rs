@@ -19,7 +19,7 @@ pub fn set(meta: &mut Meta, node: NodeId, state: Option<DesiredState>, force: bo
     }
     if meta.node(node).is_none() {
         let known: Vec<String> = meta.nodes.iter().map(|row| row.node.to_string()).collect();
-        return Err(format!("{node} is no node of this cluster; its nodes are {}", known.join(", ")));
+        return Err(format!("{node} is not a node of this cluster; its nodes are {}", known.join(", ")));
     }
     let Some(state) = state else {
         meta.duties.remove(&node);
@@ -40,7 +40,7 @@ fn check_can_drain(meta: &Meta, node: NodeId, state: DesiredState, force: bool) 
     }
     if stay < usize::from(replication) && !force {
         return Err(format!(
-            "{node} cannot be {verb}: {stay} nodes would be left for {replication} replicas of each group. Start one more first, or say --force and go on with {stay} replicas"
+            "{node} cannot be {verb}: {stay} nodes would be left for {replication} replicas of each group. Start one more first, or pass --force to continue with {stay} replicas"
         ));
     }
     Ok(())
@@ -72,7 +72,7 @@ pub(crate) fn unregister(meta: &mut Meta, node: NodeId) {
 /// Returns the error message for a node that was removed.
 pub fn removed(node: NodeId) -> String {
     format!(
-        "{node} was removed from this cluster, and what its folder holds is of no use: join with an empty folder as a new node"
+        "{node} was removed from this cluster, so its data can no longer be used: join with an empty data directory as a new node"
     )
 }
 

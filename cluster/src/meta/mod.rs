@@ -176,7 +176,7 @@ impl Meta {
 pub enum MetaError {
     #[error("the meta group has no leader here")]
     NotLeading,
-    #[error("writing the registry came to nothing: {0:?}")]
+    #[error("the write to the registry failed: {0:?}")]
     Settled(Settled),
     #[error("reading the registry: {0}")]
     Rows(#[from] storage::replica::Error),

@@ -66,9 +66,9 @@ pub enum Fatal {
     #[error("{0} is to become a snapshot that is not the one staged here")]
     NotStaged(GroupId),
     #[error(
-        "{0}: the folder is an old copy, or its disk lost writes. Start the node again, and the others replace what it held"
+        "{0}: the data directory is an old copy, or its disk lost writes. Start the node again, and the others replace what it held"
     )]
     RolledBack(crate::consensus::Damage),
-    #[error("the {0} thread panicked; its message stands above")]
+    #[error("the {0} thread panicked; see its message above")]
     Panicked(&'static str),
 }

@@ -48,13 +48,13 @@ pub enum Origin {
 pub enum OpenError {
     #[error("reading the state: {0}")]
     State(#[from] replica::Error),
-    #[error("the state's membership of {0} does not decode ({1}): start the version that wrote this folder")]
+    #[error("the state's membership of {0} does not decode ({1}): start the version that wrote this data directory")]
     Members(ReplicaId, wire::codec::CodecError),
     #[error("{0}: this node's log and state contradict each other")]
     Damage(#[from] Damage),
-    #[error("the log has replicas and the state has none: the state folder was lost")]
+    #[error("the log has replicas and the state has none: the state directory was lost")]
     StateLost,
-    #[error("{0} is in the state and not in the log: the log folder was lost or is another one")]
+    #[error("{0} is in the state and not in the log: the log directory was lost or replaced")]
     LogLost(ReplicaId),
 }
 

@@ -113,7 +113,7 @@ pub enum ReceiveError {
     Store(#[from] storage::replica::Error),
     #[error("it ended before its last chunk")]
     Cut,
-    #[error("a newer one comes for the same group")]
+    #[error("a newer snapshot is arriving for the same group")]
     Overtaken,
     #[error("its {bytes} bytes do not fit: the disk has {free} bytes left; free some, or add a node")]
     NoDiskSpace { bytes: u64, free: u64 },

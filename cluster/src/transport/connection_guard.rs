@@ -148,9 +148,9 @@ impl OpenedWith {
         } else if instance.incarnation > self.incarnation {
             Some("it was started again")
         } else if slot(self.class).is_some_and(replaced) {
-            Some("it dialled anew")
+            Some("the peer opened a new connection")
         } else if self.class != ConnectionClass::Raft && instance.silences[self.side as usize] > self.silences {
-            Some("it fell silent")
+            Some("the peer stopped responding")
         } else {
             None
         }
@@ -264,7 +264,7 @@ mod tests {
         let mut dialled = lifecycle.take(&hello(1, 1), ConnectionClass::Raft, Side::Dialled).unwrap();
         let mut calls = lifecycle.take(&hello(1, 1), ConnectionClass::Calls, Side::Accepted).unwrap();
         lifecycle.take(&hello(1, 1), ConnectionClass::Raft, Side::Accepted).unwrap();
-        assert_eq!(raft.ended().now_or_never(), Some("it dialled anew"));
+        assert_eq!(raft.ended().now_or_never(), Some("the peer opened a new connection"));
         assert_eq!((dialled.ended().now_or_never(), calls.ended().now_or_never()), (None, None));
         let mut first = lifecycle.take(&hello(1, 1), ConnectionClass::Snapshot, Side::Accepted).unwrap();
         lifecycle.take(&hello(1, 1), ConnectionClass::Snapshot, Side::Accepted).unwrap();
@@ -279,7 +279,7 @@ mod tests {
         let mut calls = guard(ConnectionClass::Calls, Side::Dialled);
         let mut accepted = guard(ConnectionClass::Calls, Side::Accepted);
         lifecycle.silent(Side::Dialled);
-        assert_eq!(calls.ended().now_or_never(), Some("it fell silent"));
+        assert_eq!(calls.ended().now_or_never(), Some("the peer stopped responding"));
         assert_eq!((raft.ended().now_or_never(), accepted.ended().now_or_never()), (None, None));
         let mut later = guard(ConnectionClass::Calls, Side::Dialled);
         lifecycle.silent(Side::Accepted);

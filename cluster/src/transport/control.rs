@@ -166,7 +166,7 @@ impl ControlConnection<'_> {
                 why = guard.ended() => return Ok(why),
                 _ = tick.tick() => {
                     if self.is_silent() {
-                        return Ok("nothing was heard of it for too long");
+                        return Ok("nothing was received from the peer for too long");
                     }
                 }
                 () = filled(self.queue), if idle => self.put_all(),

@@ -69,7 +69,7 @@ pub async fn to_peer(
     class: ConnectionClass,
 ) -> Result<(Link, ConnectionGuard), String> {
     let Some(address) = (shared.address_of)(peer.node) else {
-        return Err(format!("nobody knows an address of {}", peer.node));
+        return Err(format!("no address is known for {}", peer.node));
     };
     let (mut guard, secrets) = (None, shared.secrets());
     let opening = async {
@@ -92,7 +92,7 @@ pub async fn to_peer(
             shared.rejections.forget(&address);
             Ok((link, guard))
         }
-        (Ok(_), None) => Err("nobody judged the hello".into()),
+        (Ok(_), None) => Err("the hello was not checked".into()),
         (Err(why), _) => {
             shared.failed(&address, &why);
             Err(format!("{} at {address}: {why}", peer.node))

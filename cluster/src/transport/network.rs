@@ -199,7 +199,7 @@ impl Network {
 }
 
 fn no_address(to: NodeId) -> CallError {
-    CallError::NotSent(format!("nobody knows an address of {to}, or it is this node"))
+    CallError::NotSent(format!("no address is known for {to}, or it is this node"))
 }
 
 /// Starts a runtime for the Raft connections alone, so that no other work can delay an election.

@@ -59,7 +59,7 @@ pub(super) async fn ask_over(
         Ok(Err(broken)) if sent => Err(CallError::Lost(format!("{address}: {broken}"))),
         Ok(Err(broken)) => Err(CallError::NotSent(format!("{address}: {broken}"))),
         Err(_) if sent => Err(CallError::TimedOut),
-        Err(_) => Err(CallError::NotSent(format!("{address}: its time was over before it was sent"))),
+        Err(_) => Err(CallError::NotSent(format!("{address}: the deadline passed before the call was sent"))),
     }
 }
 

@@ -25,7 +25,7 @@ fn upgrade(theirs: Formats, ours: Formats) -> String {
     let (which, wanted) =
         if theirs.newest < ours.oldest { ("that one", ours.oldest) } else { ("this one", theirs.oldest) };
     format!(
-        "Start {which} on the same folder with a program that knows {wanted} (`commons version` tells what a program knows): a rolling upgrade goes from release to release"
+        "Start {which} on the same data directory with a program that knows {wanted} (`commons version` tells what a program knows): a rolling upgrade goes from release to release"
     )
 }
 
@@ -42,19 +42,19 @@ pub enum Rejection {
     NotJoined,
     #[error("it answers for no cluster yet: it is joining one itself")]
     Joining,
-    #[error("it is another process that goes by {0}, as this node does: the data folder was copied")]
+    #[error("it is another process with this node's id {0}: the data directory was copied")]
     OwnNode(NodeId),
     #[error("this address leads back here, which is expected while this node replaces the one that had its address")]
     OwnAddress,
     #[error("it is {found}, not {wanted}")]
     OtherNode { found: NodeId, wanted: NodeId },
-    #[error("{node} was started again since: it says {theirs}, {seen} was seen: a copied data folder?")]
+    #[error("{node} reports {theirs}, but the later {seen} was already seen: was its data directory copied?")]
     OlderIncarnation { node: NodeId, theirs: Incarnation, seen: Incarnation },
-    #[error("two processes go by {node} {incarnation}: a copied data folder?")]
+    #[error("two processes identify as {node} {incarnation}: was a data directory copied?")]
     DuplicateNode { node: NodeId, incarnation: Incarnation },
-    #[error("too many are asking at once")]
+    #[error("too many requests at once")]
     Busy,
-    #[error("it is no node: {0}")]
+    #[error("it is not a node: {0}")]
     NotANode(String),
     /// The peer rejected this node.
     #[error("refused there: {text}")]

@@ -34,7 +34,7 @@ impl PartialEq for Secrets {
 /// What is wrong with a secret's file, and what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    #[error("there is no secret in {}: copy the file from a node of the cluster, or name it with --secret-file (`commons secret new` makes one for a cluster that is yet to be)", .0.display())]
+    #[error("there is no secret in {}: copy the file from a node of the cluster, or name it with --secret-file (`commons secret new` creates one for a new cluster)", .0.display())]
     Missing(PathBuf),
     #[error("cannot read {}: {error}", path.display())]
     Read { path: PathBuf, error: io::Error },

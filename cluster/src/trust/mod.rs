@@ -38,7 +38,7 @@ pub enum TrustError {
     Tls(#[from] rustls::Error),
     #[error("setting up TLS: {0}")]
     Verifier(#[from] rustls::server::VerifierBuilderError),
-    #[error("what should be sealed under the cluster's secret is too short to be")]
+    #[error("the data is too short to have been encrypted with the cluster's secret")]
     NotSealed,
     #[error(
         "it is sealed under the secret {0}, which this node does not hold: give it the cluster's secret (`commons secret show` on a node that works)"

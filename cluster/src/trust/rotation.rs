@@ -94,7 +94,7 @@ pub fn begin(row: &mut Option<Rotation>, begin: Begin, keyring: &Keyring, now_s:
     }
     let secret = opened(keyring.unwrap(&begin.sealed)).map_err(|why| why.to_string())?;
     if secret.key_id() != begin.to || begin.to == begin.from {
-        return Err("what is sealed is not the new secret it is said to be".into());
+        return Err("the decrypted secret is not the announced new secret".into());
     }
     let number = row.as_ref().map_or(0, |before| before.number) + 1;
     let Begin { from, to, sealed, window_s } = begin;
@@ -166,7 +166,7 @@ pub enum FollowError {
     Missed(#[from] Missed),
     #[error("the new secret does not open: {0}")]
     Sealed(#[from] TrustError),
-    #[error("what is sealed as the new secret is none")]
+    #[error("the decrypted value is not a valid secret")]
     NoSecret,
     #[error("{0}")]
     File(#[from] super::file::FileError),

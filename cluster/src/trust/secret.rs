@@ -23,13 +23,13 @@ pub struct KeyId(pub u32);
 /// What is wrong with a secret's text. None of them repeats the text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SecretError {
-    #[error("a cluster secret begins with cms_: what was given does not (a token, cmn_…, is none)")]
+    #[error("a cluster secret begins with cms_, and this value does not (a token, cmn_…, is not a cluster secret)")]
     Prefix,
     #[error(
         "a cluster secret has 72 digits after cms_, and this one has {0}: part of it is missing, or there is too much"
     )]
     Length(usize),
-    #[error("character {0} of the secret is no hexadecimal digit (0-9, a-f)")]
+    #[error("character {0} of the secret is not a hexadecimal digit (0-9, a-f)")]
     Digit(usize),
     #[error("the secret's last 8 digits do not fit the others: one of them is mistyped")]
     Check,

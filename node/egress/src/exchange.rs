@@ -79,7 +79,7 @@ impl Call {
         let opened = match timeout_at(deadline, self.follow(wants_gzip)).await {
             Ok(opened) => opened,
             Err(_) if self.has_had_permit => Err(late.clone()),
-            Err(_) => Err(OUTBOUND_BUSY.refuse(format!("{host}: too many calls are under way"))),
+            Err(_) => Err(OUTBOUND_BUSY.refuse(format!("{host}: too many calls are in flight"))),
         };
         // An earlier hop may have had an effect, whatever became of the last.
         let opened = opened.map_err(|error| if self.is_sent { error.with_outcome(Outcome::Unknown) } else { error })?;

@@ -18,7 +18,7 @@ pub enum StartError {
     Folder(#[from] DataDirError),
     #[error("{0}")]
     State(#[from] storage::state::rocks::OpenError),
-    #[error("the log's folder {}: {error}", folder.display())]
+    #[error("the log directory {}: {error}", folder.display())]
     LogFolder { folder: PathBuf, error: std::io::Error },
     #[error("{0}")]
     Assembly(#[from] AssemblyError),
@@ -29,7 +29,7 @@ pub enum StartError {
     #[error("dev mode answers without a token, so it listens on loopback only, and {0} is not a loopback address")]
     NotLoopback(SocketAddr),
     #[error(
-        "--listen {0} is every address of this machine: say with --advertise HOST:PORT which of them others reach it at"
+        "--listen {0} is every address of this machine: use --advertise HOST:PORT to name the one at which other nodes reach it"
     )]
     Unreachable(SocketAddr),
     #[error("{} is not a node's data directory yet, so there is nothing to repair", .0.display())]
@@ -47,7 +47,7 @@ pub enum StartError {
     #[error("{0}")]
     List(#[from] formation::ListError),
     #[error(
-        "{node} runs at {elsewhere} right now: this folder is a copy of its folder. Delete the copy, and join with an empty folder as a new node"
+        "{node} runs at {elsewhere} right now: this data directory is a copy of that node's. Delete the copy, and join with an empty directory as a new node"
     )]
     Twin { node: NodeId, elsewhere: String },
     #[error("{0}")]

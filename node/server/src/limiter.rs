@@ -74,7 +74,7 @@ impl AdmissionLimiter {
         let mut permit = Permit { limiter: self.clone(), counted: Some(counted), bytes: 0 };
         let before = self.inside[counted as usize].fetch_add(1, Ordering::Relaxed);
         let (max, what) = match counted {
-            Counted::Call => (self.bounds.calls, "calls are under way"),
+            Counted::Call => (self.bounds.calls, "calls are in flight"),
             Counted::Stream => (self.bounds.streams, "streams are live"),
             Counted::Socket => (self.bounds.sockets, "WebSockets are open"),
             Counted::Upload => (self.bounds.uploads, "files are coming in"),
@@ -99,7 +99,7 @@ impl Permit {
         let held = self.limiter.bytes.fetch_add(bytes, Ordering::Relaxed);
         match held + bytes > self.limiter.bounds.bytes {
             true => {
-                Err(full(format!("{} MiB of requests are under way on this node", self.limiter.bounds.bytes >> 20)))
+                Err(full(format!("{} MiB of requests are in flight on this node", self.limiter.bounds.bytes >> 20)))
             }
             false => Ok(()),
         }

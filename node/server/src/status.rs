@@ -129,7 +129,7 @@ impl Status for NodeStatus {
             let alive = self.alive(&meta);
             let missing = meta.nodes.iter().filter(|row| !alive.contains(&row.node));
             let missing: Vec<_> = missing.map(|row| format!("{} at {}", row.node, row.listen)).collect();
-            return Err(format!("no quorum: nothing is heard of {}; start them", missing.join(", ")));
+            return Err(format!("no quorum: no contact with {}; start them", missing.join(", ")));
         }
         // Whoever replaces disks in turn waits for readiness, so it must mean that the next disk can go.
         if let Some(former) = meta.predecessor(self.node) {

@@ -44,7 +44,7 @@ impl Url {
         let (host, port) = match authority.strip_prefix('[') {
             Some(literal) => {
                 let (address, port) = literal.split_once(']').ok_or("the host's ] is missing")?;
-                let address: Ipv6Addr = address.parse().map_err(|_| format!("[{address}] is no IPv6 address"))?;
+                let address: Ipv6Addr = address.parse().map_err(|_| format!("[{address}] is not an IPv6 address"))?;
                 (Host::Address(address.into()), port)
             }
             None => {
@@ -53,13 +53,13 @@ impl Url {
             }
         };
         let port = match port.strip_prefix(':') {
-            None if !port.is_empty() => return Err(format!("{port:?} behind the host is no port")),
+            None if !port.is_empty() => return Err(format!("{port:?} after the host is not a port")),
             None | Some("") => Url::usual_port(https),
             Some(digits) if digits.bytes().all(|c| c.is_ascii_digit()) => {
                 let port = digits.parse().ok().filter(|port| *port > 0);
                 port.ok_or(format!("port {digits} is not within 1-65535"))?
             }
-            Some(other) => return Err(format!("{other:?} is no port")),
+            Some(other) => return Err(format!("{other:?} is not a port")),
         };
         let path = path.split_once('#').map_or(path, |(path, _)| path);
         let path = if path.starts_with('/') { path.to_string() } else { format!("/{path}") };
@@ -117,11 +117,11 @@ fn host(name: &str) -> Result<Host, String> {
     let last = name.strip_suffix('.').unwrap_or(name).rsplit('.').next().unwrap_or_default();
     // 127.1, 0x7f.1, 2130706433: some resolvers take them for addresses, each in its own way.
     if last.bytes().all(|c| c.is_ascii_digit()) || last.starts_with("0x") || last.starts_with("0X") {
-        return Err(format!("{name:?} is no host; an address is like 192.0.2.1"));
+        return Err(format!("{name:?} is not a valid host; an address is like 192.0.2.1"));
     }
     let fits = |c: u8| c.is_ascii_alphanumeric() || matches!(c, b'-' | b'_' | b'.');
     if name.len() > 253 || !name.bytes().all(fits) || name.starts_with('.') || name.contains("..") {
-        return Err(format!("{name:?} is no host"));
+        return Err(format!("{name:?} is not a valid host"));
     }
     Ok(Host::Name(name.to_ascii_lowercase()))
 }

@@ -207,7 +207,7 @@ fn dispatch(tx: &mut Tx, event: JobRequest, mut row: Row) -> Result<()> {
         return end(tx, &event.name, &mut row, JobState::Unknown(why));
     }
     if row.state == JobState::Running {
-        row.last_error = "the attempt fell silent: the node that ran it stopped, or was cut off".into();
+        row.last_error = "the attempt stopped responding: the node that ran it stopped, or was cut off".into();
     }
     row.launches += 1;
     row.state = JobState::Running;

@@ -122,5 +122,8 @@ where
 
 /// Rejects an attempt to call a job as if it were a handler.
 pub(crate) fn not_called(_: Cx, _: bytes::Bytes) -> futures::future::BoxFuture<'static, Result<Vec<u8>>> {
-    Box::pin(async { Err(reasons::NO_SUCH_ENDPOINT.refuse("this is a job: commands start it, nobody calls it")) })
+    Box::pin(async {
+        Err(reasons::NO_SUCH_ENDPOINT
+            .refuse("this endpoint is a job: commands start it, and it cannot be called directly"))
+    })
 }

@@ -181,7 +181,7 @@ pub(super) async fn work(
     let job = Job { cx, reporter: reporter.clone(), request, failures, steps };
     let code = async {
         let Some((endpoint, run)) = known else {
-            let detail = format!("this node's program has no job {endpoint}");
+            let detail = format!("this node's binary has no job {endpoint}");
             return Err(reasons::NOT_RUN.refuse(detail));
         };
         let body = Envelope::request(endpoint, &body.0)?;

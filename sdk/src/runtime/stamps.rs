@@ -37,7 +37,7 @@ impl Stamps {
         };
         if i128::from(next.at) * unit_ns - i128::from(now.0) > AHEAD_MAX_NS {
             return Err(CLOCK
-                .refuse("no new moment is left: too many at once, or the clock went back")
+                .refuse("no unused timestamp is left: too many were requested at once, or the clock went back")
                 .retry_after_ms(50));
         }
         all.insert(counter, next);

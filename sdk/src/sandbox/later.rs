@@ -35,7 +35,7 @@ impl Sandbox {
             };
             let Some((account, letter)) = launched else { return Ok(()) };
             let (sandbox, (endpoint, run)) = (Sandbox { account, ..self.clone() }, self.find(letter.endpoint.name)?);
-            let Run::Handler(run) = run else { panic!("{} is no handler", endpoint.id()) };
+            let Run::Handler(run) = run else { panic!("{} is not a handler", endpoint.id()) };
             let body = Envelope::request(&endpoint, &letter.body)?;
             // If the attempt fails without reporting, its lease expires and another attempt follows.
             let _ = super::finish(run(sandbox.cx(), body.into()));
@@ -85,7 +85,7 @@ impl Inner {
     fn fire(&mut self, due: &Due) -> Result<()> {
         let known = self.service.run(&due.timer.endpoint).cloned();
         let Some((endpoint, Run::Command(run))) = known else {
-            panic!("{} is no command of this service", due.timer.endpoint)
+            panic!("{} is not a command of this service", due.timer.endpoint)
         };
         let body = Envelope::request(&endpoint, &due.timer.body.0)?;
         endpoint.check(&body)?;

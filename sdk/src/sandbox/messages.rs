@@ -170,7 +170,7 @@ impl Inner {
     fn receive(&mut self, account: &Arc<str>, letter: &Envelope) -> Result<Vec<Outgoing>> {
         let known = self.service.run(letter.endpoint.name).cloned();
         let Some((endpoint, Run::Command(run))) = known else {
-            panic!("{} is no command of this service", letter.endpoint.id())
+            panic!("{} is not a command of this service", letter.endpoint.id())
         };
         let body = Envelope::request(&endpoint, &letter.body)?;
         endpoint.check(&body)?;

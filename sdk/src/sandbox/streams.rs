@@ -49,7 +49,7 @@ impl Sandbox {
 
     pub(super) fn items_raw(&self, endpoint: &str, body: Bytes, limit: usize) -> Result<Vec<Bytes>> {
         let (endpoint, run) = self.find(endpoint)?;
-        let Run::Stream(run) = run else { panic!("{} is no stream", endpoint.name) };
+        let Run::Stream(run) = run else { panic!("{} is not a stream", endpoint.name) };
         endpoint.check(&body).map_err(|e| e.at(&endpoint.id()))?;
         let (out, mut items) = pipe(1);
         let running = run(self.cx(), body, out);

@@ -43,7 +43,7 @@ fn a_service_is_built_from_its_own_parts_once_each() {
     fails(|| drop(Service::new("other", "").local(add)), "endpoint Add belongs to another service");
     fails(|| drop(Service::new("demo", "").local(add).local(add)), "endpoint Add is there twice");
     fails(|| drop(Service::new("demo", "").row(&ROW).row(&SAME_NAME)), "table row is there twice");
-    fails(|| drop(Service::new("demo", "").row(&NO_NAME)), "is no name of a table");
+    fails(|| drop(Service::new("demo", "").row(&NO_NAME)), "is not a valid table name");
 }
 
 #[test]

@@ -161,7 +161,7 @@ pub fn send(tx: &mut Tx, req: SendRequest) -> Result<SendResponse> {
 
 /// Returns the sequence number that the message with this id has or would have, and whether it exists.
 fn locate(rows: &impl Read, id: &str) -> Result<(u64, bool)> {
-    let id = read_id(id).ok_or_else(|| BAD_ID.because("it is no id of a message: those are UUIDs"))?;
+    let id = read_id(id).ok_or_else(|| BAD_ID.because("not a valid message id: message ids are UUIDs"))?;
     let log = log(rows)?;
     // A deleted message has no time to compare, so the next stored one is used.
     let at = |seq: u64| -> Result<Option<(u64, StoredMessage)>> {

@@ -94,7 +94,7 @@ pub fn choose(
     });
     if resumed != 0 {
         let begun = plans.into_iter().find(|plan| plan.id == resumed);
-        return begun.ok_or_else(|| INDEX_DROPPED.because("the query's index was dropped while it ran: ask again"));
+        return begun.ok_or_else(|| INDEX_DROPPED.because("the query's index was dropped while it ran: try again"));
     }
     plans.sort_by_key(|plan| (plan.reach, plan.ordered.is_none()));
     let narrow = plans.partition_point(|plan| plan.reach < Reach::All);

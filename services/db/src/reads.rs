@@ -103,7 +103,9 @@ pub fn page_size(offset: i32, limit: i32) -> Result<i32> {
         return Err(BAD_PAGE.because(format!("limit over {LIMIT_MAX} is invalid, you specified {limit}")));
     }
     if offset > REACH_MAX - limit {
-        return Err(BAD_PAGE.because(format!("offset and limit are over {REACH_MAX} together: go on with the cursor")));
+        return Err(
+            BAD_PAGE.because(format!("offset and limit are over {REACH_MAX} together: continue with the cursor"))
+        );
     }
     Ok(limit)
 }

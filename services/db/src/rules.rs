@@ -85,7 +85,7 @@ pub fn check_current(view: &View, reader: Option<&Reader>) -> Result<i64> {
     let Some(reader) = reader else { return Ok(0) };
     match view.get(&RULES)? {
         Some(stored) if stored.rules.read != reader.rule => {
-            Err(RULES_CHANGED.because("the table's read rule changed while the query ran: ask again"))
+            Err(RULES_CHANGED.because("the table's read rule changed while the query ran: try again"))
         }
         stored => Ok(stored.map_or(0, |stored| stored.read_since)),
     }

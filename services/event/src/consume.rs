@@ -43,7 +43,7 @@ pub async fn consume_v2(cx: Cx, req: ConsumeV2Request, out: Sink<ConsumeV2Respon
 
 pub async fn consume<T: Item>(cx: Cx, req: ConsumeRequest, out: Sink<T>) -> Result<()> {
     match req.group.is_empty() {
-        true if req.manual_ack => Err(NO_GROUP.because("manual_ack: only a group's events wait for a word")),
+        true if req.manual_ack => Err(NO_GROUP.because("manual_ack: only a group's events can be acknowledged")),
         true => follow(cx, req, out).await,
         false => consume_in_group(cx, req, out).await,
     }

@@ -123,7 +123,7 @@ impl Event {
 }
 
 pub fn id_of(id: &str) -> Result<u128> {
-    read_id(id).ok_or_else(|| BAD_ID.because("it is no id of an event: those are UUIDs"))
+    read_id(id).ok_or_else(|| BAD_ID.because("not a valid event id: event ids are UUIDs"))
 }
 
 /// Returns the sequence number and the event with this id.

@@ -209,7 +209,7 @@ fn settle(
     act: impl Fn(&mut GroupTx, &str, Open) -> Result<bool>,
 ) -> Result<i32> {
     if group.is_empty() {
-        return Err(NO_GROUP.because("group is blank: only a group's events wait for a word"));
+        return Err(NO_GROUP.because("group is blank: only a group's events can be acknowledged"));
     }
     let ids = ids.iter().map(|id| id_of(id)).collect::<Result<Vec<u128>>>()?;
     let Some(mut work) = GroupTx::on(tx, topic, group)? else { return Ok(0) };

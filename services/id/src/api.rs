@@ -42,7 +42,7 @@ const ID: Bound = Bound::bytes(1, 512).missing(MISSING_ID, "missing id");
 const NAME: Bound = Bound::bytes(1, 256).missing(MISSING_NAME, "missing name");
 pub(super) const UNSUPPORTED_TYPE_DETAIL: &str = "unsupported id type";
 pub(super) const BAD_PREFIX_DETAIL: &str = "prefix must be 1-32 letters, digits or _";
-pub(super) const BAD_ALPHABET_DETAIL: &str = "alphabet must be 2-94 different printable ASCII signs";
+pub(super) const BAD_ALPHABET_DETAIL: &str = "alphabet must be 2-94 different printable ASCII characters";
 
 /// Generate unique ids.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -33,7 +33,7 @@ const COUNT: Bound = Bound::range(0, 1000).or_zero("one").refused(BAD_COUNT, "co
 const WORDS: Bound = Bound::range(0, 64).or_zero("no passphrase").refused(BAD_WORDS, "words must be 1-64");
 const SYMBOLS: Bound = Bound::bytes(0, 32).refused(BAD_SYMBOLS, BAD_SYMBOLS_DETAIL);
 pub(super) const BAD_SYMBOLS_DETAIL: &str =
-    "symbols must be up to 32 different ASCII signs that are no letters, digits or spaces";
+    "symbols must be up to 32 different ASCII characters other than letters, digits and spaces";
 const EXCLUDE: Bound = Bound::bytes(0, 1024);
 const SEPARATOR: Bound = Bound::bytes(0, 16);
 const PASSWORD: Bound = Bound::bytes(1, 1024).missing(MISSING_PASSWORD, "missing password");

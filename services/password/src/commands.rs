@@ -39,7 +39,7 @@ pub fn strength(_: &NodeContext, req: StrengthRequest) -> Result<StrengthRespons
 fn only_words(req: &GenerateRequest) -> Result<()> {
     let GenerateRequest { words, separator, count, .. } = req.clone();
     if *req != (GenerateRequest { words, separator, count, ..Default::default() }) {
-        return Err(MIXED.because("words go without length, classes, symbols and exclusions"));
+        return Err(MIXED.because("words cannot be combined with length, classes, symbols or exclusions"));
     }
     Ok(())
 }
@@ -47,7 +47,7 @@ fn only_words(req: &GenerateRequest) -> Result<()> {
 /// Returns the character classes and the length.
 fn classes(req: &GenerateRequest) -> Result<(Classes, usize)> {
     if !req.separator.is_empty() {
-        return Err(MIXED.because("a separator goes with words"));
+        return Err(MIXED.because("a separator can be used only with words"));
     }
     if !are_symbols(&req.symbols) {
         return Err(BAD_SYMBOLS.because(BAD_SYMBOLS_DETAIL));

@@ -30,8 +30,8 @@ fn three(r: &mut GenerateRequest) {
 /// In order of precedence: the limits of fields in their order, then what fields say together.
 #[test]
 fn each_error_in_order() {
-    let bad_symbols = "symbols must be up to 32 different ASCII signs that are no letters, digits or spaces";
-    let mixed = "words go without length, classes, symbols and exclusions";
+    let bad_symbols = "symbols must be up to 32 different ASCII characters other than letters, digits and spaces";
+    let mixed = "words cannot be combined with length, classes, symbols or exclusions";
     let error = |result: Result<GenerateResponse>| result.unwrap_err();
     let rows: Vec<(Error, Reason, &str)> = vec![
         (error(generate(|r| (r.length, r.words, r.count) = (257, 65, 1001))), TOO_LONG, "max length 256"),
@@ -48,7 +48,7 @@ fn each_error_in_order() {
         (
             error(generate(|r| (r.separator, r.symbols) = (" ".into(), "a".into()))),
             MIXED,
-            "a separator goes with words",
+            "a separator can be used only with words",
         ),
         (error(generate(|r| r.symbols = "##".into())), BAD_SYMBOLS, bad_symbols),
         (error(generate(|r| r.symbols = "#a".into())), BAD_SYMBOLS, bad_symbols),

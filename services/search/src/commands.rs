@@ -75,7 +75,7 @@ fn type_test(kind: &str) -> Result<fn(&Value) -> bool> {
         "string" => Ok(Value::is_string),
         "number" => Ok(|value| wire::exact::as_f64(value).is_some()),
         "boolean" => Ok(Value::is_boolean),
-        _ => Err(BAD_TYPE.because(format!("fields: type {kind:?} is none of string, number and boolean"))),
+        _ => Err(BAD_TYPE.because(format!("fields: type {kind:?} is not string, number or boolean"))),
     }
 }
 

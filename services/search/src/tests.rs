@@ -142,7 +142,11 @@ fn what_is_refused_changes_nothing() {
         s.refuses::<IndexRequest>(json!({"index": name, "data": {"a": 1}}), BAD_NAME, "hyphens");
     }
     s.refuses::<CreateIndexRequest>(json!({"index": "i"}), ALREADY_EXISTS, "already exists");
-    s.refuses::<CreateIndexRequest>(json!({"index": "j", "fields": [{"name": "a"}]}), BAD_TYPE, "none of");
+    s.refuses::<CreateIndexRequest>(
+        json!({"index": "j", "fields": [{"name": "a"}]}),
+        BAD_TYPE,
+        "is not string, number or boolean",
+    );
     s.refuses::<IndexRequest>(json!({}), MISSING, "Missing index");
     s.refuses::<IndexRequest>(json!({"index": "j"}), MISSING, "Missing data");
     s.refuses::<IndexRequest>(json!({"index": "j", "data": nested(21)}), BAD_DATA, "deeper than 20");

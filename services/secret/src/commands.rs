@@ -94,7 +94,7 @@ fn store(tx: &mut Tx, held: Option<Secret>, plain: &str, due: Option<Time>) -> R
 
 fn open(rows: &impl Read, secret: &Secret) -> Result<String> {
     let plain = rows.open(&secret.version.to_string(), &secret.sealed)?;
-    String::from_utf8(plain).map_err(|_| CANNOT_DECRYPT.refuse("cannot decrypt: it is no text"))
+    String::from_utf8(plain).map_err(|_| CANNOT_DECRYPT.refuse("cannot decrypt: the value is not text"))
 }
 
 /// What a path may change.

@@ -136,8 +136,10 @@ impl Container {
         if name == "-" || position(name) == Some(self.parts.len()) {
             return Ok(format!("{comma}{value}"));
         }
-        Err(BAD_PATH
-            .because(format!("path: {name} is no position in an array of {}, nor the next one", self.parts.len())))
+        Err(BAD_PATH.because(format!(
+            "path: {name} is neither a position in an array of {} nor the next one",
+            self.parts.len()
+        )))
     }
 }
 

@@ -58,7 +58,7 @@ pub fn set_lists(tx: &mut Tx, req: SetListsRequest) -> Result<DoneResponse> {
 fn senders(field: &str, entries: &[String]) -> Result<Vec<String>> {
     let is_part = |part: &str| !part.is_empty() && !part.contains([' ', '*', '<', '>', ',']);
     match entries.iter().find(|entry| !entry.split(['@', '.']).all(is_part)) {
-        Some(entry) => Err(INVALID_SENDER.because(format!("{field}: {entry:?} is no address or domain"))),
+        Some(entry) => Err(INVALID_SENDER.because(format!("{field}: {entry:?} is not an address or a domain"))),
         None => Ok(entries.iter().map(|entry| entry.to_ascii_lowercase()).collect()),
     }
 }

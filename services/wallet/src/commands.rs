@@ -85,7 +85,9 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
             return Err(HAS_HOLDS.because("there are open holds: capture or void them first"));
         }
         if wallet.transfers > 0 {
-            return Err(HAS_TRANSFERS.because("transfers from it are under way, and may come back: ask again"));
+            return Err(
+                HAS_TRANSFERS.because("transfers from this wallet are in flight and may be refunded: try again")
+            );
         }
         if tx.is_active(Format::V5) && may_have_transfers(tx, &wallet)? {
             // Without this row, an audit could not tell the deleted halves of transfers from lost ones.
@@ -133,7 +135,7 @@ pub fn answered(tx: &Tx, key: &(String, String), asked: &Fingerprint) -> Result<
         return Err(KEY_REUSED.because("key reused"));
     }
     // Neither "done" nor "refused" is true yet.
-    let in_flight = || IN_FLIGHT.because("the transfer under this key is in flight: ask again").retry_after_ms(1000);
+    let in_flight = || IN_FLIGHT.because("the transfer under this key is in flight: try again").retry_after_ms(1000);
     before.answer.ok_or_else(in_flight).map(Some)
 }
 

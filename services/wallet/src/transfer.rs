@@ -34,7 +34,7 @@ pub fn transfer(tx: &mut Tx, req: TransferRequest) -> Result<TransferResponse> {
         return Err(insufficient());
     }
     if wallet.transfers >= TRANSFERS_MAX {
-        let detail = format!("{TRANSFERS_MAX} transfers are under way: ask again");
+        let detail = format!("{TRANSFERS_MAX} transfers are in flight: try again");
         return Err(TOO_MANY_TRANSFERS.because(detail).retry_after_ms(1000));
     }
     let transfer_id = new_transfer_id(tx);

@@ -9,15 +9,15 @@ use wire::{Format, Formats};
 /// Why a data directory was rejected. Nothing in it was changed except the lock file.
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
-    #[error("{} is in use by another Commons process{}: stop that one, or give this node a folder of its own with --data", dir.display(), of(*pid))]
+    #[error("{} is in use by another Commons process{}: stop that one, or give this node its own data directory with --data", dir.display(), of(*pid))]
     Locked { dir: PathBuf, pid: Option<u32> },
-    #[error("{} is not writable for this user ({error}, {doing}): change its owner, or name another folder with --data", dir.display())]
+    #[error("{} is not writable for this user ({error}, {doing}): change its owner, or name another directory with --data", dir.display())]
     NotWritable { dir: PathBuf, doing: &'static str, error: io::Error },
-    #[error("the disk of {} is full ({doing}): make room, then start again", dir.display())]
+    #[error("the disk of {} is full ({doing}): free some space, then start again", dir.display())]
     Full { dir: PathBuf, doing: &'static str },
-    #[error("{} cannot be used as a data folder ({error}, {doing}): check the disk, or name another folder with --data", dir.display())]
+    #[error("{} cannot be used as a data directory ({error}, {doing}): check the disk, or name another directory with --data", dir.display())]
     Disk { dir: PathBuf, doing: &'static str, error: io::Error },
-    #[error("{} holds `{name}` and is no Commons folder: name an empty or new folder with --data", dir.display())]
+    #[error("{} holds `{name}` and is not a Commons data directory: name an empty or new directory with --data", dir.display())]
     Foreign { dir: PathBuf, name: String },
     #[error(
         "{}/identity is gone, but {engine}/ has content",
@@ -25,7 +25,7 @@ pub enum DataDirError {
     )]
     IdentityLost { dir: PathBuf, engine: &'static str },
     #[error(
-        "{} has lost its {engine}/ folder",
+        "{} has lost its {engine}/ directory",
         dir.display()
     )]
     EngineLost { dir: PathBuf, engine: &'static str },
@@ -37,12 +37,12 @@ pub enum DataDirError {
     #[error("{} has {format}, this program knows {known}: start the newer program again", file.display())]
     Newer { file: PathBuf, format: Format, known: Formats },
     #[error(
-        "{} has {format}, this program knows {known}: start it once with a program that knows both {format} and {} (`commons version` tells what a program knows). While the cluster has moved on without this node, that is not to be had: remove it, and start it on an empty folder",
+        "{} has {format}, this program knows {known}: start it once with a program that knows both {format} and {} (`commons version` tells what a program knows). If the cluster has moved on without this node, that is not possible: remove it, and start it on an empty directory",
         file.display(), known.oldest
     )]
     Older { file: PathBuf, format: Format, known: Formats },
     #[error(
-        "{} belongs to a node of cluster {here}, not of {wanted}: start it without --join or join its own cluster, or name an empty folder with --data",
+        "{} belongs to a node of cluster {here}, not of {wanted}: start it without --join or join its own cluster, or name an empty directory with --data",
         dir.display()
     )]
     WrongCluster { dir: PathBuf, here: ClusterId, wanted: ClusterId },

@@ -55,13 +55,13 @@ impl Identity {
         }
         let mut lines = lines.lines();
         if lines.next() != Some(FIRST) {
-            return Err(damaged("it is no identity"));
+            return Err(damaged("it is not an identity file"));
         }
         let mut field = |name: &'static str| {
             let line = lines.next().and_then(|line| line.strip_prefix(name)?.strip_prefix(' '));
             line.ok_or_else(|| damaged("a line is missing"))
         };
-        let format = number(field("format")?).map(Format).ok_or_else(|| damaged("its format is no number"))?;
+        let format = number(field("format")?).map(Format).ok_or_else(|| damaged("its format is not a number"))?;
         if format > known.newest {
             return Err(DataDirError::Newer { file: file.into(), format, known });
         }
@@ -70,9 +70,11 @@ impl Identity {
         }
         Ok(Identity {
             format,
-            cluster: cluster(field("cluster")?).ok_or_else(|| damaged("its cluster id is none"))?,
-            node: NodeId(number(field("node")?).ok_or_else(|| damaged("its node id is none"))?),
-            incarnation: Incarnation(number(field("incarnation")?).ok_or_else(|| damaged("its incarnation is none"))?),
+            cluster: cluster(field("cluster")?).ok_or_else(|| damaged("its cluster id is invalid"))?,
+            node: NodeId(number(field("node")?).ok_or_else(|| damaged("its node id is invalid"))?),
+            incarnation: Incarnation(
+                number(field("incarnation")?).ok_or_else(|| damaged("its incarnation is invalid"))?,
+            ),
             complete: match field("complete")? {
                 "yes" => true,
                 "no" => false,

@@ -107,7 +107,7 @@ impl DataDir {
         assert!(self.identity.is_none(), "{} is the home of a node already", self.dir.display());
         for engine in [LOG, STATE] {
             atomic::make_dir(&self.dir.join(engine))
-                .map_err(|error| DataDirError::unusable(&self.dir, "making its folders", error))?;
+                .map_err(|error| DataDirError::unusable(&self.dir, "creating its directories", error))?;
         }
         self.write(Identity { format, cluster, node, incarnation: Incarnation(1), complete: false })
     }

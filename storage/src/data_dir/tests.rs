@@ -107,7 +107,7 @@ fn two_processes_are_one_too_many() {
     let before = fs::read(test_dir.identity()).expect("read");
     let pid = std::process::id();
     let expected = format!(
-        "DIR is in use by another Commons process (pid {pid}): stop that one, or give this node a folder of its own with --data"
+        "DIR is in use by another Commons process (pid {pid}): stop that one, or give this node its own data directory with --data"
     );
     assert_eq!(test_dir.refused(), expected);
     assert_eq!(fs::read(test_dir.identity()).expect("read"), before, "the incarnation is the owner's");
@@ -220,7 +220,7 @@ fn somebody_elses_folder_is_refused_untouched() {
     fs::create_dir_all(test_dir.path.join("photos")).expect("made");
     assert_eq!(
         test_dir.refused(),
-        "DIR holds `photos` and is no Commons folder: name an empty or new folder with --data"
+        "DIR holds `photos` and is not a Commons data directory: name an empty or new directory with --data"
     );
     assert_eq!(fs::read_dir(&test_dir.path).expect("listed").count(), 1, "not even a lock file");
 }
@@ -247,7 +247,7 @@ fn a_lost_engine_is_refused_once_there_was_one() {
             if empty {
                 fs::create_dir(test_dir.path.join(engine)).expect("made");
             }
-            assert!(test_dir.refused().starts_with(&format!("DIR has lost its {engine}/ folder")));
+            assert!(test_dir.refused().starts_with(&format!("DIR has lost its {engine}/ directory")));
             assert_eq!(fs::read(test_dir.identity()).expect("read"), life, "a refused start is no life");
         }
     }
@@ -258,11 +258,11 @@ fn what_cannot_be_written_is_said_so() {
     let test_dir = TestDir::new();
     fs::create_dir_all(test_dir.path.parent().expect("above")).expect("made");
     fs::write(&test_dir.path, "a file").expect("written");
-    assert!(test_dir.refused().contains("cannot be used as a data folder"), "{}", test_dir.refused());
+    assert!(test_dir.refused().contains("cannot be used as a data directory"), "{}", test_dir.refused());
     let table = [
         (ErrorKind::PermissionDenied, "is not writable for this user"),
         (ErrorKind::ReadOnlyFilesystem, "is not writable for this user"),
-        (ErrorKind::StorageFull, "is full (testing): make room, then start again"),
+        (ErrorKind::StorageFull, "is full (testing): free some space, then start again"),
         (ErrorKind::Other, "check the disk"),
     ];
     for (kind, words) in table {

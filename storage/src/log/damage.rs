@@ -64,7 +64,7 @@ impl fmt::Display for Damage {
             write!(f, "; any of these may have had more, and may have voted")?;
         }
         if !self.behind.is_empty() {
-            write!(f, "; seen behind it: ")?;
+            write!(f, "; seen after it: ")?;
             list(f, &self.behind)?;
         }
         write!(f, ". These replicas must not vote again")

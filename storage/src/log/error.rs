@@ -8,17 +8,17 @@ use wire::ids::{ClusterId, NodeId};
 /// Why a log did not open.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    #[error("this folder holds the log of cluster {found}, not of {expected}; give the node its own data folder")]
+    #[error("this directory holds the log of cluster {found}, not of {expected}; give the node its own data directory")]
     WrongCluster { found: ClusterId, expected: ClusterId },
-    #[error("this folder holds the log of node {found}, not of {expected}; give each node its own data folder")]
+    #[error("this directory holds the log of node {found}, not of {expected}; give each node its own data directory")]
     WrongNode { found: NodeId, expected: NodeId },
     #[error(
         "the log was written by a newer version (format {found}, this one knows {known}); start that version, or a newer one"
     )]
     NewerFormat { found: u16, known: u16 },
-    #[error("another process has this log open; stop it first, or give this node its own data folder")]
+    #[error("another process has this log open; stop it first, or give this node its own data directory")]
     Locked,
-    #[error("there is no log in this folder, but this node has had one")]
+    #[error("there is no log in this directory, but this node has had one")]
     NoLog,
     #[error("{0}")]
     Damaged(Box<Damage>),

@@ -110,7 +110,7 @@ impl ReplicaLog {
     fn append_entries(&mut self, entries: &[Entry], segment: u64) -> Result<(), String> {
         let Some(first) = entries.first().map(|entry| entry.index.0) else { return Ok(()) };
         if first <= self.start.index.0 {
-            return Err(format!("entries from @{first} on, but the log starts behind {}", self.start.index));
+            return Err(format!("entries from @{first} on, but the log starts after {}", self.start.index));
         }
         if first > self.last + 1 {
             return Err(format!("entries from @{first} on, but the log ends at @{}", self.last));

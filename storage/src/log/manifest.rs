@@ -177,7 +177,7 @@ pub(super) struct BadManifest(pub String);
 impl ManifestFile {
     /// Creates the file atomically: it appears under its name complete or not at all.
     pub(super) fn create(disk: &dyn Disk, manifest: Manifest) -> Result<(), OpenError> {
-        if disk.list().map_err(io_error("list the log's folder"))?.iter().any(|name| name == DRAFT) {
+        if disk.list().map_err(io_error("list the log directory"))?.iter().any(|name| name == DRAFT) {
             disk.remove(DRAFT).map_err(io_error("remove an unfinished manifest"))?;
         }
         let page = manifest.encode();

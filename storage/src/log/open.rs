@@ -106,7 +106,7 @@ impl Log {
 pub(super) fn take_lock(disk: &dyn Disk) -> Result<Lock, OpenError> {
     disk.lock().map_err(|error| match error.kind() {
         io::ErrorKind::WouldBlock => OpenError::Locked,
-        _ => io_error("lock the log's folder")(error),
+        _ => io_error("lock the log directory")(error),
     })
 }
 
@@ -199,7 +199,7 @@ fn remove_leftovers(disk: &dyn Disk, options: &Options, manifest: &ManifestFile)
 }
 
 pub(super) fn list(disk: &dyn Disk) -> Result<Vec<String>, OpenError> {
-    disk.list().map_err(io_error("list the log's folder"))
+    disk.list().map_err(io_error("list the log directory"))
 }
 
 pub(super) fn damage(place: PagePosition, found: DamageKind) -> Box<Damage> {

@@ -12,11 +12,13 @@ const VERSION: u8 = 1;
 /// Why the state is not this node's.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OwnerError {
-    #[error("this folder holds the state of cluster {found}, not of {expected}; give the node its own data folder")]
+    #[error(
+        "this directory holds the state of cluster {found}, not of {expected}; give the node its own data directory"
+    )]
     WrongCluster { found: ClusterId, expected: ClusterId },
-    #[error("this folder holds the state of {found}, not of {expected}; give each node its own data folder")]
+    #[error("this directory holds the state of {found}, not of {expected}; give each node its own data directory")]
     WrongNode { found: NodeId, expected: NodeId },
-    #[error("the state in this folder does not say whose it is")]
+    #[error("the state in this directory does not record which node owns it")]
     Nobodys,
     #[error(transparent)]
     Rows(#[from] Error),
@@ -48,7 +50,7 @@ fn read(engine: &dyn Engine) -> Result<Option<(ClusterId, NodeId)>, Error> {
     let mut row = Ok(None);
     engine.view(&mut |view| row = view.get(KEY));
     let Some(row) = row? else { return Ok(None) };
-    let mut reader = layout::Reader::new(row, || "the row that says whose the state is".to_string(), VERSION)?;
+    let mut reader = layout::Reader::new(row, || "the row that records the state's owner".to_string(), VERSION)?;
     let cluster = ClusterId(reader.u128()?.to_be_bytes());
     Ok(Some((cluster, NodeId(reader.u64()?))))
 }

@@ -154,7 +154,7 @@ async fn another_list_is_refused_with_both() -> Result<()> {
 async fn what_makes_no_list_is_wrong_usage() -> Result<()> {
     for (expect, join, told) in [
         ("3", vec!["127.0.0.1:7071"], "given are 1: 127.0.0.1:7071"),
-        ("2", vec!["127.0.0.1:7071", "127.0.0.1:7072"], "none of --join 127.0.0.1:7071, 127.0.0.1:7072"),
+        ("2", vec!["127.0.0.1:7071", "127.0.0.1:7072"], "not in --join 127.0.0.1:7071, 127.0.0.1:7072"),
         ("2", vec![], "given are 0"),
     ] {
         let setup = Setup::new(Verb::Start)?.arg("--expect").arg(expect);

@@ -121,7 +121,7 @@ async fn what_cannot_be_is_refused_by_name_and_the_doctor_knows_who_is_down() ->
     let reply = cluster.http(1).call("/v1/_/Remove", &json!({"node": 3})).await?;
     ensure!(reply.code == 400 && reply.json()?["reason"] == "refused", "{}", reply.text());
     let none = cluster.http(1).call("/v1/_/Drain", &json!({})).await?;
-    ensure!(none.code == 400 && none.text().contains("node: which one"), "{}", none.text());
+    ensure!(none.code == 400 && none.text().contains("node: a node's number is required"), "{}", none.text());
     at_rest(&cluster).await?;
     let healthy = operate(&cluster.nodes[0], "doctor")?;
     ensure!(healthy.code == Some(0) && healthy.out.contains("no problems found"), "{healthy:?}");

@@ -261,7 +261,7 @@ async fn killed_anywhere_it_is_undone_or_done() -> Result<()> {
 async fn there_must_be_something_to_recover() -> Result<()> {
     let mut alone = Setup::new(Verb::Start)?.start().await?;
     let nowhere = alone.setup.folder().join("nowhere");
-    refused(&nowhere, "is no node's data folder")?;
+    refused(&nowhere, "is not a node's data directory")?;
     ensure!(!nowhere.exists(), "it was made");
     alone.stop().await?;
     refused(&alone.data(), "is a cluster of one")?;

@@ -124,7 +124,7 @@ async fn releases_too_far_apart_are_refused_by_name_on_both_sides() -> Result<()
     for (played, helps) in [
         (release(now), format!("knows format {}", now + 1)),
         (release(now - 1), format!("knows format {}", now + 1)),
-        (release(now + 3), "Start this one on the same folder".into()),
+        (release(now + 3), "Start this one on the same data directory".into()),
     ] {
         let mut far = joins(&played)?;
         let exit = far.ended(SOON).await?;

@@ -185,9 +185,11 @@ async fn missing_and_truncated_files_are_reported() -> Result<()> {
     assert_mentions(&assert_refuses_to_start(&mut node).await?, &["the manifest cannot be used"])?;
     fs::write(&manifest, &good)?;
 
-    for (name, words) in
-        [("log", "has lost its log/ folder"), ("state", "has lost its state/ folder"), ("identity", "identity is gone")]
-    {
+    for (name, words) in [
+        ("log", "has lost its log/ directory"),
+        ("state", "has lost its state/ directory"),
+        ("identity", "identity is gone"),
+    ] {
         fs::rename(data.join(name), &away)?;
         assert_mentions(&assert_refuses_to_start(&mut node).await?, &[words, "put"])?;
         let _ = fs::remove_dir_all(data.join(name));
@@ -210,12 +212,12 @@ async fn files_of_another_node_are_rejected() -> Result<()> {
 
     fs::rename(node.path("identity"), &away)?;
     fs::copy(other.path("identity"), node.path("identity"))?;
-    assert_mentions(&assert_refuses_to_start(&mut node).await?, &[own, foreign, "data folder"])?;
+    assert_mentions(&assert_refuses_to_start(&mut node).await?, &[own, foreign, "data directory"])?;
     fs::rename(&away, node.path("identity"))?;
 
     fs::rename(node.path("log"), &away)?;
     place::copy(&other.path("log"), &node.path("log"))?;
-    assert_mentions(&assert_refuses_to_start(&mut node).await?, &[own, foreign, "data folder"])?;
+    assert_mentions(&assert_refuses_to_start(&mut node).await?, &[own, foreign, "data directory"])?;
     fs::remove_dir_all(node.path("log"))?;
     fs::rename(&away, node.path("log"))?;
 
@@ -224,7 +226,7 @@ async fn files_of_another_node_are_rejected() -> Result<()> {
     place::copy(&other.path("state"), &node.path("state"))?;
     assert_mentions(
         &assert_refuses_to_start(&mut node).await.context("another node's state")?,
-        &[own, foreign, "data folder"],
+        &[own, foreign, "data directory"],
     )?;
     fs::remove_dir_all(node.path("state"))?;
     fs::rename(&away, node.path("state"))?;

@@ -26,7 +26,7 @@ async fn the_parked_commands_report_empty_lists_and_unknown_ids() -> Result<()> 
         assert!(ran.out.contains(&format!("{ID} is not parked")), "{ran:?}");
     }
     for (line, said) in [
-        ("parked drop nonsense", "no parked message's name"),
+        ("parked drop nonsense", "not the name of a parked message"),
         ("parked drop wallet.999.local.17.wallet.1.1", "no group 999"),
         ("parked retry nobody.1.local.17.wallet.1.1", "there is no \"nobody\""),
         ("parked --service nobody", "there is no \"nobody\""),

@@ -66,7 +66,7 @@ impl Constraints {
                 (low, high) => Some((low.unwrap_or(f64::NEG_INFINITY), high.unwrap_or(f64::INFINITY))),
             },
             pattern: map.get("pattern").and_then(Value::as_str).map(|pattern| {
-                Regex::new(pattern).unwrap_or_else(|why| panic!("the pattern {pattern:?} of a field is none: {why}"))
+                Regex::new(pattern).unwrap_or_else(|why| panic!("the pattern {pattern:?} of a field is invalid: {why}"))
             }),
             zero_is_fine: map.contains_key(keyword::ZERO),
             missing: map.get(keyword::MISSING).and_then(Refusal::of),

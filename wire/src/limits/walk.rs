@@ -226,7 +226,7 @@ impl ser::SerializeMap for Parts<'_> {
             self.name = match key.serialize(serde_json::value::Serializer) {
                 Ok(serde_json::Value::String(name)) => name,
                 // No JSON object has such names: types that have are not on the wire.
-                other => return Err(ser::Error::custom(format!("{other:?} is no name of an entry"))),
+                other => return Err(ser::Error::custom(format!("{other:?} is not a valid entry name"))),
             };
             if let Some(names) = names {
                 names.text(&self.name).map_err(|error| Broken(error).inside(&shown(&self.name)))?;

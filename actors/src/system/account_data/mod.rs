@@ -112,7 +112,7 @@ impl<'a> AccountTasks<'a> {
                 return Ok(rows);
             }
             if monotonic_now() + 2 * ERASE_PAUSE >= self.call.deadline {
-                return Err(ACCOUNT_BUSY.refuse("the account has not come to rest: suspend it, and call again"));
+                return Err(ACCOUNT_BUSY.refuse("the account is still active: suspend it, and call again"));
             }
             // tidy: sleep because there is no notification when messages in other groups have been delivered
             tokio::time::sleep(ERASE_PAUSE).await;
@@ -209,13 +209,13 @@ impl<'a> AccountTasks<'a> {
         // A single node reads without waiting, so nothing else would yield to other tasks or check the deadline.
         tokio::task::yield_now().await;
         if monotonic_now() >= self.call.deadline {
-            return Err(reasons::DEADLINE.refuse("the call's time was over before all rows were gone through"));
+            return Err(reasons::DEADLINE.refuse("the call's deadline passed before all rows were processed"));
         }
         let operation = RunStep { system: self.system, writes: matches!(task, Task::Erase | Task::Import(..)) };
         let call = Call { body: encode(&(task, from))?.into(), ..self.call.clone() };
         match self.system.scatter.run_on(&operation, &call, vec![group]).await?.results.pop() {
             Some(GroupResult::AccountData(step)) => Ok(step),
-            _ => Err(reasons::PANICKED.refuse(format!("group {group} answered another question"))),
+            _ => Err(reasons::PANICKED.refuse(format!("group {group} sent a reply of the wrong kind"))),
         }
     }
 }

@@ -216,7 +216,7 @@ impl<'a> Store<'a> {
         let operation = RunStep { system: self.system, writes: !matches!(task, Task::Scan(_) | Task::Accounts(_)) };
         match self.system.scatter.run_on(&operation, &call, vec![group]).await?.results.pop() {
             Some(GroupResult::Audit(step)) => Ok(step),
-            _ => Err(reasons::PANICKED.refuse(format!("group {group} answered another question"))),
+            _ => Err(reasons::PANICKED.refuse(format!("group {group} sent a reply of the wrong kind"))),
         }
     }
 }

@@ -183,5 +183,5 @@ fn matches(filter: &str, value: &str) -> bool {
 }
 
 fn corrupt_key() -> Error {
-    reasons::STORAGE.refuse("a row has a key that makes no sense")
+    reasons::STORAGE.refuse("a row has a malformed key")
 }

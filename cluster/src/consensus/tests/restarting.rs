@@ -46,8 +46,8 @@ fn a_contradictory_log_is_reported_as_damage() {
         ("a gap", seed(log((4, 1), vec![entry(5, 1), entry(7, 1)], hard_state(1, 0, 5)), 4, 1), "follows"),
         ("a stale tail", seed(log((4, 1), vec![entry(5, 3), entry(6, 2)], hard_state(3, 0, 4)), 4, 1), "falls"),
         ("a forgotten term", seed(log((4, 1), vec![entry(5, 3)], hard_state(2, 0, 4)), 4, 1), "hard state"),
-        ("a lost tail", seed(log((4, 1), vec![entry(5, 1)], hard_state(1, 0, 9)), 4, 1), "behind the last entry"),
-        ("purged too far", seed(log((9, 1), vec![], hard_state(1, 0, 9)), 4, 1), "starts behind"),
+        ("a lost tail", seed(log((4, 1), vec![entry(5, 1)], hard_state(1, 0, 9)), 4, 1), "beyond the last entry"),
+        ("purged too far", seed(log((9, 1), vec![], hard_state(1, 0, 9)), 4, 1), "starts after"),
         (
             "another history",
             seed(log((4, 1), vec![entry(5, 1), entry(6, 1)], hard_state(2, 0, 6)), 5, 2),

@@ -101,7 +101,7 @@ impl Calls {
             return Err(CallError::NotSent(why));
         }
         let full = |what: &str| {
-            let why = format!("too {what} under way to that node");
+            let why = format!("too {what} in flight to that node");
             CallError::Refused(reasons::OVERLOADED.refuse(why).retry_after_ms(100))
         };
         let capacity = self.capacity.clone().try_acquire_owned().map_err(|_| full("many calls are"))?;
@@ -111,7 +111,7 @@ impl Calls {
 }
 
 fn late() -> CallError {
-    CallError::NotSent("its time was over before it was sent".into())
+    CallError::NotSent("the deadline passed before the call was sent".into())
 }
 
 /// Cancels a sent call when its caller is dropped.

@@ -108,7 +108,7 @@ impl CallServer<'_> {
                 turn = within(idle, self.link.turn(capacity)) => match turn {
                     Some(Ok(LinkEvent::Read | LinkEvent::Written)) => {}
                     Some(Err(broken)) => return Err(broken.to_string()),
-                    None => return Ok("nothing was asked for long"),
+                    None => return Ok("the connection was idle for too long"),
                 }
             }
         }
@@ -131,20 +131,20 @@ impl CallServer<'_> {
                 Ok(())
             }
             Kind::KeepAlive => Ok(()),
-            kind => Err(format!("{kind:?} has no place on the lane of calls")),
+            kind => Err(format!("{kind:?} is not allowed on a connection for calls")),
         }
     }
 
     fn call(&mut self, frame: Frame) -> Result<(), String> {
         let Frame { id, what, time_left_ms, body, .. } = frame;
         if self.running.0.contains_key(&id) {
-            return Err(format!("call {id} is under way already"));
+            return Err(format!("call {id} is already in flight"));
         }
         let refused = if self.running.0.len() >= self.shared.limits.calls {
             count(&self.shared.counters.calls_refused);
-            Some(reasons::OVERLOADED.refuse("too many calls are under way from that node").retry_after_ms(100))
+            Some(reasons::OVERLOADED.refuse("too many calls are in flight from that node").retry_after_ms(100))
         } else if time_left_ms == 0 {
-            Some(reasons::DEADLINE.refuse("its time was over when it came"))
+            Some(reasons::DEADLINE.refuse("the call's deadline had passed when it arrived"))
         } else {
             None
         };
@@ -158,8 +158,8 @@ impl CallServer<'_> {
             let running = AssertUnwindSafe(inbound.call(from, what, body, time_left)).catch_unwind();
             let answer = match timeout(time_left + GRACE, running).await {
                 Ok(Ok(answer)) => answer,
-                Ok(Err(_)) => Err(unknown(reasons::PANICKED.refuse("the node failed at it"))),
-                Err(_) => Err(unknown(reasons::DEADLINE.refuse("its time was over before it was done"))),
+                Ok(Err(_)) => Err(unknown(reasons::PANICKED.refuse("the node failed while handling the call"))),
+                Err(_) => Err(unknown(reasons::DEADLINE.refuse("the deadline passed before the call finished"))),
             };
             let _ = answers.send((id, answer));
         });

@@ -163,12 +163,12 @@ impl SnapshotSender<'_> {
         }
         self.quiet += 1;
         if self.quiet > QUIET_TICKS_MAX {
-            return Err("the receiver fell silent".into());
+            return Err("the receiver stopped responding".into());
         }
         if matches!(self.stage, SendStage::Loading(_)) {
             self.loading += 1;
             if self.loading > QUIET_TICKS_MAX {
-                return Err("the receiver had room, and no snapshot came about".into());
+                return Err("the receiver was ready, but no snapshot was built".into());
             }
         }
         if self.link.unsent() == 0 {
@@ -216,7 +216,7 @@ impl SnapshotSender<'_> {
                 Kind::Done => return Ok(Some(Ok(()))),
                 Kind::Failed => return Ok(Some(Err(String::from_utf8_lossy(&frame.body).into_owned()))),
                 Kind::KeepAlive => {}
-                kind => return Err(format!("{kind:?} is no answer to a snapshot")),
+                kind => return Err(format!("{kind:?} is not a valid answer to a snapshot")),
             }
         }
         Ok(None)

@@ -79,7 +79,7 @@ fn take(shared: &NetworkState, from: NodeId, head: Bytes, stream: Receiver<Bytes
     let task = shared.runtime.spawn(async move {
         match AssertUnwindSafe(inbound.snapshot(from, head, stream, have)).catch_unwind().await {
             Ok(verdict) => verdict,
-            Err(_) => Err("the receiver failed at it".into()),
+            Err(_) => Err("the receiver failed while handling the snapshot".into()),
         }
     });
     Box::pin(async move { task.await.unwrap_or_else(|_| Err("the receiver stops".into())) })
@@ -110,7 +110,7 @@ impl SnapshotReceiver<'_> {
                 _ = self.tick.tick() => {
                     ticks += 1;
                     if ticks > 2 * QUIET_TICKS_MAX {
-                        return Err("it was its turn, and no head came".into());
+                        return Err("the sender was admitted but sent no snapshot header".into());
                     }
                     self.on_tick()?;
                 }
@@ -132,10 +132,12 @@ impl SnapshotReceiver<'_> {
 
     async fn wait_for_permit(&mut self) -> Result<wait_queue::Permit, String> {
         let silence = self.shared.limits.snapshot_silence;
-        let offer = timeout(silence, self.link.receive()).await.map_err(|_| "it did not knock".to_string())?;
+        let offer = timeout(silence, self.link.receive())
+            .await
+            .map_err(|_| "the sender did not ask to send a snapshot".to_string())?;
         let offer = offer.map_err(|broken| broken.to_string())?;
         if offer.kind != Kind::Offer {
-            return Err(format!("{:?} in place of a knock", offer.kind));
+            return Err(format!("{:?} instead of a request to send a snapshot", offer.kind));
         }
         let queue = self.shared.incoming.clone();
         let mut turn = std::pin::pin!(queue.wait(offer.what == URGENT));
@@ -210,7 +212,7 @@ impl SnapshotReceiver<'_> {
         // The sender is not silent if this side is not reading.
         self.quiet = if self.stuck.is_some() { 0 } else { self.quiet + 1 };
         if self.quiet > QUIET_TICKS_MAX {
-            return Err("the sender fell silent".into());
+            return Err("the sender stopped responding".into());
         }
         if self.link.unsent() == 0 {
             self.link.put(&Frame::new(Kind::KeepAlive, 0, Bytes::new()));

@@ -56,7 +56,7 @@ async fn garbage_is_rejected_with_a_reason() {
         let (mut far, near) = duplex(1 << 16);
         let (served, told) = tokio::join!(node.network.serve(near, anywhere()), say(&mut far, noise));
         assert!(served.is_err());
-        assert!(told.contains("it is no node") || told.contains(OTHER_FORMAT), "{noise:?}: {told}");
+        assert!(told.contains("it is not a node") || told.contains(OTHER_FORMAT), "{noise:?}: {told}");
     }
     assert_eq!(node.network.counters().refused.values().sum::<u64>(), 3);
 }

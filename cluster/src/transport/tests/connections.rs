@@ -158,7 +158,7 @@ async fn a_silent_peer_is_redialled_and_its_calls_fail() {
     });
     one.network.set_peers(vec![NodeId(1), NodeId(2)]);
     let answer = one.network.call(NodeId(2), ECHO, Bytes::new(), soon()).await;
-    assert_eq!(answer, Err(crate::transport::CallError::Lost("it fell silent".into())));
+    assert_eq!(answer, Err(crate::transport::CallError::Lost("the peer stopped responding".into())));
     until("dialled anew", || one.network.counters().opened >= 2).await;
     assert!(one.network.counters().silent >= 1);
     half_open.abort();

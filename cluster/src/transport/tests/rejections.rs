@@ -65,10 +65,10 @@ async fn an_older_incarnation_and_a_duplicate_node_are_rejected() {
     assert_eq!(one.call(now.id, ECHO, "5").await.unwrap(), "5");
     let older = other(&testbed, me(2, 4)).await;
     let told = why(older.call(one.id, ECHO, "").await);
-    assert!(told.contains("n2 was started again since") && told.contains("copied data folder"), "{told}");
+    assert!(told.contains("n2 reports") && told.contains("was already seen: was its data directory copied"), "{told}");
     let twin = other(&testbed, me(2, 5)).await;
     let told = why(twin.call(one.id, ECHO, "").await);
-    assert!(told.contains("two processes go by n2"), "{told}");
+    assert!(told.contains("two processes identify as n2"), "{told}");
     assert_eq!(now.call(one.id, ECHO, "still").await.unwrap(), "still", "whom it was first stays connected");
 }
 
@@ -88,7 +88,7 @@ async fn a_joining_node_may_make_only_one_shot_calls() {
     assert_eq!(ask(me(2, 1), ECHO, "a member").await.unwrap(), "a member");
     let told = why(ask(Me { cluster: Some(ClusterId([1; 16])), ..me(2, 1) }, ECHO, "").await);
     assert!(told.contains("it belongs to cluster"), "{told}");
-    assert!(why(ask(me(1, 1), ECHO, "").await).contains("another process that goes by n1"));
+    assert!(why(ask(me(1, 1), ECHO, "").await).contains("another process with this node's id n1"));
 
     let joining = other(&testbed, nobody).await;
     assert!(why(joining.call(one.id, ECHO, "").await).contains("may only ask to join"));
@@ -117,7 +117,7 @@ async fn concurrent_one_shot_calls_are_limited() {
     let held = tokio::spawn(async move { ask_over(&dial, &asks, joiner(), GATE, "held".into(), soon()).await });
     assert_eq!(one.event().await, Event::Called(NodeId(0), GATE));
     let told = why(ask_over(&plain(), &address, joiner(), ECHO, Bytes::new(), soon()).await);
-    assert!(told.contains("too many are asking"), "{told}");
+    assert!(told.contains("too many requests at once"), "{told}");
     one.told.gate.add_permits(1);
     assert_eq!(held.await.unwrap().unwrap(), "held");
 }

@@ -27,7 +27,7 @@ fn read(endpoint: &Endpoint, request: Value) -> Vec<u8> {
 fn check_command(endpoint: &Endpoint, example: &DescribedExample) {
     let Ok(Cli { command: Command::Call(call), .. }) = Cli::try_parse_from(fields::shielded(words(&example.cli)))
     else {
-        panic!("{} is no call", example.cli);
+        panic!("{} is not a call", example.cli);
     };
     assert_eq!((call.service.as_str(), call.endpoint.as_str()), (endpoint.service, endpoint.public_name()));
     let given =

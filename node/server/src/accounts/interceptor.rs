@@ -104,7 +104,7 @@ async fn to_registry(
     let answer = inside.call(Call { account: SYSTEM.into(), request_id, body, ..call }).await?;
     if name == "Delete" {
         let erased = storage::erase(inside, &account, deadline).await.map_err(|error| {
-            let detail = format!("the account is closed, but not all of it is erased ({}): ask again", error.detail);
+            let detail = format!("the account is closed, but not all of it is erased ({}): try again", error.detail);
             Error { detail, outcome: Outcome::Unknown, ..error }
         })?;
         return Ok(Answer::Reply(wire::endpoint::encode(&erased)?.into()));

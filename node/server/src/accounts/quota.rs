@@ -127,7 +127,7 @@ impl Share {
         let budget = lock(&quotas.budgets).entry(name).or_default().clone();
         let before = budget.in_flight.fetch_add(1, Ordering::Relaxed);
         self.budgets.push(budget);
-        if before < most { Ok(()) } else { Err(too_many(format!("the account may have {most} calls under way"), 100)) }
+        if before < most { Ok(()) } else { Err(too_many(format!("the account may have {most} calls in flight"), 100)) }
     }
 
     /// Frees the slot in the window, which a stream no longer needs once it has started.

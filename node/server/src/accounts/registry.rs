@@ -61,7 +61,7 @@ fn find(rows: &impl Read) -> Result<Option<Account>> {
 }
 
 fn absent(rows: &impl Read) -> Error {
-    NOT_FOUND.because(format!("account: there is none named {:?}", rows.key()))
+    NOT_FOUND.because(format!("account: there is no account named {:?}", rows.key()))
 }
 
 pub(super) fn live(rows: &impl Read) -> Result<Account> {
@@ -71,11 +71,13 @@ pub(super) fn live(rows: &impl Read) -> Result<Account> {
 fn create(tx: &mut Tx, req: CreateRequest) -> Result<Account> {
     let action = Action::of(tx, &req, &req.by)?;
     if !secret::is_name(&req.account) {
-        return Err(BAD_NAME.because("account: up to 32 small letters, digits and hyphens, the first no hyphen"));
+        return Err(
+            BAD_NAME.because("account: up to 32 lower-case letters, digits and hyphens, not starting with a hyphen")
+        );
     }
     if let Some(there) = find(tx)? {
         // Or its successor would own the links that it has handed out.
-        let why = if there.deleted { "was deleted, and a name is not given twice" } else { "exists" };
+        let why = if there.deleted { "was deleted, and its name cannot be used again" } else { "exists" };
         return Err(EXISTS.because(format!("account: {} {why}", req.account)));
     }
     let mut account =

@@ -140,7 +140,7 @@ impl Tenant {
 /// The registry cannot be read just now.
 pub fn unverified() -> Error {
     reasons::NO_QUORUM
-        .refuse("this node cannot check the account just now: ask again, or another node")
+        .refuse("this node cannot check the account just now: try again, or use another node")
         .retry_after_ms(200)
         .at("v1")
 }

@@ -55,7 +55,7 @@ pub(super) async fn force_remove(member: &Member, request: ForceRemoveRequest) -
     }
     if let Some(unknown) = named.iter().find(|node| meta.node(**node).is_none() && !meta.removed.contains(node)) {
         let known = cluster::eviction::names(meta.nodes.iter().map(|row| &row.node), ", ");
-        return Err(REFUSED.refuse(format!("{unknown} is no node of this cluster; its nodes are {known}")));
+        return Err(REFUSED.refuse(format!("{unknown} is not a node of this cluster; its nodes are {known}")));
     }
     // Nodes of format 3 hold no leases, so nothing would stop them if they returned.
     if meta.active < Format::V4 {

@@ -135,7 +135,7 @@ async fn look(member: &Member, call: &Call) -> Result<Overview, Error> {
                 tokio::time::sleep(LOOK_AGAIN).await
             }
             Ok(MetaResponse::NotYet(why)) | Err(why) => return Err(nobody(&why)),
-            Ok(other) => return Err(nobody(&format!("its answer makes no sense here: {other:?}"))),
+            Ok(other) => return Err(nobody(&format!("its answer was unexpected: {other:?}"))),
         }
     }
 }
@@ -151,23 +151,21 @@ async fn look_or_survey(member: &Member, call: &Call) -> Result<Overview, Error>
 
 async fn set(member: &Member, node: u64, duty: Option<DesiredState>, force: bool) -> Result<Bytes, Error> {
     if node == 0 {
-        return Err(REFUSED.refuse("node: which one? A node's number, such as 3"));
+        return Err(REFUSED.refuse("node: a node's number is required, such as 3"));
     }
     let node = NodeId(node);
     match member.ask_leader(&MetaRequest::Duty { node, duty, force }).await {
         Ok(MetaResponse::Meta(Some(meta))) => encode(&held(&meta, node)),
         Ok(MetaResponse::Refused(why)) => Err(REFUSED.refuse(why)),
         Ok(MetaResponse::NotYet(why)) => Err(nobody(&why).with_outcome(Outcome::Unknown)),
-        Ok(other) => Err(nobody(&format!("its answer makes no sense here: {other:?}"))),
+        Ok(other) => Err(nobody(&format!("its answer was unexpected: {other:?}"))),
         // Asked again it is the same: what is wanted of a node may be said twice.
         Err(why) => Err(nobody(&why).with_outcome(Outcome::Unknown)),
     }
 }
 
 fn nobody(why: &str) -> Error {
-    NO_ANSWER.refuse(format!(
-        "whoever leads the registry cannot be asked just now: {why}. If this lasts, run commons doctor"
-    ))
+    NO_ANSWER.refuse(format!("the meta leader cannot be reached just now: {why}. If this lasts, run commons doctor"))
 }
 
 fn held(meta: &Meta, node: NodeId) -> DutyResponse {

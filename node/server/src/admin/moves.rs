@@ -73,7 +73,7 @@ fn waits_for(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) 
     }
     let full = heard(seen, placed.node).is_some_and(|h| h.report.yields.contains(&cluster::runtime::Exclusion::Full));
     if placed.stage == ReplicaStage::Active && full {
-        return format!("room on the disk of {}", placed.node);
+        return format!("free space on the disk of {}", placed.node);
     }
     if placed.stage == ReplicaStage::Leaving {
         return waits_to_leave(seen, leader, placed);

@@ -12,7 +12,7 @@ pub fn plan(meta: &Meta, asked: &PlanRequest) -> Result<PlanResponse, String> {
     let mut after = meta.clone();
     for node in asked.without.iter().copied().map(NodeId) {
         if after.node(node).is_none() {
-            return Err(format!("without: {node} is no node of this cluster"));
+            return Err(format!("without: {node} is not a node of this cluster"));
         }
         after.duties.insert(node, DesiredState::Drain);
     }

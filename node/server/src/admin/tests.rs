@@ -137,7 +137,9 @@ fn a_drain_shows_what_comes_what_goes_and_what_is_in_the_way() {
     let wanted = plan::plan(&seen.meta, &PlanRequest { without: vec![2], add: 0 }).unwrap();
     let leaves = seen.meta.topology.placed.iter().filter(|placed| placed.node == NodeId(2)).count();
     assert_eq!(wanted.moves.iter().filter(|planned| planned.from.contains(&2)).count(), leaves);
-    assert!(plan::plan(&seen.meta, &PlanRequest { without: vec![9], add: 0 }).unwrap_err().contains("n9 is no node"));
+    assert!(
+        plan::plan(&seen.meta, &PlanRequest { without: vec![9], add: 0 }).unwrap_err().contains("n9 is not a node")
+    );
     cluster::meta::desired_state::set(&mut seen.meta, NodeId(2), Some(DesiredState::Drain), false).unwrap();
     controller::plan(&mut seen.meta).unwrap();
     assert_eq!(

@@ -121,7 +121,7 @@ pub enum AssemblyError {
     Actors(#[from] actors::router::StartError),
     #[error("the network between nodes: {0}")]
     Network(std::io::Error),
-    #[error("watching how much room the disk has: {0}")]
+    #[error("monitoring the disk's free space: {0}")]
     Room(std::io::Error),
     #[error("keeping what is known of the cluster: {0}")]
     Kept(std::io::Error),

@@ -153,7 +153,7 @@ impl Peers for PeerClient {
         let nodes: Vec<_> = room.full_nodes().iter().map(|node| node.to_string()).collect();
         let (me, free) = (self.me, room.free_bytes());
         let detail = format!(
-            "the disk of {} is full ({me} has {free} bytes free): delete something, give it a larger disk, or add a node; reads and deletes go on",
+            "the disk of {} is full ({me} has {free} bytes free): delete something, give it a larger disk, or add a node; reads and deletes still work",
             if nodes.is_empty() { me.to_string() } else { nodes.join(" and ") }
         );
         Some(reasons::DISK_FULL.refuse(detail).retry_after_ms(5000))

@@ -96,7 +96,7 @@ impl<'a> Joiner<'a> {
                 Ok(MetaResponse::Elsewhere(None)) => {
                     waits.push(format!("{address}: its cluster has no leader just now"))
                 }
-                Ok(other) => waits.push(format!("{address}: an answer that makes no sense here: {other:?}")),
+                Ok(other) => waits.push(format!("{address}: unexpected answer: {other:?}")),
                 Err(why) => waits.push(format!("{address}: {why}")),
             }
         }

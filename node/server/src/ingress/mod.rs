@@ -216,7 +216,7 @@ pub fn too_late(resolved: &ResolvedEndpoint) -> Error {
     let harmless = matches!(resolved.endpoint.kind, Kind::Query | Kind::Gather | Kind::Local);
     let outcome = if harmless { Outcome::NotRun } else { Outcome::Unknown };
     let error =
-        reasons::DEADLINE.refuse("the call's time is over; ask again under the same request id to learn its outcome");
+        reasons::DEADLINE.refuse("the call's deadline has passed; retry with the same request id to learn its outcome");
     error.with_outcome(outcome).at(&resolved.id)
 }
 
@@ -226,6 +226,6 @@ pub fn check_request_id(id: &str) -> Result<(), Error> {
     if visible && (1..=REQUEST_ID_BYTES_MAX).contains(&id.len()) {
         return Ok(());
     }
-    let rule = format!("a request id is 1 to {REQUEST_ID_BYTES_MAX} visible ASCII letters without spaces");
+    let rule = format!("a request id is 1 to {REQUEST_ID_BYTES_MAX} visible ASCII characters without spaces");
     Err(reasons::BAD_REQUEST_ID.refuse(rule))
 }

@@ -114,6 +114,6 @@ fn shown(answer: &MetaResponse) -> String {
         MetaResponse::Elsewhere(Some((node, listen))) => format!("{node} at {listen} may lead meta"),
         MetaResponse::Elsewhere(None) => "no leader of meta just now".into(),
         MetaResponse::NotYet(why) | MetaResponse::Refused(why) => why.clone(),
-        other => format!("an answer that makes no sense here: {other:?}"),
+        other => format!("unexpected answer: {other:?}"),
     }
 }

@@ -25,7 +25,7 @@ pub fn repair(data: &Path) -> Result<String, StartError> {
         let _ = writeln!(report, "  {damage}");
     }
     for (replica, start) in &repaired.emptied {
-        let _ = writeln!(report, "  {replica}: every entry behind {}", start.index);
+        let _ = writeln!(report, "  {replica}: every entry after {}", start.index);
     }
     report.push_str("start the node again with: commons start --data ");
     let _ = writeln!(report, "{}", data.display());

@@ -24,8 +24,7 @@ impl Observer {
         let (mut spans, unreachable) = self.ask::<SpanInfo>(self.nodes(), &Question::Trace(number.to_be_bytes())).await;
         if spans.is_empty() {
             let who = if unreachable.is_empty() { "no node" } else { "some nodes do not answer, and no other" };
-            let detail =
-                format!("{who} has trace {id}: its call is still under way, was not traced, or is too long ago");
+            let detail = format!("{who} has trace {id}: its call is still in flight, was not traced, or is too old");
             return Err(NO_SUCH_TRACE.refuse(detail));
         }
         spans.sort_by_key(|span| span.start);

@@ -79,7 +79,7 @@ impl AccountData {
     /// Exports a row of the account or of [`AccountData::shared`]. Returns `None` if it belongs to another account, has
     /// expired at `now_ns`, or holds an imported key.
     pub fn export(&self, key: &[u8], stored: bytes::Bytes, now_ns: i64) -> Result<Option<Portable>> {
-        let at = keys::parse(key).ok_or_else(|| broken_row("of an export", "its key makes no sense"))?;
+        let at = keys::parse(key).ok_or_else(|| broken_row("of an export", "its key is malformed"))?;
         let (mut value, typed) = (Value::decode(&at.table, stored)?, self.service.type_of(&at.table));
         if at.table == KEY || (at.table != TIMERS && value.is_due(now_ns)) {
             return Ok(None);

@@ -21,7 +21,8 @@ fn counts(name: &str) -> Result<()> {
 #[test]
 fn each_error_in_order() {
     let (bad_count, bad_prefix) = ("count must be 1-1000", "prefix must be 1-32 letters, digits or _");
-    let (bad_length, bad_alphabet) = ("length must be 2-256", "alphabet must be 2-94 different printable ASCII signs");
+    let (bad_length, bad_alphabet) =
+        ("length must be 2-256", "alphabet must be 2-94 different printable ASCII characters");
     let all_wrong = |r: &mut GenerateRequest| {
         r.prefix = "a b".into();
         r.alphabet = "a".into();
@@ -81,7 +82,7 @@ fn each_error_in_order() {
         (parses("x", "guid"), "id.parse", UNSUPPORTED_TYPE, "unsupported id type"),
         (parses("x", ""), "id.parse", NOT_AN_ID, "not a valid id of a type that shows"),
         (parses("x", "ulid"), "id.parse", NOT_AN_ID, "not a valid ulid id"),
-        (parses("7ZZZZZZZZZ0000000000000000", ""), "id.parse", NOT_AN_ID, "its time lies before 1677 or behind 2262"),
+        (parses("7ZZZZZZZZZ0000000000000000", ""), "id.parse", NOT_AN_ID, "its time is before 1677 or after 2262"),
         (counts(""), "id.sequence", MISSING_NAME, "missing name"),
         (counts(&"n".repeat(257)), "id.sequence", BAD_FIELD, "name: must be 1 to 256 bytes, it has 257"),
     ];

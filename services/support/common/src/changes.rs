@@ -164,7 +164,8 @@ fn news(view: &View, id: &str, after: Option<u64>) -> Result<News> {
         return Err(bad_position());
     }
     if after < head && view.due_at(&CHANGES, &(after + 1))?.is_none() {
-        return Err(POSITION_EXPIRED.because("after: changes behind it are gone, they are kept for 10 minutes"));
+        return Err(POSITION_EXPIRED
+            .because("after: the changes after this position have expired; changes are kept for 10 minutes"));
     }
     let mut changes = view.scan(&CHANGES).after(&after).within(REPLY_BYTES).take(REPLY_CHANGES)?;
     let read_to = changes.last().map_or(after, |(number, _)| *number);

@@ -40,7 +40,7 @@ pub fn next_version(what: &str, held: i64, wanted: i64) -> Result<i64> {
 
 /// Returns the error for an unknown name in `fields`.
 pub fn unknown_field(field: &str, known: &[&str]) -> Error {
-    UNKNOWN_FIELD.because(format!("fields: {field:?} is none of {}", known.join(", ")))
+    UNKNOWN_FIELD.because(format!("fields: {field:?} is not one of {}", known.join(", ")))
 }
 
 #[cfg(feature = "implementation")]

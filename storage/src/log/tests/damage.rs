@@ -407,7 +407,7 @@ fn a_damage_report_lists_the_entries_before_and_after_it() {
     let damage = error.damage().unwrap();
     assert_eq!(damage.place, PagePosition { segment: 1, page: 4 });
     let said = error.to_string();
-    for part in ["segment 1, page 4", "checksum", "r4 up to @3", "seen behind it: r4 up to @6, r5 up to @1"] {
+    for part in ["segment 1, page 4", "checksum", "r4 up to @3", "seen after it: r4 up to @6, r5 up to @1"] {
         assert!(said.contains(part), "{said}");
     }
 }

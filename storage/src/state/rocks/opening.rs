@@ -30,7 +30,7 @@ pub enum OpenError {
     Newer { folder: PathBuf, theirs: Version, ours: Version },
     #[error("{folder} has lost its state: {missing}")]
     Lost { folder: PathBuf, missing: String },
-    #[error("{folder} belongs to another program: {sign}. Point --data at a folder of its own; nothing was changed")]
+    #[error("{folder} belongs to another program: {sign}. Point --data at a separate directory; nothing was changed")]
     Foreign { folder: PathBuf, sign: String },
     #[error(transparent)]
     Engine(#[from] Error),

@@ -35,7 +35,7 @@ pub fn next(list: &List, life: u64, before: &Round, now: &Round) -> Next {
         match heard {
             Ok(Answer::Refused(why)) => return Next::Refused { by: address.clone(), why: why.clone() },
             Ok(Answer::Forming { at, .. }) if at != address => {
-                let why = format!("the node there goes by {at}, which is in the list too: name each node once");
+                let why = format!("the node there advertises {at}, which is in the list too: name each node once");
                 return Next::Refused { by: address.clone(), why };
             }
             _ => {}

@@ -21,7 +21,7 @@ pub enum ListError {
     )]
     Count { expect: u16, given: BTreeSet<String> },
     #[error(
-        "others reach this node at {own}, which is none of --join {}: all nodes are given the same list, and --advertise says which of it this one is",
+        "others reach this node at {own}, which is not in --join {}: give all nodes the same list, and use --advertise to name this node's address in it",
         shown(given)
     )]
     WithoutMe { own: String, given: BTreeSet<String> },
@@ -118,10 +118,10 @@ mod tests {
     fn a_list_that_is_none_names_what_is_wrong() {
         let said = |made: Result<List, ListError>| made.unwrap_err().to_string();
         assert!(said(list(3, &["a:1", "b:1", "A:1"], "a:1")).contains("given are 2: a:1, b:1"));
-        assert!(said(list(2, &["a:1", "b:1"], "c:1")).contains("at c:1, which is none of --join a:1, b:1"));
+        assert!(said(list(2, &["a:1", "b:1"], "c:1")).contains("at c:1, which is not in --join a:1, b:1"));
         assert!(said(list(3, &[], "a:1")).contains("given are 0: none"));
         assert!(said(list(0, &[], "a:1")).contains("--expect 0"));
-        assert!(said(list(1, &["b:1"], "a:1")).contains("none of --join b:1"));
+        assert!(said(list(1, &["b:1"], "a:1")).contains("not in --join b:1"));
         assert!(list(1, &[], "a:1").unwrap().is_first());
     }
 }

@@ -73,7 +73,7 @@ async fn collect(
     }
     let mut sent = 0;
     while let Some(frame) = body.frame().await {
-        let frame = frame.map_err(|error| reasons::BAD_BODY.refuse(format!("the body broke off: {error}")))?;
+        let frame = frame.map_err(|error| reasons::BAD_BODY.refuse(format!("the body was interrupted: {error}")))?;
         // Trailers are ignored.
         let Ok(piece) = frame.into_data() else { continue };
         sent += piece.len();

@@ -54,7 +54,7 @@ async fn compress_response(coding: Coding, response: Response, permits: Arc<Sema
     let (mut parts, body) = response.into_parts();
     let Ok(plain) = axum::body::to_bytes(body, usize::MAX).await else {
         return reply::error(
-            &reasons::PANICKED.refuse("the reply broke off").with_outcome(wire::Outcome::Ran).at("v1"),
+            &reasons::PANICKED.refuse("the reply was interrupted").with_outcome(wire::Outcome::Ran).at("v1"),
         );
     };
     let Some(packed) = compress_bytes(coding, plain.clone(), permits).await else {

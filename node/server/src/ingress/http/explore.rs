@@ -76,7 +76,7 @@ pub async fn small_body(body: Body) -> Result<Bytes, Error> {
     let collected = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect()).await;
     let late = |_| TOO_SLOW.refuse(format!("the body did not arrive within {} s", BODY_TIMEOUT.as_secs()));
     let large =
-        |_| reasons::TOO_LARGE.refuse(format!("the catalogue is asked in at most {} KiB", BODY_BYTES_MAX >> 10));
+        |_| reasons::TOO_LARGE.refuse(format!("a catalogue request may have at most {} KiB", BODY_BYTES_MAX >> 10));
     Ok(collected.map_err(late)?.map_err(large)?.to_bytes())
 }
 

@@ -114,7 +114,7 @@ fn open(parts: &mut Parts) -> Result<(Response, OnUpgrade), &'static str> {
         let headers = response.headers_mut();
         headers.insert(header::CONNECTION, HeaderValue::from_static("upgrade"));
         headers.insert(header::UPGRADE, HeaderValue::from_static("websocket"));
-        headers.insert(header::SEC_WEBSOCKET_ACCEPT, accept.map_err(|_| "Sec-WebSocket-Key: is no key")?);
+        headers.insert(header::SEC_WEBSOCKET_ACCEPT, accept.map_err(|_| "Sec-WebSocket-Key: is not a valid key")?);
     }
     let upgrade = parts.extensions.remove::<OnUpgrade>().ok_or("this connection cannot become a WebSocket")?;
     Ok((response, upgrade))

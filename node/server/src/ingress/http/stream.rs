@@ -86,7 +86,7 @@ impl Pump {
                 biased;
                 () = self.chunks.closed() => return,
                 () = stopped(&mut self.guard) => {
-                    Some(Err(reasons::STOPPING.refuse("the node is stopping: go on at another")))
+                    Some(Err(reasons::STOPPING.refuse("the node is stopping: continue on another node")))
                 }
                 item = self.items.recv() => item,
                 () = sleep_until(heartbeat) => {

@@ -50,7 +50,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for TimeoutStream<S> {
             return read;
         }
         ready!(self.timer.as_mut().poll(cx));
-        Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the peer says nothing")))
+        Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the peer sent nothing in time")))
     }
 }
 

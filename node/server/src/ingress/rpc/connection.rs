@@ -200,7 +200,7 @@ impl Connection {
     fn call(&mut self, frame: Frame) -> Result<(), String> {
         let call: Call = codec::decode(&frame.payload).map_err(|why| format!("a call does not decode: {why}"))?;
         if self.table.has(frame.stream) {
-            return Err(format!("call {} is under way already", frame.stream));
+            return Err(format!("call {} is already in flight", frame.stream));
         }
         if let Some(answer) = system::answer(&self.ingress, &self.caller, &call.service, &call.endpoint) {
             match answer {
@@ -243,11 +243,11 @@ impl Connection {
             return Err(named(too_large(max)));
         }
         if self.table.len() >= self.limits.calls {
-            return Err(named(limiter::full(format!("{} calls are under way on this connection", self.limits.calls))));
+            return Err(named(limiter::full(format!("{} calls are in flight on this connection", self.limits.calls))));
         }
         if self.table.bytes() + sent > self.limits.bytes {
             let mib = self.limits.bytes >> 20;
-            return Err(named(limiter::full(format!("{mib} MiB of requests are under way on this connection"))));
+            return Err(named(limiter::full(format!("{mib} MiB of requests are in flight on this connection"))));
         }
         let (resolved, body) = match call.body {
             Body::Binary { schema, bytes } if schema == resolved.schema => (resolved.clone(), bytes.0.into()),
@@ -368,14 +368,14 @@ impl Connection {
     /// Asks the client to send new calls to other nodes. The calls that it has already sent are still answered.
     fn begin_to_leave(&mut self) {
         self.leaving = true;
-        self.fail(0, reasons::STOPPING.refuse("the node is stopping: go on at another").at("v1"));
+        self.fail(0, reasons::STOPPING.refuse("the node is stopping: continue on another node").at("v1"));
     }
 
     fn begin_to_stop(&mut self) {
         self.stopping = Some(Instant::now());
         for stream in self.table.streams() {
             self.table.remove(stream);
-            self.fail(stream, reasons::STOPPING.refuse("the node is stopping: go on at another").at("v1"));
+            self.fail(stream, reasons::STOPPING.refuse("the node is stopping: continue on another node").at("v1"));
         }
     }
 

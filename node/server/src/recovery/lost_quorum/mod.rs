@@ -45,7 +45,7 @@ pub enum RecoverError {
     /// The folder, or what is in it, cannot be used.
     #[error("{0}")]
     Start(Box<StartError>),
-    #[error("{} is no node's data folder: there is nothing to recover", .0.display())]
+    #[error("{} is not a node's data directory: there is nothing to recover", .0.display())]
     NoNode(PathBuf),
     #[error("{} is a cluster of one: there is nothing to recover. Start it with commons start --data", .0.display())]
     Alone(PathBuf),
@@ -58,15 +58,15 @@ pub enum RecoverError {
     )]
     Enough(PathBuf),
     #[error(
-        "{} holds no rows of any group: nothing can be recovered from it. Try another node's folder", .0.display()
+        "{} holds no rows of any group: nothing can be recovered from it. Try another node's data directory", .0.display()
     )]
     Nothing(PathBuf),
     #[error(
-        "what was in {} was damaged and is set aside there: nothing can be recovered from it. Try another node's folder", .0.display()
+        "what was in {} was damaged and is set aside there: nothing can be recovered from it. Try another node's data directory", .0.display()
     )]
     SetAside(PathBuf),
     #[error(
-        "the new state takes about {needs} bytes beside the old one, and the disk of {} has {free} free: make room, then try again", data.display()
+        "the new state takes about {needs} bytes beside the old one, and the disk of {} has {free} free: free some space, then try again", data.display()
     )]
     NoRoom { data: PathBuf, needs: u64, free: u64 },
     #[error("copying what is here: {0}")]
@@ -220,8 +220,7 @@ impl Plan {
 
     fn has_room(&self) -> Result<(), RecoverError> {
         let needs = self.engine.stats().live_bytes.saturating_add(ROOM_BYTES);
-        let free =
-            disk::free(&self.data).map_err(|error| RecoverError::File("looking how much room there is", error))?;
+        let free = disk::free(&self.data).map_err(|error| RecoverError::File("checking the free disk space", error))?;
         if free < needs { Err(RecoverError::NoRoom { data: self.data.clone(), needs, free }) } else { Ok(()) }
     }
 

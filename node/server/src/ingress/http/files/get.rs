@@ -43,7 +43,7 @@ async fn answer(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> R
     let etag = tag(about.version);
     let conditions = Conditions::of(&parts.headers);
     if !conditions.if_match_holds(about.version) {
-        return Err(Error { code: 412, ..CHANGED.refuse("the file has another ETag by now").at("file.download") });
+        return Err(Error { code: 412, ..CHANGED.refuse("the file's ETag has changed").at("file.download") });
     }
     let size = about.size.unsigned_abs();
     let mut response = if !conditions.if_none_match_holds(about.version) {

@@ -106,7 +106,9 @@ async fn take(
         0 => upload.take(&mut pieces).await?,
         // This is a retry after a lost response. The same content is not stored again.
         _ if at == 0 && pieces.digest().await? == resolved.digest => resolved,
-        _ if at == 0 => return Err(reasons::ID_REUSED.refuse("another file came under this key").at("file.upload")),
+        _ if at == 0 => {
+            return Err(reasons::ID_REUSED.refuse("this key was already used for another file").at("file.upload"));
+        }
         _ => return Err(WRONG_PLACE.refuse("the upload has ended").at("file.upload")),
     };
     let shown = upload.ingress.catalogue.find(UploadRequest::SERVICE, UploadRequest::ENDPOINT)?;
@@ -165,11 +167,11 @@ impl Pieces<'_> {
     async fn receive(&mut self) -> Result<(), Error> {
         let frame = tokio::time::timeout(IDLE_TIMEOUT, self.body.frame()).await;
         let frame = frame.map_err(|_| {
-            let detail = format!("nothing came for {} s: go on with it", IDLE_TIMEOUT.as_secs());
+            let detail = format!("no data arrived for {} s: resume the upload", IDLE_TIMEOUT.as_secs());
             TOO_SLOW.refuse(detail).at("file.upload")
         })?;
         let Some(frame) = frame else { return self.end() };
-        let frame = frame.map_err(|error| bad(&format!("the body broke off: {error}")))?;
+        let frame = frame.map_err(|error| bad(&format!("the body was interrupted: {error}")))?;
         // Trailers are ignored.
         if let Ok(data) = frame.into_data() {
             self.arrived += data.len() as i64;
@@ -212,7 +214,7 @@ impl Pieces<'_> {
 fn check(parts: &Parts) -> Result<(), Error> {
     if parts.headers.contains_key(header::CONTENT_RANGE) {
         return Err(bad(
-            "Content-Range: a PUT is of the whole file; to go on with one that broke off, say Upload-Offset",
+            "Content-Range: a PUT sends the whole file; to resume an interrupted upload, use Upload-Offset",
         ));
     }
     match parts.headers.get(UPLOAD_COMPLETE) {

@@ -32,7 +32,7 @@ pub async fn get(mut route_call: RouteCall, parts: &Parts, held: &Arc<Semaphore>
     }
     let etag = format!("\"{}\"", served.etag);
     if header_text(parts, header::IF_MATCH).is_some_and(|tags| !has_matching_tag(tags, &etag)) {
-        return Err(CHANGED.refuse("If-Match: the content has another ETag by now"));
+        return Err(CHANGED.refuse("If-Match: the content's ETag has changed"));
     }
     let mut response = described(&route_call, &served, &etag)?;
     if header_text(parts, header::IF_NONE_MATCH).is_some_and(|tags| has_matching_tag(&tags.replace("W/", ""), &etag)) {
@@ -105,7 +105,7 @@ fn body(route_call: RouteCall, first: Served, span: Range<u64>, held: &Arc<Semap
         return Ok(leading_bytes(&first, &span).to_vec().into());
     }
     let permit = held.clone().try_acquire_many_owned(first.content.0.len().div_ceil(PIECE_BYTES).max(1) as u32);
-    let permit = permit.map_err(|_| limiter::full("too many downloads are under way on this node".into()))?;
+    let permit = permit.map_err(|_| limiter::full("too many downloads are in progress on this node".into()))?;
     let (out, carried) = mpsc::channel(1);
     tokio::spawn(async move {
         // The length was declared, so a client notices a body that ends early.

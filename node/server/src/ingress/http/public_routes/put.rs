@@ -41,7 +41,7 @@ pub async fn put(mut route_call: RouteCall, parts: &Parts, body: &mut Body) -> R
 /// Returns whether this request completes the upload.
 fn completes(parts: &Parts, length: Option<i64>) -> Result<bool, Error> {
     if parts.headers.contains_key(header::CONTENT_RANGE) {
-        return Err(BAD_BODY.refuse("Content-Range: to send a part, say Upload-Offset"));
+        return Err(BAD_BODY.refuse("Content-Range: to send a part, use Upload-Offset"));
     }
     // Over HTTP/2, a cancelled request looks like a complete one unless its length is known.
     if parts.version == Version::HTTP_2 && length.is_none() {
