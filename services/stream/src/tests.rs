@@ -107,7 +107,7 @@ const PAGE: &str = r#"<html><head><META property="og:title" content="A &amp; B">
     <meta property="og:image" content="https://a.example/i.png"><meta property="og:site_name" content=" "></head>"#;
 
 #[test]
-fn a_link_is_looked_at_once_an_hour_and_described_behind_its_message() {
+fn a_preview_is_added_to_its_message_and_cached_for_an_hour() {
     let stream = channels();
     stream.answer_fetches(|fetch| {
         Ok(Fetched { status: 200, body: PAGE.into(), url: fetch.url.clone(), ..Default::default() })
@@ -118,9 +118,11 @@ fn a_link_is_looked_at_once_an_hour_and_described_behind_its_message() {
     assert_eq!((metadata["title"].as_str(), metadata["type"].as_str()), ("A & B", "summary"));
     assert!(metadata.contains_key("created") && !metadata.contains_key("site"));
     assert_eq!((read(&stream, "b", 0)[0].metadata.clone(), stream.fetches().len()), (metadata, 1));
-    stream.advance(HOUR);
-    send(&stream, "b", "https://a.example/1").unwrap();
-    assert_eq!(stream.fetches().len(), 2);
+    for (seconds, fetches) in [(3599, 1), (1, 2)] {
+        stream.advance(std::time::Duration::from_secs(seconds));
+        send(&stream, "b", "https://a.example/1").unwrap();
+        assert_eq!(stream.fetches().len(), fetches);
+    }
 }
 
 #[test]

@@ -144,6 +144,13 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "a_link_gives_the_bytes_that_were_signed_or_none",
     ),
     (
+        "stream",
+        "The cached preview of a link",
+        "1 hour",
+        "services/stream",
+        "a_preview_is_added_to_its_message_and_cached_for_an_hour",
+    ),
+    (
         "thumbnail",
         "The reuse of a screenshot",
         "10 minutes",

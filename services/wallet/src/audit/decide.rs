@@ -127,7 +127,8 @@ impl Transfer {
         let is_recent = half.created.plus(UNCERTAIN_WITHIN) >= context.newest;
         let remedy = match deleted {
             _ if half.in_flight && is_credited => Remedy::Finish,
-            Deleted::No if half.in_flight => Remedy::Refund,
+            Deleted::No if half.in_flight && may_move_money => Remedy::Refund,
+            Deleted::No if half.in_flight => Remedy::Report,
             _ if half.in_flight => Remedy::ReportUncertain,
             _ if is_debited == is_credited || is_reported || !context.is_affected(half) => return None,
             Deleted::No if !may_move_money => Remedy::Report,

@@ -195,7 +195,7 @@ fn no_money_moves_for_a_group_that_lost_all_rows() {
 }
 
 #[test]
-fn transfers_of_format_4_are_ended_but_finished_ones_are_only_reported() {
+fn transfers_of_format_4_are_ended_and_reported_but_move_no_money() {
     let audit = |lose: &dyn Fn(&Sandbox), expected, repaired, words| {
         let on = two();
         on.set_format(Format::V4);
@@ -206,7 +206,7 @@ fn transfers_of_format_4_are_ended_but_finished_ones_are_only_reported() {
         assert_audit(&on, expected, repaired, words);
     };
     audit(&|on| drop(interrupted(on, "b", 4, 1)), (6, 5), true, "had arrived");
-    audit(&|on| drop(interrupted(on, "b", 4, 0)), (10, 1), true, "was refunded");
+    audit(&|on| drop(interrupted(on, "b", 4, 0)), (6, 1), false, "hold 4 too little");
     audit(&|on| lose_credit(on, "b"), (6, 1), false, "hold 4 too little");
     let deleted_without_a_record = |on: &Sandbox| {
         interrupted(on, "b", 4, 1);
