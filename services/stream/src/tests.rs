@@ -119,7 +119,7 @@ fn a_preview_is_added_to_its_message_and_cached_for_an_hour() {
     assert!(metadata.contains_key("created") && !metadata.contains_key("site"));
     assert_eq!((read(&stream, "b", 0)[0].metadata.clone(), stream.fetches().len()), (metadata, 1));
     for (seconds, fetches) in [(3599, 1), (1, 2)] {
-        stream.advance(std::time::Duration::from_secs(seconds));
+        stream.advance(Duration::from_secs(seconds));
         send(&stream, "b", "https://a.example/1").unwrap();
         assert_eq!(stream.fetches().len(), fetches);
     }

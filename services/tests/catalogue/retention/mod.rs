@@ -8,7 +8,7 @@ mod elsewhere;
 mod stored;
 
 use sdk::Sandbox;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -113,11 +113,13 @@ fn the_table_has_the_times_that_the_api_and_the_pages_of_services_state() {
     let (table, mut missing) = (table(), vec![]);
     let api: Value = serde_json::from_str(&read("services/openapi.json")).unwrap();
     for service in services::all().iter().map(sdk::Service::name) {
-        let mut text = std::fs::read_to_string(root().join(format!("docs/services/{service}.md"))).unwrap_or_default();
+        // The generated part of a page repeats the API. Examples are left out, because their callers choose the times.
+        let mut text = read(&format!("docs/services/{service}.md")).split("<!-- `").next().unwrap().to_string();
         let parts = [&api["paths"], &api["components"]["schemas"]].map(|part| part.as_object().unwrap());
         for (name, part) in parts.into_iter().flatten() {
             if name.trim_start_matches("/v1/").split(['/', '.']).next() == Some(service) {
-                text += &part.to_string().replace("\\n", " ");
+                let described = part.get("post").map(|post| json!([post["summary"], post["description"]]));
+                text += &described.as_ref().unwrap_or(part).to_string().replace("\\n", " ");
             }
         }
         let rows = table.iter().filter(|((of, _), _)| of == service || of == "every service");
