@@ -221,7 +221,10 @@ impl Client {
         let entry = service.user_entry(public.public_name()).ok_or_else(|| sdk::end_user::closed(&public))?;
         entry.admit(user)?;
         let id = CallId::end_user(user, &body, &RequestId::Caller(id.into())).map_or(RequestId::None, RequestId::from);
-        self.retry::<R>(entry.internal.clone(), (entry.wrap)(user.clone(), &body)?.into(), || id.clone()).await
+        // The router refuses an endpoint that is marked as internal.
+        let mut endpoint = entry.internal.clone();
+        endpoint.internal = false;
+        self.retry::<R>(endpoint, (entry.wrap)(user.clone(), &body)?.into(), || id.clone()).await
     }
 
     async fn retry<R: Request>(

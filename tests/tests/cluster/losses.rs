@@ -1,5 +1,6 @@
 //! What an operator sees when a forced removal or a recovery loses one half of some transfers.
 
+use crate::recover::is_spread;
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use std::time::Duration;
@@ -18,9 +19,9 @@ fn operate(node: &Node, line: &str) -> Result<Ran> {
 /// Each group has one replica, so either node alone has lost the other's wallets, whatever the timing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lost_halves_are_reported_until_they_are_acknowledged() -> Result<()> {
-    let size = Size { nodes: 2, groups: 4 };
+    let size = Size { nodes: 2, groups: 6 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication").arg("1"))).await?;
-    cluster.at_rest(SOON).await?;
+    wait::until("each node to have its groups", SOON, || is_spread(&cluster)).await?;
     let (http, name) = (cluster.http(0), |n: usize| format!("w{}", n % WALLETS));
     for n in 0..WALLETS {
         let wallet = json!({"id": name(n), "overdraft_limit": 100});

@@ -156,26 +156,27 @@ async fn grows(cluster: &mut Cluster, answers: &[(Value, Value)]) -> Result<()> 
     cluster.check_no_panic()
 }
 
+/// Succeeds when each of two nodes has the only replica of half of the groups, and has deleted the replicas that left it.
+pub async fn is_spread(cluster: &Cluster) -> Result<Option<()>> {
+    for number in 0..2 {
+        let status = cluster.status(number).await?;
+        let groups = status["groups"].as_array().context("groups")?;
+        let placed = |group: &&Value| group["nodes"] == json!([number + 1]);
+        let has_half = groups.iter().filter(placed).count() >= usize::from(cluster.size.groups / 2);
+        let right = groups.iter().all(|group| placed(&group) != group["voters"].is_null());
+        if !has_half || !right || groups.iter().any(|group| group["nodes"].as_array().map(Vec::len) != Some(1)) {
+            return Ok(None);
+        }
+    }
+    Ok(Some(()))
+}
+
 /// Two nodes, one replica of each group: each of them, alone, has its own rows and an empty group for each of the other's.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn groups_without_a_replica_begin_empty_and_are_named() -> Result<()> {
     let size = Size { nodes: 2, groups: 6 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication").arg("1"))).await?;
-    // What has left a node is deleted there as well: rows that are old would be better than none.
-    let spread = || async {
-        for number in 0..2 {
-            let status = cluster.status(number).await?;
-            let groups = status["groups"].as_array().context("groups")?;
-            let placed = |group: &&Value| group["nodes"] == json!([number + 1]);
-            let there = groups.iter().filter(placed).count();
-            let right = groups.iter().all(|group| placed(&group) != group["voters"].is_null());
-            if there < 3 || !right || groups.iter().any(|group| group["nodes"].as_array().map(Vec::len) != Some(1)) {
-                return Ok(None);
-            }
-        }
-        Ok(Some(()))
-    };
-    wait::until("each node to have half of the groups", SOON, spread).await?;
+    wait::until("each node to have half of the groups", SOON, || is_spread(&cluster)).await?;
     let answers = fill(&cluster.http(0)).await?;
     cluster.nodes.iter_mut().try_for_each(Node::kill)?;
     let mut there = vec![];

@@ -104,8 +104,8 @@ fn an_event_survives_the_node_that_handled_it_and_pays_once() {
     let mut both = Both { functions: functions.beside(&events), events, delivered: (0, 0) };
     both.functions.call(script("a").topic("orders".into())).unwrap();
     both.publish(json!({"calls": ["Debit"]}));
-    // The job begins, and reads the events, the function and its code.
-    both.functions.lose_node_after(4);
+    // The job begins, and reads the events, the stored response, the function and its code.
+    both.functions.lose_node_after(5);
     both.run(0);
     both.run(60);
     let ids: Vec<_> = gateway.calls().iter().map(|call| call.request_id.clone()).collect();

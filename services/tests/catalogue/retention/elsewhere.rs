@@ -24,14 +24,14 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "The request ids of the calls of a job, an event trigger or a schedule",
         "7 days",
         "actors",
-        "a_record_lasts_as_long_as_its_call_may_be_retried",
+        "a_settled_record_lasts_as_long_as_its_call_may_be_retried",
     ),
     (
         "cluster",
         "The old secret and CA certificate after a rotation, for 24 hours by default",
         "`--window`",
         "cluster",
-        "it_goes_on_when_all_follow_and_closes_with_its_window",
+        "a_rotation_advances_when_all_nodes_confirm_and_closes_after_its_window",
     ),
     (
         "cluster",
@@ -70,7 +70,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     ),
     (
         "account",
-        "What a running call wrote after its account was deleted",
+        "Rows that a call still writes after its account was deleted, until they are erased",
         "75 seconds",
         "node/server",
         "a_deleted_account_is_erased_behind_its_last_call_until_that_succeeds",

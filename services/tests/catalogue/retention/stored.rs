@@ -47,14 +47,14 @@ pub const PROBES: &[Probe] = &[
         on.advance(age);
         knows_deleted_record(on)
     }),
-    ("db", "The keeping of such copies, after a watcher used `query` or `records`", |on, age| {
+    ("db", "A table's setting to make such copies, after a watcher last used `query` or `records`", |on, age| {
         call(on, "Create", json!({"record": {"id": "a", "owner": "bob"}}));
         call(on, "Watch", json!({"records": true}));
         on.advance(age);
         call(on, "Delete", json!({"id": "a"}));
         knows_deleted_record(on)
     }),
-    ("email", "The record of a mail", |on, age| succeeds(on, age, "Status", json!({"id": send_mail(on)}))),
+    ("email", "The record of a mail", |on, age| has_record(on, age, send_mail)),
     ("email", "A mail in the development outbox", |on, age| {
         send_mail(on);
         shows(on, age, "Outbox", json!({}), MARK)
@@ -68,9 +68,9 @@ pub const PROBES: &[Probe] = &[
     ("event", "An event, at most", keeps_event),
     ("file", "The name of a finished upload", |on, age| {
         let upload = json!({"project": "p", "path": "/a", "upload": "u", "content": "AAAA", "last": true});
-        let first = call(on, "Upload", upload.clone());
+        let version = call(on, "Upload", upload)["version"].take();
         on.advance(age);
-        call(on, "Upload", upload) == first
+        call(on, "Upload", json!({"project": "p", "path": "/a", "upload": "u"}))["version"] == version
     }),
     ("file", "A public file in HTTP caches", |on, age| {
         let file = json!({"file": {"project": "p", "path": "/a", "content": "a"}, "public": true});
@@ -126,7 +126,7 @@ pub const PROBES: &[Probe] = &[
         on.advance(Duration::ZERO);
         shows(on, age, "Feed", json!({"name": "blog"}), "title")
     }),
-    ("sms", "The record of a message", |on, age| succeeds(on, age, "Status", json!({"id": send_sms(on)}))),
+    ("sms", "The record of a message", |on, age| has_record(on, age, send_sms)),
     ("sms", "A message in the development outbox", |on, age| {
         send_sms(on);
         shows(on, age, "Outbox", json!({}), MARK)
@@ -247,7 +247,15 @@ fn knows_deleted_record(on: &Sandbox) -> bool {
     changes.as_array().unwrap().iter().all(|change| change["op"] != "delete")
 }
 
+/// The record is made at the start of `Send`, and the clock moves while that call waits for the delivery.
+fn has_record(on: &Sandbox, age: Duration, send: fn(&Sandbox) -> Value) -> bool {
+    let (start, id) = (on.cx().now(), send(on));
+    let waited = Duration::from_nanos(on.cx().now().0.abs_diff(start.0));
+    succeeds(on, age - waited, "Status", json!({ "id": id }))
+}
+
 fn send_mail(on: &Sandbox) -> Value {
+    let on = &on.clone().beside(&sandbox("spam"));
     call(on, "Send", json!({"from": "Shop", "to": EMAIL, "subject": MARK, "text_body": "Hello"}))["id"].take()
 }
 

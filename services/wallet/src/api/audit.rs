@@ -127,6 +127,7 @@ api_types! {
 #[serde(rename_all = "snake_case")]
 pub enum Remedy {
     /// The payer ends a transfer that has arrived.
+    #[default]
     Finish,
     /// The payer takes back the amount of a transfer in flight that will never arrive.
     Refund,
@@ -135,7 +136,6 @@ pub enum Remedy {
     /// The payee gives up an amount that no wallet has paid.
     Reverse,
     /// The other half is lost, and the operator must correct the balances.
-    #[default]
     Report,
     /// The other half is lost, or its wallet was deleted. The operator must find out which.
     ReportUncertain,

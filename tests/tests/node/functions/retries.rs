@@ -73,6 +73,7 @@ async fn a_retry_returns_its_first_reply_for_a_day_and_an_event_pays_once() -> R
     assert_eq!(owner.get("/v1/_/outcome/order-1").await?.done()?["state"], "done");
 
     clock.set(DAY_MS - 20 * MINUTE_MS)?;
+    node.kill()?;
     node.restart().await?;
     assert_eq!(write_as_everybody(&owner, &page).await?, first);
     assert_eq!(balance(&owner, "").await?, "97");
@@ -81,6 +82,7 @@ async fn a_retry_returns_its_first_reply_for_a_day_and_an_event_pays_once() -> R
         .await?;
 
     clock.set(3 * DAY_MS)?;
+    node.kill()?;
     node.restart().await?;
     call(&owner, "cache/Set", json!({"key": "open", "value": "yes"})).await?;
     wait::until("the event's retry", SOON, || async {
