@@ -35,13 +35,21 @@ impl World {
     /// The machine stops, and a bit of a record on its disk is wrong.
     pub(super) fn flip_bit(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
         self.crash(machine, down_us);
-        let records = records(&self.machines[machine].disk)?;
-        let Some((file, from, bytes)) = self.rng.pick(&records) else { return Ok(()) };
-        let bit = from * 8 + self.rng.below(bytes * 8);
-        self.machines[machine].disk.flip_bit(file, bit);
-        self.counts.flipped_bits += 1;
-        self.trace.line(self.now, format_args!("machine {machine}: bit {bit} of {file} flips"));
-        self.examine(machine, down_us)
+        loop {
+            let records = records(&self.machines[machine].disk)?;
+            let Some((file, from, bytes)) = self.rng.pick(&records) else { return Ok(()) };
+            let bit = from * 8 + self.rng.below(bytes * 8);
+            self.machines[machine].disk.flip_bit(file, bit);
+            self.counts.flipped_bits += 1;
+            self.trace.line(self.now, format_args!("machine {machine}: bit {bit} of {file} flips"));
+            let damaged = self.counts.damaged_logs;
+            self.examine(machine, down_us)?;
+            // A crash can bring back a freed segment, which the log removes unread. In that case, flip another bit.
+            let files = self.machines[machine].disk.list().map_err(|error| error.to_string())?;
+            if self.counts.damaged_logs > damaged || files.contains(file) {
+                return Ok(());
+            }
+        }
     }
 
     /// The machine stops, and reads the second page of its log for the first.

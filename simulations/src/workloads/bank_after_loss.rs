@@ -104,12 +104,9 @@ async fn repeat(run: &Run, (account, id, transfer): Unanswered) -> Result<(), St
 /// Checks that the account's money is off by exactly the unrepaired losses, and that every wallet can be deleted.
 async fn check_account(client: &Client, losses: impl Iterator<Item = &Loss>) -> Result<(), String> {
     let wallets = sure("the wallets", client.call(ListRequest { limit: 1000, ..Default::default() }).await)?.accounts;
-    let mut histories = vec![];
-    for wallet in &wallets {
-        histories.push((wallet.id.as_str(), entries(client, &wallet.id).await?));
-    }
-    let sums = services::wallet::reconcile(histories.iter().map(|(id, entries)| (*id, entries.as_slice())));
-    let sums = sums.map_err(|fault| fault.to_string())?;
+    let histories = try_join_all(wallets.iter().map(|wallet| entries(client, &wallet.id))).await?;
+    let histories = wallets.iter().zip(&histories).map(|(wallet, entries)| (wallet.id.as_str(), entries.as_slice()));
+    let sums = services::wallet::reconcile(histories).map_err(|fault| fault.to_string())?;
     let (mut too_little, mut too_much) = (0, 0);
     for loss in losses.filter(|loss| loss.kind == Loss::UNREPAIRED) {
         let mut words = loss.what.split(' ').skip_while(|word| *word != "hold").skip(1);
@@ -121,12 +118,13 @@ async fn check_account(client: &Client, losses: impl Iterator<Item = &Loss>) -> 
     if (total, sums.in_flight, sums.ahead) != (expected, too_little, too_much) {
         return broken(format!("the wallets hold {total} and not {expected}: {sums:?}"));
     }
-    for wallet in wallets {
-        for hold in sure("the holds", client.call(HoldsRequest { id: wallet.id.clone() }).await)?.holds {
-            // The hold may have expired meanwhile.
-            let _ = client.call(VoidRequest { id: wallet.id.clone(), hold_id: hold.id }).await;
-        }
-        sure("a deletion", client.call(DeleteRequest { id: wallet.id }).await)?;
+    try_join_all(wallets.into_iter().map(|wallet| delete(client, wallet.id))).await.map(drop)
+}
+
+async fn delete(client: &Client, id: String) -> Result<(), String> {
+    for hold in sure("the holds", client.call(HoldsRequest { id: id.clone() }).await)?.holds {
+        // The hold may have expired meanwhile.
+        let _ = client.call(VoidRequest { id: id.clone(), hold_id: hold.id }).await;
     }
-    Ok(())
+    sure("a deletion", client.call(DeleteRequest { id }).await).map(drop)
 }
