@@ -249,8 +249,8 @@ fn knows_deleted_record(on: &Sandbox) -> bool {
 
 /// The record is made at the start of `Send`, and the clock moves while that call waits for the delivery.
 fn has_record(on: &Sandbox, age: Duration, send: fn(&Sandbox) -> Value) -> bool {
-    let (start, id) = (on.cx().now(), send(on));
-    let waited = Duration::from_nanos(on.cx().now().0.abs_diff(start.0));
+    let (start, id) = (on.cx().node_context().now(), send(on));
+    let waited = Duration::from_nanos(on.cx().node_context().now().0.abs_diff(start.0));
     succeeds(on, age - waited, "Status", json!({ "id": id }))
 }
 

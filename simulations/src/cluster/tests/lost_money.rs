@@ -75,9 +75,10 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
 
 #[test]
 fn all_money_is_there_or_reported_after_a_forced_removal() {
-    let seeds = if cfg!(feature = "long-tests") { 60 } else { 4 };
+    // Together, the four short seeds need every remedy.
+    let seeds: Vec<u64> = if cfg!(feature = "long-tests") { (0..60).collect() } else { vec![0, 1, 2, 4] };
     let run = |seed| lose_writes(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
-    let losses: Vec<Loss> = (0..seeds).flat_map(run).collect();
+    let losses: Vec<Loss> = seeds.into_iter().flat_map(run).collect();
     for words in ["is finished now", "was refunded", "was credited again", "was reversed", "too much", "messages"] {
         assert!(losses.iter().any(|loss| loss.what.contains(words)), "no loss says {words:?}: {losses:#?}");
     }
