@@ -24,6 +24,12 @@ HEADER = """//! The released Rust API, as `record_rust_api.py` recorded it. Clip
 Item = dict[str, Any]
 
 
+def identifier(item: Item) -> str:
+    """Returns the name of a field or method, escaped if it is a keyword."""
+    name: str = item["name"]
+    return f"r#{name}" if name in ("box", "type") else name
+
+
 class Crate:
     def __init__(self, file: Path) -> None:
         self.json = json.loads(file.read_text())
@@ -76,7 +82,7 @@ class Crate:
             yield f"const _: fn(&{path}) = |it| {{ use {path} as T; match it {{ {', '.join(arms)} }} }};"
         blocks = [block["inner"]["impl"] for block in self.items(inner["impls"])]
         members = [member for block in blocks if not block["trait"] for member in self.items(block["items"])]
-        names = [it["name"] for it in members if not is_generic(it["inner"].get("function", {}))]
+        names = [identifier(it) for it in members if not is_generic(it["inner"].get("function", {}))]
         if names:
             yield f"const _: fn() = || {{ use {path} as T; let _ = ({', '.join(f'T::{name}' for name in names)},); }};"
 
@@ -86,7 +92,7 @@ class Crate:
         ((form, fields),) = kind.items()
         numbers = fields if form == "tuple" else fields["fields"]
         is_open |= None in numbers if form == "tuple" else fields["has_stripped_fields"]
-        names = ["r#type" if field["name"] == "type" else field["name"] for field in self.items(numbers)]
+        names = [identifier(field) for field in self.items(numbers)]
         return "{ " + ", ".join([f"{name}: _" for name in names] + [".."] * is_open) + " }"
 
 

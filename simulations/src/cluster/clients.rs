@@ -165,6 +165,8 @@ impl World {
             let slot = &self.living(machine).slots[&group];
             let Some(store) = slot.get().filter(|_| held) else { continue };
             let state = store.view(|rows| Ok(rows.state().clone())).map_err(|error| error.to_string())?;
+            // The floor falls only when a forced removal takes the group back, which may happen while a read waits.
+            let floor = floor.min(self.checkers.reads.floor(group).max(Index(1)));
             self.checkers.reads.read(group, floor, state.applied, store.replica())?;
             self.counts.reads += 1;
             self.clients[number].healed.1 += u64::from(!self.faulty);

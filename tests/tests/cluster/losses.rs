@@ -16,10 +16,10 @@ fn operate(node: &Node, line: &str) -> Result<Ran> {
     commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
 }
 
-/// Each group has one replica, so either node alone has lost the other's wallets, whatever the timing.
+/// Each group has one replica, so the removed node and the other two each lack the others' wallets, whatever the timing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lost_halves_are_reported_until_they_are_acknowledged() -> Result<()> {
-    let size = Size { nodes: 2, groups: 6 };
+    let size = Size { nodes: 3, groups: 6 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication").arg("1"))).await?;
     wait::until("each node to have its groups", SOON, || is_spread(&cluster)).await?;
     let (http, name) = (cluster.http(0), |n: usize| format!("w{}", n % WALLETS));
@@ -31,21 +31,25 @@ async fn lost_halves_are_reported_until_they_are_acknowledged() -> Result<()> {
         let transfer = json!({"from_id": name(n), "to_id": name(n + 1), "amount": n + 1});
         http.call_once("/v1/wallet/Transfer", &transfer, &format!("transfer-{n}")).await?.done()?;
     }
-    cluster.nodes[1].kill()?;
+    // A forced removal needs the meta group.
+    let lost = if cluster.led_by(1).await?.contains(&0) { 2 } else { 1 };
+    cluster.nodes[lost].kill()?;
 
     let node = &cluster.nodes[0];
-    let removed = operate(node, "remove n2 --force --allow-empty")?;
+    let remove = format!("remove n{} --force --allow-empty", lost + 1);
+    let removed = operate(node, &remove)?;
+    ensure!(removed.code == Some(0), "{removed:?}");
     let left = http.call("/v1/wallet/List", &json!({})).await?.done()?.to_string();
     let is_left = |n: usize| left.contains(&format!("\"{}\"", name(n)));
     let halved = (0..WALLETS).filter(|n| is_left(*n) != is_left(n + 1));
     let halved: Vec<_> =
         halved.map(|n| format!("of {} from wallet {:?} to wallet {:?}", n + 1, name(n), name(n + 1))).collect();
     let names_all = |text: &str| halved.iter().all(|transfer| text.contains(transfer));
-    ensure!(!halved.is_empty() && removed.code == Some(0) && names_all(&removed.out), "{halved:?}: {removed:?}");
+    ensure!(!halved.is_empty() && names_all(&removed.out), "{halved:?}: {removed:?}");
     ensure!(removed.out.matches("unrepaired: ").count() == halved.len(), "{removed:?}");
     ensure!(removed.out.contains("from wallet in group"), "no gap is listed: {removed:?}");
     wait::until("the log to name the transfers", SOON, || async { Ok(names_all(&node.said()).then_some(())) }).await?;
-    let repeated = operate(node, "remove n2 --force --allow-empty")?;
+    let repeated = operate(node, &remove)?;
     ensure!(repeated.code == Some(0) && names_all(&repeated.out), "{repeated:?}");
 
     let doctor = || async { Ok(Some(operate(node, "doctor")?).filter(|ran| names_all(&ran.out))) };
@@ -55,13 +59,13 @@ async fn lost_halves_are_reported_until_they_are_acknowledged() -> Result<()> {
     let doctor = operate(node, "doctor")?;
     ensure!(!doctor.out.contains("wallet"), "{doctor:?}");
 
-    // The other node has the other halves of the same transfers.
-    cluster.nodes[0].kill()?;
-    let data = cluster.nodes[1].data().display().to_string();
+    // The removed node has the other halves of the same transfers.
+    [0, 3 - lost].into_iter().try_for_each(|survivor| cluster.nodes[survivor].kill())?;
+    let data = cluster.nodes[lost].data().display().to_string();
     let recovered = commons(["recover", "--lost-quorum", "--data", &data, "--yes"])?;
     ensure!(recovered.code == Some(0) && names_all(&recovered.out), "{recovered:?}");
-    cluster.nodes[1].restart().await?;
-    let listed = operate(&cluster.nodes[1], "losses")?;
+    cluster.nodes[lost].restart().await?;
+    let listed = operate(&cluster.nodes[lost], "losses")?;
     ensure!(names_all(&listed.out) && listed.out.contains("from wallet in group"), "{listed:?}");
     cluster.check_no_panic()
 }

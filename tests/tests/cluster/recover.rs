@@ -156,15 +156,16 @@ async fn grows(cluster: &mut Cluster, answers: &[(Value, Value)]) -> Result<()> 
     cluster.check_no_panic()
 }
 
-/// Succeeds when each of two nodes has the only replica of half of the groups, and has deleted the replicas that left it.
+/// Succeeds when each node has the only replica of its share of the groups, and has deleted the replicas that left it.
 pub async fn is_spread(cluster: &Cluster) -> Result<Option<()>> {
-    for number in 0..2 {
+    let share = usize::from(cluster.size.groups) / cluster.size.nodes;
+    for number in 0..cluster.size.nodes {
         let status = cluster.status(number).await?;
         let groups = status["groups"].as_array().context("groups")?;
         let placed = |group: &&Value| group["nodes"] == json!([number + 1]);
-        let has_half = groups.iter().filter(placed).count() >= usize::from(cluster.size.groups / 2);
+        let has_share = groups.iter().filter(placed).count() >= share;
         let right = groups.iter().all(|group| placed(&group) != group["voters"].is_null());
-        if !has_half || !right || groups.iter().any(|group| group["nodes"].as_array().map(Vec::len) != Some(1)) {
+        if !has_share || !right || groups.iter().any(|group| group["nodes"].as_array().map(Vec::len) != Some(1)) {
             return Ok(None);
         }
     }
