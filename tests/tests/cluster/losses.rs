@@ -16,10 +16,11 @@ fn operate(node: &Node, line: &str) -> Result<Ran> {
     commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
 }
 
-/// Each group has one replica, so the removed node and the other two each lack the others' wallets, whatever the timing.
+/// Each group has one replica, so the removed node and the rest each lack the other's wallets, whatever the timing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lost_halves_are_reported_until_they_are_acknowledged() -> Result<()> {
-    let size = Size { nodes: 3, groups: 6 };
+    // Fewer nodes use no leases, so a node with a group of its own could not be removed safely.
+    let size = Size { nodes: 4, groups: 7 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication").arg("1"))).await?;
     wait::until("each node to have its groups", SOON, || is_spread(&cluster)).await?;
     let (http, name) = (cluster.http(0), |n: usize| format!("w{}", n % WALLETS));
@@ -60,7 +61,7 @@ async fn lost_halves_are_reported_until_they_are_acknowledged() -> Result<()> {
     ensure!(!doctor.out.contains("wallet"), "{doctor:?}");
 
     // The removed node has the other halves of the same transfers.
-    [0, 3 - lost].into_iter().try_for_each(|survivor| cluster.nodes[survivor].kill())?;
+    [0, 3 - lost, 3].into_iter().try_for_each(|survivor| cluster.nodes[survivor].kill())?;
     let data = cluster.nodes[lost].data().display().to_string();
     let recovered = commons(["recover", "--lost-quorum", "--data", &data, "--yes"])?;
     ensure!(recovered.code == Some(0) && names_all(&recovered.out), "{recovered:?}");

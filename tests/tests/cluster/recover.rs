@@ -158,7 +158,8 @@ async fn grows(cluster: &mut Cluster, answers: &[(Value, Value)]) -> Result<()> 
 
 /// Succeeds when each node has the only replica of its share of the groups, and has deleted the replicas that left it.
 pub async fn is_spread(cluster: &Cluster) -> Result<Option<()>> {
-    let share = usize::from(cluster.size.groups) / cluster.size.nodes;
+    // The meta group counts too.
+    let share = (usize::from(cluster.size.groups) + 1) / cluster.size.nodes;
     for number in 0..cluster.size.nodes {
         let status = cluster.status(number).await?;
         let groups = status["groups"].as_array().context("groups")?;

@@ -28,9 +28,12 @@ pub fn fmt() -> Result<()> {
 }
 
 pub fn clippy() -> Result<()> {
-    // `--all-targets` leaves out test targets with `test = false`, and `--test *` adds them.
-    let args = ["clippy", "--workspace", "--all-targets", "--test", "*", "--keep-going", "--", "-D", "warnings"];
-    run_within(30, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
+    // `--all-targets` leaves out test targets with `test = false`, and makes cargo ignore `--test`, which selects them.
+    let check = |targets: &[&str]| {
+        let args = [&["clippy", "--workspace", "--keep-going"], targets, &["--", "-D", "warnings"]].concat();
+        run_within(30, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
+    };
+    check(&["--all-targets"]).and(check(&["--test", "*"]))
 }
 
 /// Checks what users depend on, as far as that shows without compiling.

@@ -154,7 +154,8 @@ impl Shop {
     /// Makes a call under a new request id, and retries it while the cluster is busy or electing leaders.
     async fn call(&self, client: &Http, endpoint: &str, request: Value) -> Result<Value> {
         let (path, id) = (format!("/v1/{endpoint}"), format!("call-{:06}", self.calls.fetch_add(1, Ordering::Relaxed)));
-        let reply = wait::until(&format!("reply to {endpoint}"), SOON, || async {
+        let awaited = format!("reply to {endpoint}");
+        let reply = wait::until(&awaited, SOON, || async {
             let reply = client.call_once(&path, &request, &id).await?;
             Ok((![429, 503, 504].contains(&reply.code)).then_some(reply))
         });
