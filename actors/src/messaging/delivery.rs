@@ -69,7 +69,12 @@ impl Delivery {
                     (cluster.me, PeerResponse { result, leader: cluster.leader_of(group) })
                 }
                 Target::Remote(node) => {
-                    let bytes = cluster.peers.call(node, encode_batch(batch.clone()).ok()?, deadline).await.ok()?;
+                    let Ok(bytes) = cluster.peers.call(node, encode_batch(batch.clone()).ok()?, deadline).await else {
+                        // The node may be dead. Trying another one is safe, because a message is taken only once.
+                        cluster.clear_leader_hint(group, node);
+                        search.record_failure(node, None);
+                        continue;
+                    };
                     (node, wire::endpoint::decode(&bytes).ok()?)
                 }
                 Target::Exhausted => return None,

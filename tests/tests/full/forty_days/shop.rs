@@ -63,7 +63,9 @@ impl Shop {
         server.deploy("checkout", CHECKOUT, json!({"end_users": true})).await?;
         server.deploy("bookkeeper", BOOKKEEPER, json!({"topic": "orders"})).await?;
         for op in ["create", "delete"].iter().cycle().take(CHANGES_KEPT / 100) {
-            let writes: Vec<_> = (0..100).map(|n| json!({"op": op, "id": order_id(&customer(0, 0), n)})).collect();
+            let record = if *op == "create" { json!({"owner": "nobody"}) } else { json!({}) };
+            let writes: Vec<_> =
+                (0..100).map(|n| json!({"op": op, "id": order_id(&customer(0, 0), n), "record": record})).collect();
             shop.call(server, "db/Batch", json!({"table": "orders", "writes": writes})).await?;
         }
         let own = "owner == $user";
