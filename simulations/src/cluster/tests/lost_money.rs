@@ -75,7 +75,7 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
 
 #[test]
 fn all_money_is_there_or_reported_after_a_forced_removal() {
-    // Together, the four short seeds need every remedy.
+    // These four seeds together produce every kind of loss that is expected below.
     let seeds: Vec<u64> = if cfg!(feature = "long-tests") { (0..60).collect() } else { vec![0, 2, 4, 5] };
     let run = |seed| lose_writes(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     let losses: Vec<Loss> = seeds.into_iter().flat_map(run).collect();
