@@ -3,6 +3,7 @@
 use crate::recover::is_spread;
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tests::cli::{Ran, commons};
 use tests::cluster::{Cluster, Size};
@@ -14,6 +15,19 @@ const WALLETS: usize = 12;
 fn operate(node: &Node, line: &str) -> Result<Ran> {
     let (at, token) = (node.listen().to_string(), node.token().context("a token")?);
     commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
+}
+
+/// Whether all nodes keep one version of meta for six of their reports. Meta records the voters of moved groups in two
+/// further versions, and until then it refuses to evict a node that could have been part of a smaller cluster.
+async fn meta_is_stable(cluster: &Cluster) -> Result<Option<()>> {
+    let mut versions = BTreeSet::new();
+    for pause in [Duration::ZERO, Duration::from_secs(3)] {
+        wait::pass(pause).await;
+        for number in cluster.members() {
+            versions.insert(cluster.status(number).await?["topology_version"].as_u64().context("a version")?);
+        }
+    }
+    Ok((versions.len() == 1).then_some(()))
 }
 
 /// Each group has one replica, so the removed node and the rest each lack the other's wallets, whatever the timing.
@@ -32,6 +46,7 @@ async fn lost_halves_are_reported_until_they_are_acknowledged() -> Result<()> {
         let transfer = json!({"from_id": name(n), "to_id": name(n + 1), "amount": n + 1});
         http.call_once("/v1/wallet/Transfer", &transfer, &format!("transfer-{n}")).await?.done()?;
     }
+    wait::until("the nodes to agree on who votes", SOON, || meta_is_stable(&cluster)).await?;
     // A forced removal needs the meta group.
     let lost = if cluster.led_by(1).await?.contains(&0) { 2 } else { 1 };
     cluster.nodes[lost].kill()?;
@@ -49,7 +64,9 @@ async fn lost_halves_are_reported_until_they_are_acknowledged() -> Result<()> {
     ensure!(!halved.is_empty() && names_all(&removed.out), "{halved:?}: {removed:?}");
     ensure!(removed.out.matches("unrepaired: ").count() == halved.len(), "{removed:?}");
     ensure!(removed.out.contains("from wallet in group"), "no gap is listed: {removed:?}");
-    wait::until("the log to name the transfers", SOON, || async { Ok(names_all(&node.said()).then_some(())) }).await?;
+    // The node that leads the first data group logs the findings, and any survivor can be that node.
+    let logs = || cluster.nodes.iter().map(Node::said).collect::<String>();
+    wait::until("a log to name the transfers", SOON, || async { Ok(names_all(&logs()).then_some(())) }).await?;
     let repeated = operate(node, &remove)?;
     ensure!(repeated.code == Some(0) && names_all(&repeated.out), "{repeated:?}");
 
