@@ -1,6 +1,10 @@
-//! Adds linker flags that make the release binary smaller, if this machine's linker and C library support them.
+//! Records the commit for `commons version`. Also adds linker flags that make the release binary smaller, if this machine's
+//! linker and C library support them.
 
-use std::path::PathBuf;
+#[path = "src/commit.rs"]
+mod commit;
+
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Folds functions with equal code, of which generics make many (lld); packs relocations (glibc 2.36).
@@ -8,6 +12,11 @@ const FLAGS: [&str; 2] = ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=build.rs");
+    let commit = commit::find(Path::new("..")).unwrap_or_default();
+    println!("cargo::rustc-env=COMMONS_COMMIT={}", commit.name);
+    for input in commit.inputs {
+        println!("cargo::rerun-if-changed={}", input.display());
+    }
     // The flags slow down linking, which is most of a development build after an edit.
     if std::env::var("PROFILE")? != "release" {
         return Ok(());

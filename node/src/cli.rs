@@ -24,6 +24,7 @@ pub fn main() -> ExitCode {
         services_with_mail,
         engine: Some(wasm::engine),
         data_sets: services::data_sets,
+        commit: Some(env!("COMMONS_COMMIT")).filter(|commit| !commit.is_empty()),
     };
     wasm::run_child().unwrap_or_else(|| node_cli::main(linked))
 }

@@ -10,6 +10,8 @@
 //! | `node-egress` | `node/egress` | makes the HTTP requests of services to other servers |
 
 pub mod cli;
+#[cfg(test)]
+mod commit;
 #[deprecated(note = "renamed to `ingress`")]
 pub mod door;
 mod linked;

@@ -123,7 +123,7 @@ pub enum Command {
         #[arg(value_parser = super::complete::SHELLS)]
         shell: String,
     },
-    /// Print the version
+    /// Print the version, the supported formats and the commit
     Version,
 }
 

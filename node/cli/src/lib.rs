@@ -114,8 +114,12 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Completion { shell } => complete::script(&shell),
         Command::Version => {
             let Formats { oldest, newest } = formats::known();
-            let told = serde_json::json!({ "version": VERSION, "formats": { "oldest": oldest, "newest": newest } });
-            output::show(format, &told, |_| format!("commons {VERSION}, knows {}", formats::known()))
+            let known = serde_json::json!({ "oldest": oldest, "newest": newest });
+            let version = serde_json::json!({ "version": VERSION, "formats": known, "commit": linked.commit });
+            let commit = linked.commit.unwrap_or("unknown");
+            output::show(format, &version, |_| {
+                format!("commons {VERSION}, knows {}\ncommit {commit}", formats::known())
+            })
         }
     };
     match done {

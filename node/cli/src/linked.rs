@@ -20,6 +20,8 @@ pub struct Linked {
     pub engine: Option<fn(PathBuf) -> SharedEngine>,
     /// Returns the data sets that the services can use.
     pub data_sets: fn() -> Vec<&'static DataSet>,
+    /// The commit that the binary was built from, if it is known. It ends in `-dirty` if the sources differed from it.
+    pub commit: Option<&'static str>,
 }
 
 static LINKED: OnceLock<Linked> = OnceLock::new();
@@ -55,6 +57,7 @@ fn linked() -> &'static Linked {
         services_with_mail: |_| services::all(),
         engine: None,
         data_sets: services::data_sets,
+        commit: None,
     });
     LINKED.get().expect("`main` registers the services first")
 }

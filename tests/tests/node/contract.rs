@@ -193,10 +193,12 @@ fn services_and_describe_answer_from_the_binary() -> Result<()> {
     }
     assert_eq!(commons(["describe", "wallt"])?.code, Some(2));
     let version = commons(["version"])?;
-    assert_eq!(
-        (version.code, version.out),
-        (Some(0), format!("commons {}, knows {}\n", env!("CARGO_PKG_VERSION"), wire::Formats::KNOWN))
-    );
+    let json = commons(["version", "--output", "json"])?.json()?;
+    let commit = json.get("commit").expect("a commit or null").as_str();
+    let is_hash = |hash: &str| hash.len() >= 40 && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
+    assert!(commit.is_none_or(|commit| is_hash(commit.trim_end_matches("-dirty"))), "{json}");
+    let first = format!("commons {}, knows {}", env!("CARGO_PKG_VERSION"), wire::Formats::KNOWN);
+    assert_eq!((version.code, version.out), (Some(0), format!("{first}\ncommit {}\n", commit.unwrap_or("unknown"))));
     Ok(())
 }
 
