@@ -30,6 +30,7 @@ pub struct Service {
     pub(crate) display_name: &'static str,
     entries: Vec<(Endpoint, Run)>,
     refusals: Vec<(&'static str, &'static [Reason])>,
+    hints: &'static [(Reason, &'static str)],
     tables: Vec<Declared>,
     pub(crate) types: Vec<TableType>,
     /// Names of the indexes beside its rows.
@@ -63,6 +64,7 @@ impl Service {
             display_name: "",
             entries: vec![],
             refusals: vec![],
+            hints: &[],
             tables: vec![],
             types: vec![],
             orders: vec![],
@@ -249,6 +251,12 @@ impl Service {
         self
     }
 
+    /// Sets the hints of the service's errors. A hint is a sentence or two for people that names the remedy. The HTTP
+    /// listener and the CLI add it to every error of this service that has the reason.
+    pub fn hints(self, hints: &'static [(Reason, &'static str)]) -> Service {
+        Service { hints, ..self }
+    }
+
     /// Adds an example. Tests run the examples in order on a new [`Sandbox`](crate::Sandbox) and compare each whole
     /// reply.
     pub fn example<R: Request>(self, title: &'static str, request: R, response: R::Response) -> Service {
@@ -298,6 +306,11 @@ impl Service {
     /// Returns the reasons that [`Service::refuses`] lists for an endpoint, or `None` if it has no list.
     pub fn refusals(&self, endpoint: &str) -> Option<&'static [Reason]> {
         self.refusals.iter().find(|(name, _)| *name == endpoint).map(|(_, reasons)| *reasons)
+    }
+
+    #[doc(hidden)]
+    pub fn declared_hints(&self) -> &'static [(Reason, &'static str)] {
+        self.hints
     }
 
     #[doc(hidden)]

@@ -8,6 +8,7 @@ use crate::codec;
 use crate::error::{Error, reasons};
 use crate::format::Format;
 use crate::limits::{self, Limits};
+use crate::unknown::has_destructive_verb;
 use convert::{bad_body, from_json, to_json};
 use schemars::{JsonSchema, generate::SchemaSettings};
 use serde::{Serialize, de::DeserializeOwned};
@@ -102,6 +103,10 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     const SENSITIVE: bool = false;
     /// Whether the endpoint only deletes data. It is then allowed on a full disk, so that users can free space.
     const FREES: bool = false;
+    /// Whether the endpoint can delete data. The console then asks for confirmation, and
+    /// [unknown fields](crate::unknown) are refused more readily. `FREES` implies this, and so does a name with a verb
+    /// such as `Delete`.
+    const DESTRUCTIVE: bool = false;
     /// Whether the endpoint changes nothing, so that a read-only token may call it. A handler or stream must declare
     /// this.
     const READS: bool = matches!(<Self::Kind as kind::EndpointKind>::KIND, Kind::Query | Kind::Gather | Kind::Local);
@@ -184,6 +189,8 @@ pub struct Erased {
     pub sensitive: bool,
     /// See [`Request::FREES`].
     pub frees: bool,
+    /// Whether [`Request::DESTRUCTIVE`] is declared or implied.
+    pub destructive: bool,
     /// See [`Request::READS`].
     pub reads: bool,
     /// See [`Request::SETTLES`].
@@ -234,6 +241,7 @@ impl Erased {
             internal: R::INTERNAL,
             sensitive: R::SENSITIVE,
             frees: R::FREES,
+            destructive: R::DESTRUCTIVE || R::FREES || has_destructive_verb(R::ENDPOINT),
             reads: R::READS,
             settles: R::SETTLES,
             shared: R::SHARED,

@@ -41,7 +41,10 @@ impl Failure {
 
     fn lines(&self, format: Format, token: Option<&str>) -> Vec<String> {
         let hint = match self {
-            Failure::Call(Error::Answered(error)) => node_server::hint::hint(error, token),
+            Failure::Call(Error::Answered(error)) => {
+                node_server::hint::register(&crate::linked::services());
+                node_server::hint::hint(error, token)
+            }
             _ => None,
         };
         let suffix = hint.map(|hint| format!(". Hint: {hint}")).unwrap_or_default();
@@ -125,5 +128,12 @@ mod tests {
         let object: serde_json::Value = serde_json::from_str(&missing[1]).unwrap();
         assert_eq!(missing[0].split(". Hint: ").nth(1), object["hint"].as_str());
         assert_eq!(Failure::Usage("no".into()).lines(Format::Table, None), ["commons: no"]);
+    }
+
+    #[test]
+    fn an_error_of_a_service_has_that_services_hint() {
+        let error = services::wallet::INVALID_ACCOUNT.because("invalid account").at("wallet.read");
+        let lines = Failure::from(Error::Answered(error)).lines(Format::Table, None);
+        assert!(lines[0].ends_with("Hint: No wallet has this id. Create it with wallet.Create."), "{lines:?}");
     }
 }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { ai:
-    since(Format::V4) reads sensitive Handler Chat(ChatRequest) -> ChatResponse;
-    since(Format::V4) reads sensitive Stream Stream(StreamRequest) -> StreamResponse;
-    since(Format::V4) reads sensitive Handler Complete(CompleteRequest) -> CompleteResponse;
-    since(Format::V4) reads sensitive Handler Edit(EditRequest) -> EditResponse;
-    since(Format::V4) reads sensitive Handler Embed(EmbedRequest) -> EmbedResponse;
-    since(Format::V4) reads sensitive Handler Moderate(ModerateRequest) -> ModerateResponse;
-    since(Format::V4) reads sensitive Handler Generate(GenerateRequest) -> GenerateResponse;
+endpoints! { ai since(Format::V4):
+    reads sensitive Handler Chat(ChatRequest) -> ChatResponse;
+    reads sensitive Stream Stream(StreamRequest) -> StreamResponse;
+    reads sensitive Handler Complete(CompleteRequest) -> CompleteResponse;
+    reads sensitive Handler Edit(EditRequest) -> EditResponse;
+    reads sensitive Handler Embed(EmbedRequest) -> EmbedResponse;
+    reads sensitive Handler Moderate(ModerateRequest) -> ModerateResponse;
+    reads sensitive Handler Generate(GenerateRequest) -> GenerateResponse;
 }
 
 /// A required field is empty. The detail names it.

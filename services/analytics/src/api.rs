@@ -27,6 +27,10 @@ pub const TOO_MANY_PROPERTIES: Reason = Reason::bad_request("too_many_properties
 /// Nothing was tracked under this name.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] =
+    &[(NOT_FOUND, "No event with this name has been tracked. analytics.List shows the names.")];
+
 /// The most distinct properties that one event can ever have.
 pub const PROPERTIES_MAX: usize = 10;
 

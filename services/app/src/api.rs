@@ -18,19 +18,21 @@ use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Bytes, Format, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { app:
-    since(Format::V4) sensitive Handler Run(RunRequest) -> RunResponse;
-    since(Format::V4) sensitive Handler Update(UpdateRequest) -> UpdateResponse;
-    since(Format::V4) sensitive reads Handler Get(GetRequest) -> GetResponse;
-    since(Format::V4) sensitive reads Handler Status(StatusRequest) -> StatusResponse;
-    since(Format::V4) reads Handler List(ListRequest) -> ListResponse;
-    since(Format::V4) frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
-    since(Format::V4) shared Query Resolve(ResolveRequest) -> ResolveResponse, key id;
-    since(Format::V4) Local Regions(RegionsRequest) -> RegionsResponse;
-    since(Format::V4) Handler Reserve(ReserveRequest) -> ReserveResponse;
-    since(Format::V4) Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
-    since(Format::V4) Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
-    since(Format::V4) Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
-    since(Format::V4) Handler Rollback(RollbackRequest) -> RollbackResponse;
+    since(Format::V4) {
+        sensitive Handler Run(RunRequest) -> RunResponse;
+        sensitive Handler Update(UpdateRequest) -> UpdateResponse;
+        sensitive reads Handler Get(GetRequest) -> GetResponse;
+        sensitive reads Handler Status(StatusRequest) -> StatusResponse;
+        reads Handler List(ListRequest) -> ListResponse;
+        frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
+        shared Query Resolve(ResolveRequest) -> ResolveResponse, key id;
+        Local Regions(RegionsRequest) -> RegionsResponse;
+        Handler Reserve(ReserveRequest) -> ReserveResponse;
+        Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
+        Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
+        Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
+        Handler Rollback(RollbackRequest) -> RollbackResponse;
+    }
 
     internal Gather Page(PageRequest) -> PageResponse, page(apps: App, 100..1000);
     internal sensitive Query Load(LoadRequest) -> Loaded, key name;

@@ -3,11 +3,11 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { bitcoin:
-    reads since(Format::V4) Handler Lookup(LookupRequest) -> LookupResponse;
-    reads since(Format::V4) Handler Price(PriceRequest) -> PriceResponse;
-    reads since(Format::V4) Handler Balance(BalanceRequest) -> BalanceResponse;
-    reads since(Format::V4) Handler Transaction(TransactionRequest) -> TransactionResponse;
+endpoints! { bitcoin since(Format::V4):
+    reads Handler Lookup(LookupRequest) -> LookupResponse;
+    reads Handler Price(PriceRequest) -> PriceResponse;
+    reads Handler Balance(BalanceRequest) -> BalanceResponse;
+    reads Handler Transaction(TransactionRequest) -> TransactionResponse;
 }
 
 /// The address is missing, malformed, or has a wrong checksum.

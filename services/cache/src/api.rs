@@ -42,6 +42,12 @@ pub const NOT_AN_INTEGER: Reason = Reason::bad_request("not_an_integer");
 /// The counter would overflow a 64-bit integer. It is left unchanged.
 pub const OUT_OF_RANGE: Reason = Reason::bad_request("out_of_range");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (NOT_AN_INTEGER, "The stored value is not a whole number, so it cannot be counted. Replace it with cache.Set."),
+    (OUT_OF_RANGE, "The result would not fit into a 64-bit integer. Reset the counter with cache.Set."),
+];
+
 /// These limits are checked before the service runs, and appear in the documentation.
 const KEY: Bound = Bound::bytes(1, KEY_BYTES_MAX).missing(MISSING_KEY, "missing key");
 const PREFIX: Bound = Bound::bytes(0, KEY_BYTES_MAX);

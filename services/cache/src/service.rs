@@ -11,6 +11,7 @@ pub fn service() -> Service {
     let ok = || "ok".to_string();
     Service::new("cache", "Key/value store with expiry and atomic counters")
         .category("storage")
+        .hints(HINTS)
         .row(&ENTRY)
         .row(&FLOOR)
         .query(get)

@@ -3,14 +3,14 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { carbon:
-    since(Format::V4) Handler Offset(OffsetRequest) -> OffsetResponse;
-    since(Format::V4) Query Purchases(PurchasesRequest) -> PurchasesResponse, key(ledger, "one for the account");
-    internal since(Format::V4) Command Begin(BeginRequest) -> BeginResponse, key(ledger, "one for the account");
-    internal since(Format::V4) Handler Buy(BuyRequest) -> BuyResponse;
-    internal since(Format::V4) Command Finish(FinishRequest) -> FinishResponse, key(ledger, "one for the account");
-    internal since(Format::V4) Command Abandon(AbandonRequest) -> AbandonResponse, key(ledger, "one for the account");
-    internal since(Format::V4) Query Read(ReadRequest) -> ReadResponse, key(ledger, "one for the account");
+endpoints! { carbon since(Format::V4):
+    Handler Offset(OffsetRequest) -> OffsetResponse;
+    Query Purchases(PurchasesRequest) -> PurchasesResponse, key(ledger, "one for the account");
+    internal Command Begin(BeginRequest) -> BeginResponse, key(ledger, "one for the account");
+    internal Handler Buy(BuyRequest) -> BuyResponse;
+    internal Command Finish(FinishRequest) -> FinishResponse, key(ledger, "one for the account");
+    internal Command Abandon(AbandonRequest) -> AbandonResponse, key(ledger, "one for the account");
+    internal Query Read(ReadRequest) -> ReadResponse, key(ledger, "one for the account");
 }
 
 /// An account's purchases are one entity, which numbers them.

@@ -40,6 +40,13 @@ pub const BAD_ID: Reason = Reason::bad_request("bad_message_id");
 /// A message with this `client` id was sent earlier and has since been deleted.
 pub const DELETED: Reason = Reason::conflict("message_deleted");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (NOT_FOUND, "No group has this id. chat.List shows the existing ones."),
+    (NOT_A_MEMBER, "Only members can do this. Add the user with chat.Join or chat.Invite."),
+    (PRIVATE, "Users cannot join a private group by themselves. Add the user with chat.Invite."),
+];
+
 /// The limits of the request fields. A node enforces them, and the API description shows them.
 const GROUP: Bound = Bound::bytes(1, 64).missing(MISSING_GROUP_ID, "missing group id");
 const USER: Bound = Bound::bytes(1, 128).missing(MISSING_USER_ID, "missing user id");

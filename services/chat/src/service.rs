@@ -10,6 +10,7 @@ pub fn service() -> Service {
     examples(
         Service::new("chat", "Group chats with members, history and live messages")
             .category("messaging")
+            .hints(HINTS)
             .row(&GROUP_ROW)
             .row(&LOG)
             .table(&MESSAGES)

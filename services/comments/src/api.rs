@@ -30,6 +30,12 @@ pub const EMPTY: Reason = Reason::bad_request("empty_comment");
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
 pub const NOT_FOUND: Reason = Reason::not_found("comment_not_found");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (MISSING_ID, "Set the comment's `id`, which comments.Create returned."),
+    (NOT_FOUND, "No comment has this id. comments.List shows the existing ones."),
+];
+
 const ID: Bound = Bound::bytes(1, 64).missing(MISSING_ID, "Missing Comment ID");
 const SUBJECT: Bound = Bound::bytes(0, 1024);
 const TEXT: Bound = Bound::bytes(0, 64 << 10);

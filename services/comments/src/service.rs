@@ -8,6 +8,7 @@ use sdk::Service;
 pub fn service() -> Service {
     let service = Service::new("comments", "Comments with threads, votes and moderation")
         .category("web")
+        .hints(HINTS)
         .row(&commands::COMMENT)
         .row(&commands::COUNT)
         .table(&commands::VOTES)

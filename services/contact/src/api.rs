@@ -39,6 +39,9 @@ pub const TOO_LARGE: Reason = Reason::too_large("contact_too_large");
 /// The file cannot be imported, and no contact was created.
 pub const BAD_IMPORT: Reason = Reason::bad_request("bad_import");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[(NOT_FOUND, "No contact has this id. contact.List shows the existing ones.")];
+
 const ID: Bound = Bound::bytes(1, 64).missing(MISSING_ID, "missing id");
 const NAME: Bound = Bound::bytes(1, 512).missing(MISSING_NAME, "contact name is required");
 const TEXT: Bound = Bound::bytes(0, 1024);

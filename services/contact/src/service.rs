@@ -8,6 +8,7 @@ use sdk::Service;
 pub fn service() -> Service {
     let service = Service::new("contact", "An address book with search, birthdays, vCard and CSV")
         .category("social")
+        .hints(HINTS)
         .row(&commands::CONTACT)
         .command(commands::create)
         .query(commands::read)

@@ -24,10 +24,12 @@ endpoints! { cron:
     internal Command Delivered(DeliveredRequest) -> Nothing, key id;
     internal Command Failed(FailedRequest)       -> Nothing, key id;
     internal Handler Deliver(DeliverRequest)     -> Nothing;
-    internal since(wire::Format::V4) sensitive Query ReadContent(ReadContentRequest) -> Content, key id;
-    internal since(wire::Format::V4) Command Attempted(AttemptedRequest) -> Nothing, key id;
-    internal since(wire::Format::V4) Command Retry(RetryRequest)         -> Nothing, key id;
-    internal since(wire::Format::V4) Handler Attempt(AttemptRequest)     -> Nothing;
+    since(wire::Format::V4) {
+        internal sensitive Query ReadContent(ReadContentRequest) -> Content, key id;
+        internal Command Attempted(AttemptedRequest) -> Nothing, key id;
+        internal Command Retry(RetryRequest)         -> Nothing, key id;
+        internal Handler Attempt(AttemptRequest)     -> Nothing;
+    }
 }
 
 /// The number of runs that a job's history keeps.
@@ -51,6 +53,12 @@ pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 /// The last run has not ended.
 pub const STILL_RUNNING: Reason = Reason::conflict("still_running");
+
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (ALREADY_EXISTS, "A job with this id exists. Choose another id, or delete the job with cron.Delete."),
+    (NOT_FOUND, "No job has this id. cron.Jobs shows the existing ones."),
+];
 
 const OPTIONAL_ID: Bound = Bound::bytes(0, 128);
 const ID: Bound = Bound::bytes(1, 128).missing(MISSING_FIELD, "missing id");

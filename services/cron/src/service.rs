@@ -28,6 +28,7 @@ pub fn service() -> Service {
     let next = "1970-01-01T06:30:00Z";
     Service::new("cron", "Call a URL on a schedule")
         .category("utility")
+        .hints(HINTS)
         .row(&rows::JOB)
         .table(&rows::RUNS)
         .row(&rows::ONE_OFF)

@@ -3,12 +3,12 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { crypto:
-    reads since(Format::V4) Handler News(NewsRequest) -> NewsResponse;
-    reads since(Format::V4) Handler Quote(QuoteRequest) -> QuoteResponse;
-    reads since(Format::V4) Handler Price(PriceRequest) -> PriceResponse;
-    reads since(Format::V4) Handler History(HistoryRequest) -> HistoryResponse;
-    reads since(Format::V4) Handler Symbols(SymbolsRequest) -> SymbolsResponse;
+endpoints! { crypto since(Format::V4):
+    reads Handler News(NewsRequest) -> NewsResponse;
+    reads Handler Quote(QuoteRequest) -> QuoteResponse;
+    reads Handler Price(PriceRequest) -> PriceResponse;
+    reads Handler History(HistoryRequest) -> HistoryResponse;
+    reads Handler Symbols(SymbolsRequest) -> SymbolsResponse;
 }
 
 /// The symbol is missing or malformed.

@@ -43,10 +43,12 @@ endpoints! { db:
     reads Handler DescribeTable(DescribeTableRequest) -> DescribeTableResponse;
     reads Stream Watch(WatchRequest)                  -> Change;
 
-    since(Format::V4) frees Handler SetRules(SetRulesRequest)         -> SetRulesResponse;
-    since(Format::V4) reads Handler ReadRules(ReadRulesRequest)       -> Rules;
-    since(Format::V4) Handler ConfigureSearch(ConfigureSearchRequest) -> ConfigureSearchResponse;
-    since(Format::V4) reads Handler Search(SearchRequest)             -> SearchResponse;
+    since(Format::V4) {
+        frees Handler SetRules(SetRulesRequest)         -> SetRulesResponse;
+        reads Handler ReadRules(ReadRulesRequest)       -> Rules;
+        Handler ConfigureSearch(ConfigureSearchRequest) -> ConfigureSearchResponse;
+        reads Handler Search(SearchRequest)             -> SearchResponse;
+    }
 
     extends(ReadRequest) reads Handler ReadV2(ReadV2Request)                -> ReadResponse;
     extends(CountRequest) reads Handler CountV2(CountV2Request)             -> CountResponse;
@@ -73,21 +75,23 @@ endpoints! { db:
     internal Query Look(LookRequest)             -> Looked, key part;
     internal Query Step(StepRequest)             -> Stepped, key part;
 
-    internal since(Format::V4) Query Await(AwaitRequest)           -> Found, key(directory, "the caller's tables");
-    internal since(Format::V4) Query Inspect(InspectRequest)       -> Inspected, key table;
-    internal since(Format::V4) Query Feed(FeedRequest)             -> Feed, key table;
-    internal since(Format::V4) Command Retain(RetainRequest)       -> Done, key table;
-    internal since(Format::V4) Query BoundStep(BoundStepRequest)   -> Stepped, key(part_of_step, "the step's part");
-    internal since(Format::V4) Query Effects(EffectsRequest)       -> Effects, key part;
-    internal since(Format::V4) frees Command Judge(JudgeRequest)   -> Judged, key part;
-    internal since(Format::V4) frees Command Keep(KeepRequest)     -> Done, key part;
-    internal since(Format::V4) Command IndexWords(IndexWordsRequest) -> Done, key part;
+    since(Format::V4) {
+        internal Query Await(AwaitRequest)           -> Found, key(directory, "the caller's tables");
+        internal Query Inspect(InspectRequest)       -> Inspected, key table;
+        internal Query Feed(FeedRequest)             -> Feed, key table;
+        internal Command Retain(RetainRequest)       -> Done, key table;
+        internal Query BoundStep(BoundStepRequest)   -> Stepped, key(part_of_step, "the step's part");
+        internal Query Effects(EffectsRequest)       -> Effects, key part;
+        internal frees Command Judge(JudgeRequest)   -> Judged, key part;
+        internal frees Command Keep(KeepRequest)     -> Done, key part;
+        internal Command IndexWords(IndexWordsRequest) -> Done, key part;
 
-    internal since(Format::V4) frees Command StoreRules(StoreRulesRequest)   -> Done, key table;
-    internal since(Format::V4) settles Command SetSearch(SetSearchRequest)   -> Done, key table;
-    internal since(Format::V4) settles Command UserCommit(UserCommitRequest) -> UserCommitted, key table;
-    internal since(Format::V4) frees settles Command UserErase(UserEraseRequest)
-        -> UserCommitted, key(table_of_erase, "the commit's table");
+        internal frees Command StoreRules(StoreRulesRequest)   -> Done, key table;
+        internal settles Command SetSearch(SetSearchRequest)   -> Done, key table;
+        internal settles Command UserCommit(UserCommitRequest) -> UserCommitted, key table;
+        internal frees settles Command UserErase(UserEraseRequest)
+            -> UserCommitted, key(table_of_erase, "the commit's table");
+    }
 }
 
 fn table_of_erase(request: &UserEraseRequest) -> String {
@@ -158,6 +162,15 @@ pub const CHANGES_GONE: Reason = Reason::conflict("changes_gone");
 pub const BATCH_TOO_LARGE: Reason = Reason::too_large("batch_too_large");
 /// The account has reached its limit of tables, or the table its limit of records or indexes.
 pub const FULL: Reason = Reason::too_many("full");
+
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (NOT_FOUND, "The record or index does not exist in this table. Check `table` and the id or name."),
+    (
+        ALREADY_EXISTS,
+        "The table has a record with this id. Change it with db.Update, or leave the id out to get a new one.",
+    ),
+];
 
 const TABLE: Bound = Bound::bytes(0, 64).refused(BAD_TABLE, "table name is invalid: over 64 characters");
 const NAMED: Bound = Bound::bytes(1, 64).missing(BAD_TABLE, "must provide table names");

@@ -43,6 +43,7 @@ pub fn service() -> Service {
     let service = Service::new("db", "Tables of JSON records with queries, no schema needed")
         .category("storage")
         .display_name("DB")
+        .hints(HINTS)
         .table(&directory::NAMES)
         .row(&head::HEAD)
         .table(&head::STUBS)

@@ -3,17 +3,17 @@
 use wire::limits::Bound;
 use wire::{Bytes, Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { email:
-    since(Format::V4) sensitive body(4 << 20) Handler Send(SendRequest) -> SendResponse;
-    since(Format::V4) Local Parse(ParseRequest) -> ParseResponse;
-    since(Format::V4) Local Validate(ValidateRequest) -> ValidateResponse;
-    since(Format::V4) Query Status(StatusRequest) -> StatusResponse, key id;
-    since(Format::V4) Gather Messages(MessagesRequest) -> MessagesResponse, page(messages: Delivery, 25..1000);
-    since(Format::V4) sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
-    since(Format::V4) frees Command Unsuppress(UnsuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
-    internal since(Format::V4) sensitive Handler Submit(SubmitRequest) -> SendResponse;
-    internal since(Format::V4) sensitive Command Suppress(SuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
-    internal since(Format::V4) sensitive Query Screen(ScreenRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
+endpoints! { email since(Format::V4):
+    sensitive body(4 << 20) Handler Send(SendRequest) -> SendResponse;
+    Local Parse(ParseRequest) -> ParseResponse;
+    Local Validate(ValidateRequest) -> ValidateResponse;
+    Query Status(StatusRequest) -> StatusResponse, key id;
+    Gather Messages(MessagesRequest) -> MessagesResponse, page(messages: Delivery, 25..1000);
+    sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
+    frees Command Unsuppress(UnsuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
+    internal sensitive Handler Submit(SubmitRequest) -> SendResponse;
+    internal sensitive Command Suppress(SuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
+    internal sensitive Query Screen(ScreenRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
 }
 
 fn suppressed<R>(_: &R) -> String {

@@ -30,6 +30,9 @@ pub const UNKNOWN_GROUP: Reason = Reason::bad_request("unknown_group");
 /// The cursor is not from a page of this list.
 pub const INVALID_CURSOR: Reason = Reason::bad_request("invalid_cursor");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[(NOT_FOUND, "No emoji matches. Look for one with emoji.Search.")];
+
 const ALIAS: Bound = Bound::bytes(1, 256).missing(MISSING_ALIAS, "missing alias");
 const TONE: Bound = Bound::range(0, 5);
 const WORD: Bound = Bound::bytes(0, 64);

@@ -16,6 +16,7 @@ pub fn service() -> Service {
     };
     Service::new("emoji", "Emoji by alias, flags by country, and text with both")
         .category("text")
+        .hints(HINTS)
         .local(find)
         .local(flag)
         .local(print)

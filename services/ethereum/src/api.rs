@@ -3,11 +3,11 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { ethereum:
-    reads since(Format::V4) Handler Balance(BalanceRequest) -> BalanceResponse;
-    since(Format::V4) Handler Broadcast(BroadcastRequest) -> BroadcastResponse;
-    reads since(Format::V4) Handler Transaction(TransactionRequest) -> TransactionResponse;
-    internal since(Format::V4) Command Claim(ClaimRequest) -> ClaimResponse, key(broadcasts, "one for the account");
+endpoints! { ethereum since(Format::V4):
+    reads Handler Balance(BalanceRequest) -> BalanceResponse;
+    Handler Broadcast(BroadcastRequest) -> BroadcastResponse;
+    reads Handler Transaction(TransactionRequest) -> TransactionResponse;
+    internal Command Claim(ClaimRequest) -> ClaimResponse, key(broadcasts, "one for the account");
 }
 
 fn broadcasts(_: &ClaimRequest) -> String {

@@ -35,13 +35,15 @@ endpoints! { event:
     extends(TopicsRequest) Gather TopicsV2(TopicsV2Request) -> TopicsResponse, page(topics: Topic, 100..1000);
     extends(GroupsRequest) Query GroupsV2(GroupsV2Request)                     -> GroupsV2Response,     key topic;
 
-    since(Format::V4) Command ConfigureGroup(ConfigureGroupRequest)       -> ConfigureGroupResponse, key topic;
-    since(Format::V4) frees Command DeleteGroup(DeleteGroupRequest)       -> DeleteResponse,         key topic;
-    since(Format::V4) Query DeadLetters(DeadLettersRequest)               -> DeadLettersResponse,    key topic;
-    since(Format::V4) Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts,       key topic;
-    since(Format::V4) frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts, key topic;
-    since(Format::V4) sensitive Command SetWebhook(SetWebhookRequest)     -> SetWebhookResponse,     key topic;
-    since(Format::V4) frees Command DeleteWebhook(DeleteWebhookRequest)   -> DeleteResponse,         key topic;
+    since(Format::V4) {
+        Command ConfigureGroup(ConfigureGroupRequest)       -> ConfigureGroupResponse, key topic;
+        frees Command DeleteGroup(DeleteGroupRequest)       -> DeleteResponse,         key topic;
+        Query DeadLetters(DeadLettersRequest)               -> DeadLettersResponse,    key topic;
+        Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts,       key topic;
+        frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts, key topic;
+        sensitive Command SetWebhook(SetWebhookRequest)     -> SetWebhookResponse,     key topic;
+        frees Command DeleteWebhook(DeleteWebhookRequest)   -> DeleteResponse,         key topic;
+    }
 
     internal Query   Place(PlaceRequest)      -> PlaceResponse,        key topic;
     internal Query   After(AfterRequest)      -> AfterResponse,        key topic;
@@ -52,17 +54,19 @@ endpoints! { event:
     internal Command Late(LateRequest)        -> LeaveResponse,        key topic;
     internal frees Command Trim(TrimRequest)  -> LeaveResponse,        key topic;
 
-    internal since(Format::V4) Command Watch(WatchRequest)             -> LeaveResponse,  key topic;
-    internal since(Format::V4) Command NextV2(NextV2Request)           -> NextV2Response, key topic;
-    internal since(Format::V4) Query Offer(OfferRequest)               -> OfferResponse,  key topic;
-    internal since(Format::V4) Command PublishDue(PublishDueRequest)   -> LeaveResponse,  key topic;
-    internal since(Format::V4) Command Retry(RetryRequest)             -> LeaveResponse,  key topic;
-    internal since(Format::V4) Command Keep(KeepRequest)               -> LeaveResponse,  key topic;
-    internal since(Format::V4) frees Command Expire(ExpireRequest)     -> LeaveResponse,  key topic;
-    internal since(Format::V4) Command Dispatch(DispatchRequest)       -> LeaveResponse,  key topic;
-    internal since(Format::V4) Handler Post(PostRequest)               -> LeaveResponse;
-    internal since(Format::V4) sensitive Query Sign(SignRequest)       -> SignResponse,   key topic;
-    internal since(Format::V4) Command Posted(PostedRequest)           -> LeaveResponse,  key topic;
+    since(Format::V4) {
+        internal Command Watch(WatchRequest)             -> LeaveResponse,  key topic;
+        internal Command NextV2(NextV2Request)           -> NextV2Response, key topic;
+        internal Query Offer(OfferRequest)               -> OfferResponse,  key topic;
+        internal Command PublishDue(PublishDueRequest)   -> LeaveResponse,  key topic;
+        internal Command Retry(RetryRequest)             -> LeaveResponse,  key topic;
+        internal Command Keep(KeepRequest)               -> LeaveResponse,  key topic;
+        internal frees Command Expire(ExpireRequest)     -> LeaveResponse,  key topic;
+        internal Command Dispatch(DispatchRequest)       -> LeaveResponse,  key topic;
+        internal Handler Post(PostRequest)               -> LeaveResponse;
+        internal sensitive Query Sign(SignRequest)       -> SignResponse,   key topic;
+        internal Command Posted(PostedRequest)           -> LeaveResponse,  key topic;
+    }
 }
 
 /// The largest message, in bytes of JSON.

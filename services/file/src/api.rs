@@ -38,6 +38,15 @@ pub const TOO_LARGE: Reason = Reason::too_large("file_too_large");
 pub const BAD_CONTENT: Reason = Reason::bad_request("bad_content");
 pub const MISSING_BOTH: Reason = Reason::bad_request("missing_path_and_project");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (NOT_FOUND, "The project has no file at this path. file.List shows its files."),
+    (
+        CHANGED,
+        "The file is not at the version that the call requires. Read it again and retry with its current version.",
+    ),
+];
+
 /// These limits are checked before the service runs, and appear in the documentation.
 const PROJECT: Bound =
     Bound::bytes(0, 128).refused(BAD_PROJECT, "invalid project: letters, digits, \"._- \", up to 128");

@@ -12,6 +12,7 @@ pub fn service() -> Service {
         Service::new("file", "Text files by project and path, private or public")
             .category("storage")
             .display_name("Files")
+            .hints(HINTS)
             .table(&FILES)
             .table(&public::PUBLIC)
             .blobs(&CONTENT)

@@ -19,21 +19,23 @@ use wire::limits::Bound;
 use wire::{Bytes, JsonObject, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { function:
-    since(Format::V4) sensitive body(DEPLOY_BYTES_MAX) Handler Deploy(DeployRequest) -> DeployResponse;
-    since(Format::V4) sensitive body(DEPLOY_BYTES_MAX) Handler Update(UpdateRequest) -> UpdateResponse;
-    since(Format::V4) body(2 << 20) Handler Call(CallRequest) -> CallResponse;
-    since(Format::V4) sensitive Query Describe(DescribeRequest) -> DescribeResponse, key(|r: &DescribeRequest| normal(&r.name), "name");
-    since(Format::V4) Gather List(ListRequest) -> ListResponse, page(functions: Func, 100..1000);
-    since(Format::V4) frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
-    since(Format::V4) shared Query Proxy(ProxyRequest) -> ProxyResponse, key id;
-    since(Format::V4) Local Regions(RegionsRequest) -> RegionsResponse;
-    since(Format::V4) Local Runtimes(RuntimesRequest) -> RuntimesResponse;
-    since(Format::V4) Handler Reserve(ReserveRequest) -> ReserveResponse;
-    since(Format::V4) Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
-    since(Format::V4) reads Stream Tail(TailRequest) -> LogLine;
-    since(Format::V4) Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
-    since(Format::V4) Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
-    since(Format::V4) Handler Rollback(RollbackRequest) -> RollbackResponse;
+    since(Format::V4) {
+        sensitive body(DEPLOY_BYTES_MAX) Handler Deploy(DeployRequest) -> DeployResponse;
+        sensitive body(DEPLOY_BYTES_MAX) Handler Update(UpdateRequest) -> UpdateResponse;
+        body(2 << 20) Handler Call(CallRequest) -> CallResponse;
+        sensitive Query Describe(DescribeRequest) -> DescribeResponse, key(|r: &DescribeRequest| normal(&r.name), "name");
+        Gather List(ListRequest) -> ListResponse, page(functions: Func, 100..1000);
+        frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
+        shared Query Proxy(ProxyRequest) -> ProxyResponse, key id;
+        Local Regions(RegionsRequest) -> RegionsResponse;
+        Local Runtimes(RuntimesRequest) -> RuntimesResponse;
+        Handler Reserve(ReserveRequest) -> ReserveResponse;
+        Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
+        reads Stream Tail(TailRequest) -> LogLine;
+        Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
+        Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
+        Handler Rollback(RollbackRequest) -> RollbackResponse;
+    }
 
     internal sensitive Query Load(LoadRequest) -> Loaded, key name;
     internal Query ReadCode(ReadCodeRequest) -> Piece, key name;

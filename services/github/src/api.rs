@@ -4,16 +4,16 @@ use sdk::settings::Setting;
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { github:
-    since(Format::V4) sensitive Handler Authorize(AuthorizeRequest) -> AuthorizeResponse;
-    since(Format::V4) reads Handler ListRepos(ListReposRequest) -> ListReposResponse;
-    since(Format::V4) reads Handler ListBranches(ListBranchesRequest) -> ListBranchesResponse;
-    since(Format::V4) Query Installations(InstallationsRequest) -> InstallationsResponse, key(|_: &InstallationsRequest| ENTITY.to_string(), "the account");
-    since(Format::V4) frees Command Unlink(UnlinkRequest) -> UnlinkResponse, key(|_: &UnlinkRequest| ENTITY.to_string(), "the account");
+endpoints! { github since(Format::V4):
+    sensitive Handler Authorize(AuthorizeRequest) -> AuthorizeResponse;
+    reads Handler ListRepos(ListReposRequest) -> ListReposResponse;
+    reads Handler ListBranches(ListBranchesRequest) -> ListBranchesResponse;
+    Query Installations(InstallationsRequest) -> InstallationsResponse, key(|_: &InstallationsRequest| ENTITY.to_string(), "the account");
+    frees Command Unlink(UnlinkRequest) -> UnlinkResponse, key(|_: &UnlinkRequest| ENTITY.to_string(), "the account");
 
-    internal since(Format::V4) sensitive Handler Token(TokenRequest) -> TokenResponse;
-    internal since(Format::V4) sensitive Command Store(Link) -> AuthorizeResponse, key(|_: &Link| ENTITY.to_string(), "the account");
-    internal since(Format::V4) sensitive Query Load(LoadRequest) -> Links, key(|_: &LoadRequest| ENTITY.to_string(), "the account");
+    internal sensitive Handler Token(TokenRequest) -> TokenResponse;
+    internal sensitive Command Store(Link) -> AuthorizeResponse, key(|_: &Link| ENTITY.to_string(), "the account");
+    internal sensitive Query Load(LoadRequest) -> Links, key(|_: &LoadRequest| ENTITY.to_string(), "the account");
 }
 
 /// The base URL of the REST API. `app` and `function` download archives from it.

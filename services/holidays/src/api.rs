@@ -36,6 +36,9 @@ pub const UNKNOWN_REGION: Reason = Reason::not_found("unknown_region");
 /// The answer lies outside the years that `Countries` lists for the country.
 pub const NOT_COVERED: Reason = Reason::not_found("not_covered");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[(UNKNOWN_COUNTRY, "holidays.Countries lists the supported country codes.")];
+
 pub(super) const TWO_LETTERS: &str = "country_code must be two letters";
 const COUNTRY: Bound =
     Bound::bytes(1, 2).missing(MISSING_COUNTRY, "Missing country code argument").refused(INVALID_COUNTRY, TWO_LETTERS);

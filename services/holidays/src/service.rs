@@ -11,6 +11,7 @@ const REFUSALS: &[Reason] = &[INVALID_COUNTRY, UNKNOWN_COUNTRY, UNKNOWN_REGION, 
 pub fn service() -> Service {
     let service = Service::new("holidays", "Public holidays and working days by country")
         .category("text")
+        .hints(HINTS)
         .local(countries)
         .local(list)
         .local(next)

@@ -54,6 +54,12 @@ pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 /// The picture was replaced while a variant of it was being made. Try again.
 pub const REPLACED: Reason = Reason::unavailable("replaced");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (FOREIGN_URL, "The URL is not that of a picture of this account. Use the URL that image.Upload returned."),
+    (NOT_FOUND, "The account has no such picture. image.List shows its pictures."),
+];
+
 /// The longest name, in bytes.
 pub const NAME_BYTES_MAX: usize = 255;
 /// The longest side that a picture can be resized to, in pixels.

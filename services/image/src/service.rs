@@ -23,6 +23,7 @@ pub fn service() -> Service {
     let rules = || vec![Rule::default().prefix("private/$user/".into()).read("owner".into()).write("owner".into())];
     Service::new("image", "Upload, resize, crop and convert pictures")
         .category("media")
+        .hints(HINTS)
         .row(&commands::KEPT)
         .row(&commands::BLOB)
         .row(&RULES)

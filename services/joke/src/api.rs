@@ -21,6 +21,9 @@ pub const NO_MATCH: Reason = Reason::not_found("no_match");
 /// The category does not exist in any language.
 pub const UNKNOWN_CATEGORY: Reason = Reason::bad_request("unknown_category");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[(UNKNOWN_CATEGORY, "joke.Categories lists the categories.")];
+
 const COUNT: Bound = Bound::up_to(i32::MAX as i64);
 const WORD: Bound = Bound::bytes(0, 32);
 const ID: Bound = Bound::bytes(1, 32);

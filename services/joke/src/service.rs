@@ -18,6 +18,7 @@ pub fn service() -> Service {
     Service::new("joke", "Short, clean jokes")
         .category("fun")
         .display_name("Jokes")
+        .hints(HINTS)
         .local(random)
         .local(get)
         .local(daily)

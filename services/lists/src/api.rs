@@ -18,7 +18,7 @@ endpoints! { lists:
     reads Stream Events(EventsRequest) -> EventsResponse;
     Query   Range(RangeRequest)     -> ItemsResponse, key id;
     Command Push(PushRequest)       -> ItemsResponse, key id;
-    Command Pop(PopRequest)         -> ItemsResponse, key id;
+    destructive Command Pop(PopRequest) -> ItemsResponse, key id;
     Command Insert(InsertRequest)   -> ItemsResponse, key id;
     Command Remove(RemoveRequest)   -> ItemsResponse, key id;
     Command Move(MoveRequest)       -> ItemsResponse, key id;
@@ -37,6 +37,12 @@ pub const NOT_FOUND: Reason = Reason::not_found("list_not_found");
 pub const FULL: Reason = Reason::bad_request("list_full");
 /// The request names a position that the list does not have.
 pub const BAD_INDEX: Reason = Reason::bad_request("bad_index");
+
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (MISSING_ID, "Set the list's `id`, which lists.Create returned."),
+    (NOT_FOUND, "No list has this id. lists.List shows the existing ones."),
+];
 
 const ID: Bound = Bound::bytes(1, 64).missing(MISSING_ID, "Missing List ID");
 const NAME: Bound = Bound::bytes(0, 1024);

@@ -11,6 +11,7 @@ pub fn service() -> Service {
     const GROWTH_ERRORS: &[Reason] = &[MISSING_ID, NOT_FOUND, STALE_VERSION, BAD_INDEX, FULL];
     let service = Service::new("lists", "To-do lists, waiting lists and small queues")
         .category("storage")
+        .hints(HINTS)
         .row(&commands::LIST)
         .command(commands::create)
         .query(commands::read)

@@ -29,6 +29,10 @@ pub const TOO_MANY_FENCES: Reason = Reason::conflict("too_many_fences");
 /// No entity has this id, or the entity has expired.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] =
+    &[(NOT_FOUND, "Nothing is saved under this id. Save a position with location.Save.")];
+
 const ID: Bound = Bound::bytes(1, 256).missing(MISSING_ID, "Require Id");
 const WORD: Bound = Bound::bytes(0, 64);
 const TOPIC: Bound = Bound::bytes(0, 256);

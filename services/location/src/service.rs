@@ -12,6 +12,7 @@ pub fn service() -> Service {
     let bike = || Entity { id: id(), r#type: "bike".into(), location: Some(strand()), ..Default::default() };
     Service::new("location", "Track where things are, and find the nearest")
         .category("geo")
+        .hints(HINTS)
         .row(&commands::POSITION)
         .table(&commands::TRACK)
         .row(&fences::FENCES)

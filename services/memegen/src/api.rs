@@ -6,13 +6,13 @@ use wire::{Bytes, Format, Reason, api_types, endpoints};
 
 pub use service_support_picture::{BAD_DATA_URL, TOO_LARGE, UNRECOGNISED};
 
-endpoints! { memegen:
-    reads since(Format::V4) Handler Templates(TemplatesRequest) -> TemplatesResponse;
-    since(Format::V4) Handler Generate(GenerateRequest) -> GenerateResponse;
-    frees since(Format::V4) Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    internal since(Format::V4) Command Store(StoreRequest) -> StoreResponse, key id;
-    internal since(Format::V4) Query Serve(ServeRequest) -> Served, key id;
-    internal since(Format::V4) Handler ServeTemplate(ServeTemplateRequest) -> Served;
+endpoints! { memegen since(Format::V4):
+    reads Handler Templates(TemplatesRequest) -> TemplatesResponse;
+    Handler Generate(GenerateRequest) -> GenerateResponse;
+    frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
+    internal Command Store(StoreRequest) -> StoreResponse, key id;
+    internal Query Serve(ServeRequest) -> Served, key id;
+    internal Handler ServeTemplate(ServeTemplateRequest) -> Served;
 }
 
 /// A field is missing or malformed. The detail names it.

@@ -3,8 +3,8 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { minecraft:
-    reads since(Format::V4) Handler Ping(PingRequest) -> PingResponse;
+endpoints! { minecraft since(Format::V4):
+    reads Handler Ping(PingRequest) -> PingResponse;
 }
 
 /// No address was given.

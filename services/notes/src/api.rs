@@ -30,6 +30,12 @@ pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
 pub const NOT_FOUND: Reason = Reason::not_found("note_not_found");
 pub const TOO_LARGE: Reason = Reason::too_large("note_too_large");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (MISSING_ID, "Set the note's `id`, which notes.Create returned."),
+    (NOT_FOUND, "No note has this id. notes.List shows the existing ones."),
+];
+
 const ID: Bound = Bound::bytes(1, 64).missing(MISSING_ID, "Missing Note ID");
 const TITLE: Bound = Bound::chars(0, 256).refused(TOO_LARGE, "title: at most 256 characters");
 const TEXT: Bound = Bound::bytes(0, 256 << 10).refused(TOO_LARGE, "text: at most 256 KiB");

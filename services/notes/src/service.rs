@@ -8,6 +8,7 @@ use sdk::Service;
 pub fn service() -> Service {
     let service = Service::new("notes", "Notes with tags, history and a live feed of changes")
         .category("storage")
+        .hints(HINTS)
         .row(&commands::NOTE)
         .row(&commands::LINK)
         .table(&commands::REVISIONS)

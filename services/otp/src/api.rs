@@ -13,9 +13,11 @@ endpoints! { otp:
     sensitive Command Enroll(EnrollRequest)     -> EnrollResponse,   key(|r: &EnrollRequest| trimmed(&r.id), "id, trimmed");
     sensitive Command Verify(VerifyRequest)     -> VerifyResponse,   key(|r: &VerifyRequest| trimmed(&r.id), "id, trimmed");
     frees sensitive Command Unenroll(UnenrollRequest) -> UnenrollResponse, key(|r: &UnenrollRequest| trimmed(&r.id), "id, trimmed");
-    since(Format::V4) sensitive Handler Send(SendRequest) -> SendResponse;
-    internal since(Format::V4) sensitive Command Draw(DrawRequest) -> GenerateResponse, key(|r: &DrawRequest| trimmed(&r.options.id), "id, trimmed");
-    internal since(Format::V4) sensitive Command Store(StoreRequest) -> StoreResponse, key(|r: &StoreRequest| trimmed(&r.id), "id, trimmed");
+    since(Format::V4) {
+        sensitive Handler Send(SendRequest) -> SendResponse;
+        internal sensitive Command Draw(DrawRequest) -> GenerateResponse, key(|r: &DrawRequest| trimmed(&r.options.id), "id, trimmed");
+        internal sensitive Command Store(StoreRequest) -> StoreResponse, key(|r: &StoreRequest| trimmed(&r.id), "id, trimmed");
+    }
 }
 
 fn trimmed(id: &str) -> String {
@@ -43,6 +45,10 @@ pub const BAD_RECIPIENT: Reason = Reason::bad_request("bad_recipient");
 pub const BAD_TEXT: Reason = Reason::bad_request("bad_text");
 /// [`PER_MINUTE`] codes were generated within a minute. The error says when to try again.
 pub const TOO_MANY: Reason = Reason::too_many("too_many_codes");
+
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] =
+    &[(MISSING_ID, "Set `id` to the user, email address or phone number that the code is for.")];
 
 const ID: Bound = Bound::bytes(1, 256).missing(MISSING_ID, "missing id");
 const CODE: Bound = Bound::bytes(1, 64).missing(MISSING_CODE, "missing code");

@@ -14,6 +14,7 @@ pub fn service() -> Service {
     Service::new("otp", "One-time codes, made and checked")
         .category("auth")
         .display_name("OTP")
+        .hints(HINTS)
         .table(&CODES)
         .row(&MADE)
         .row(&APP)

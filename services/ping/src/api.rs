@@ -3,10 +3,10 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, api_types, endpoints};
 
-endpoints! { ping:
-    reads since(Format::V4) Handler Ip(IpRequest) -> IpResponse;
-    since(Format::V4) Handler Tcp(TcpRequest) -> TcpResponse;
-    since(Format::V4) Handler Url(UrlRequest) -> UrlResponse;
+endpoints! { ping since(Format::V4):
+    reads Handler Ip(IpRequest) -> IpResponse;
+    Handler Tcp(TcpRequest) -> TcpResponse;
+    Handler Url(UrlRequest) -> UrlResponse;
 }
 
 /// No address was given.

@@ -3,16 +3,16 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { price:
-    since(Format::V4) Command Add(AddRequest) -> AddResponse, key(book, "one for the account");
-    reads since(Format::V4) Handler Get(GetRequest) -> GetResponse;
-    reads since(Format::V4) Handler List(ListRequest) -> ListResponse;
-    reads since(Format::V4) Handler Index(IndexRequest) -> IndexResponse;
-    since(Format::V4) Command Report(ReportRequest) -> ReportResponse, key(book, "one for the account");
-    since(Format::V4) Query History(HistoryRequest) -> HistoryResponse, key(book, "one for the account");
-    frees since(Format::V4) Command Delete(DeleteRequest) -> DeleteResponse, key(book, "one for the account");
-    since(Format::V4) Query Reports(ReportsRequest) -> ReportsResponse, key(book, "one for the account");
-    internal since(Format::V4) Query Own(OwnRequest) -> OwnResponse, key(book, "one for the account");
+endpoints! { price since(Format::V4):
+    Command Add(AddRequest) -> AddResponse, key(book, "one for the account");
+    reads Handler Get(GetRequest) -> GetResponse;
+    reads Handler List(ListRequest) -> ListResponse;
+    reads Handler Index(IndexRequest) -> IndexResponse;
+    Command Report(ReportRequest) -> ReportResponse, key(book, "one for the account");
+    Query History(HistoryRequest) -> HistoryResponse, key(book, "one for the account");
+    frees Command Delete(DeleteRequest) -> DeleteResponse, key(book, "one for the account");
+    Query Reports(ReportsRequest) -> ReportsResponse, key(book, "one for the account");
+    internal Query Own(OwnRequest) -> OwnResponse, key(book, "one for the account");
 }
 
 /// An account's prices are one entity, so that they can be listed and found by name in one read.

@@ -6,20 +6,20 @@ use internal::*;
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { rss:
-    since(Format::V4) settles Command Add(AddRequest) -> AddResponse, key name;
-    since(Format::V4) frees Command Remove(RemoveRequest) -> RemoveResponse, key name;
-    since(Format::V4) reads Handler Feed(FeedRequest) -> FeedResponse;
-    since(Format::V4) Gather List(ListRequest) -> ListResponse, page(feeds: Feed, 1000..1000);
-    internal since(Format::V4) Command Count(CountRequest) -> Nothing, key(|_| REGISTRY.into(), "the account");
-    internal since(Format::V4) frees Command Uncount(UncountRequest) -> Nothing, key(|_| REGISTRY.into(), "the account");
-    internal since(Format::V4) frees Command UndoAdd(UndoAddRequest) -> Nothing, key name;
-    internal since(Format::V4) Command Due(DueRequest) -> Nothing, key name;
-    internal since(Format::V4) Handler Crawl(CrawlRequest) -> Nothing;
-    internal since(Format::V4) body(4 << 20) Command Store(StoreRequest) -> Nothing, key name;
-    internal since(Format::V4) Command Failed(FailedRequest) -> Nothing, key name;
-    internal since(Format::V4) Query Newest(NewestRequest) -> NewestResponse, key name;
-    internal since(Format::V4) Query Read(ReadRequest) -> FeedResponse, key name;
+endpoints! { rss since(Format::V4):
+    settles Command Add(AddRequest) -> AddResponse, key name;
+    frees Command Remove(RemoveRequest) -> RemoveResponse, key name;
+    reads Handler Feed(FeedRequest) -> FeedResponse;
+    Gather List(ListRequest) -> ListResponse, page(feeds: Feed, 1000..1000);
+    internal Command Count(CountRequest) -> Nothing, key(|_| REGISTRY.into(), "the account");
+    internal frees Command Uncount(UncountRequest) -> Nothing, key(|_| REGISTRY.into(), "the account");
+    internal frees Command UndoAdd(UndoAddRequest) -> Nothing, key name;
+    internal Command Due(DueRequest) -> Nothing, key name;
+    internal Handler Crawl(CrawlRequest) -> Nothing;
+    internal body(4 << 20) Command Store(StoreRequest) -> Nothing, key name;
+    internal Command Failed(FailedRequest) -> Nothing, key name;
+    internal Query Newest(NewestRequest) -> NewestResponse, key name;
+    internal Query Read(ReadRequest) -> FeedResponse, key name;
 }
 
 /// The entity that counts an account's feeds.

@@ -23,16 +23,18 @@ endpoints! { search:
     Command IndexMany(IndexManyRequest)     -> IndexManyResponse, key index;
     Gather  ListIndexes(ListIndexesRequest) -> ListIndexesResponse, page(indexes: IndexSize, 100..1000);
 
-    since(Format::V4) Command ConfigureIndex(ConfigureIndexRequest) -> ConfigureIndexResponse, key index;
-    since(Format::V4) Query DescribeIndex(DescribeIndexRequest)     -> DescribeIndexResponse, key index;
-    since(Format::V4) Command SetRules(SetRulesRequest)             -> SetRulesResponse, key index;
-    since(Format::V4) Query ReadRules(ReadRulesRequest)             -> ReadRulesResponse, key index;
+    since(Format::V4) {
+        Command ConfigureIndex(ConfigureIndexRequest) -> ConfigureIndexResponse, key index;
+        Query DescribeIndex(DescribeIndexRequest)     -> DescribeIndexResponse, key index;
+        Command SetRules(SetRulesRequest)             -> SetRulesResponse, key index;
+        Query ReadRules(ReadRulesRequest)             -> ReadRulesResponse, key index;
 
-    extends(SearchRequest) reads Handler SearchV2(SearchV2Request)          -> SearchResponse;
-    extends(CreateIndexRequest) Command CreateIndexV2(CreateIndexV2Request) -> CreateIndexResponse, key index;
+        extends(SearchRequest) reads Handler SearchV2(SearchV2Request)          -> SearchResponse;
+        extends(CreateIndexRequest) Command CreateIndexV2(CreateIndexV2Request) -> CreateIndexResponse, key index;
 
-    internal since(Format::V4) Query Find(FindRequest)         -> FindResponse, key(searched_index, "the index");
-    internal since(Format::V4) Command Reindex(ReindexRequest) -> ReindexResponse, key index;
+        internal Query Find(FindRequest)         -> FindResponse, key(searched_index, "the index");
+        internal Command Reindex(ReindexRequest) -> ReindexResponse, key index;
+    }
 }
 
 fn searched_index(request: &FindRequest) -> String {
@@ -59,6 +61,12 @@ pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
 pub const TOO_MANY_TERMS: Reason = Reason::too_large("too_many_terms");
 /// An index holds at most 100,000 records and 256 MiB of them.
 pub const FULL: Reason = Reason::too_many("full");
+
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (NOT_FOUND, "The index or the record does not exist. search.ListIndexes shows the indexes."),
+    (ALREADY_EXISTS, "An index with this name exists. Use it as it is, or delete it with search.DeleteIndex."),
+];
 
 const NAME: Bound = Bound::bytes(1, 64).missing(MISSING, "Missing index param");
 const ID: Bound = Bound::bytes(1, 256).missing(MISSING, "Missing id param");

@@ -36,6 +36,10 @@ pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 /// The value would be longer than [`VALUE_BYTES_MAX`].
 pub const VALUE_TOO_BIG: Reason = Reason::too_large("value_too_big");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] =
+    &[(NOT_FOUND, "No secret has this key, or its value has nothing at this path. secret.List shows the keys.")];
+
 pub(super) const TOO_BIG: &str = "value is too big: over 65536 bytes";
 
 const KEY: Bound = Bound::bytes(1, KEY_BYTES_MAX).missing(MISSING_KEY, "missing key");

@@ -12,6 +12,7 @@ pub fn service() -> Service {
     Service::new("secret", "Encrypted store for tokens, passwords and configuration")
         .category("storage")
         .display_name("Secrets")
+        .hints(HINTS)
         .row(&SECRET)
         .row(&FLOOR)
         .query(get)

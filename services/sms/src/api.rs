@@ -3,11 +3,11 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { sms:
-    since(Format::V4) sensitive Handler Send(SendRequest) -> SendResponse;
-    since(Format::V4) Query Status(StatusRequest) -> StatusResponse, key id;
-    since(Format::V4) sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
-    internal since(Format::V4) sensitive Command Count(CountRequest) -> CountResponse, key(|_| "limits".into(), "the account's limits");
+endpoints! { sms since(Format::V4):
+    sensitive Handler Send(SendRequest) -> SendResponse;
+    Query Status(StatusRequest) -> StatusResponse, key id;
+    sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
+    internal sensitive Command Count(CountRequest) -> CountResponse, key(|_| "limits".into(), "the account's limits");
 }
 
 /// A required field is empty. The detail names it.

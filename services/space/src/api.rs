@@ -64,6 +64,12 @@ pub const UPLOAD_ENDED: Reason = Reason::conflict("upload_ended");
 /// The content is larger than this call or link accepts.
 pub const TOO_LARGE: Reason = Reason::too_large("object_too_large");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (NOT_FOUND, "No object has this name. space.List shows the existing ones."),
+    (ALREADY_EXISTS, "An object with this name exists. Replace it with space.Update."),
+];
+
 const NAME: Bound =
     Bound::bytes(1, 512).missing(MISSING_NAME, "Missing name param").refused(BAD_NAME, "Invalid name: over 512 bytes");
 const NAMES: Bound = Bound::items(1, 100).each(&NAME);

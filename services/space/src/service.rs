@@ -11,6 +11,7 @@ use service_support_rules::RULES;
 pub fn service() -> Service {
     let service = Service::new("space", "Object storage for files of any kind, private or public")
         .category("storage")
+        .hints(HINTS)
         .row(&OBJECT)
         .table(&PENDING)
         .table(&RETIRED)

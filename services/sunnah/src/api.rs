@@ -3,11 +3,11 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { sunnah:
-    since(Format::V4) reads Handler Collections(CollectionsRequest) -> CollectionsResponse;
-    since(Format::V4) reads Handler Books(BooksRequest) -> BooksResponse;
-    since(Format::V4) reads Handler Chapters(ChaptersRequest) -> ChaptersResponse;
-    since(Format::V4) reads Handler Hadiths(HadithsRequest) -> HadithsResponse;
+endpoints! { sunnah since(Format::V4):
+    reads Handler Collections(CollectionsRequest) -> CollectionsResponse;
+    reads Handler Books(BooksRequest) -> BooksResponse;
+    reads Handler Chapters(ChaptersRequest) -> ChaptersResponse;
+    reads Handler Hadiths(HadithsRequest) -> HadithsResponse;
 }
 
 /// The request names no collection.

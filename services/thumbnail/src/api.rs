@@ -3,8 +3,8 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { thumbnail:
-    since(Format::V4) Handler Screenshot(ScreenshotRequest) -> ScreenshotResponse;
+endpoints! { thumbnail since(Format::V4):
+    Handler Screenshot(ScreenshotRequest) -> ScreenshotResponse;
 }
 
 /// No URL was given.

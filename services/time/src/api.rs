@@ -32,6 +32,12 @@ pub const LOCATION_NOT_FOUND: Reason = Reason::not_found("location_not_found");
 /// A place lies in a zone that the IANA database lacks. A test checks that the built-in data has no such place.
 pub const NO_ZONE: Reason = Reason::internal("no_zone");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (INVALID_LOCATION, "Set `location` to a city or to a time zone such as Europe/London."),
+    (LOCATION_NOT_FOUND, "Use a larger city nearby, or a time zone such as Europe/London."),
+];
+
 /// The most locations in a [`BatchRequest`].
 pub const LOCATIONS_MAX: usize = 100;
 

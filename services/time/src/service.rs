@@ -10,6 +10,7 @@ pub fn service() -> Service {
     let (london, at) = (|| "London".to_string(), || "2021-09-13T14:35:44.144293723Z".to_string());
     Service::new("time", "The time now, anywhere, and its zone")
         .category("web")
+        .hints(HINTS)
         .local(now)
         .local(zone)
         .local(convert)

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Format, Reason, api_types, endpoints};
 
-endpoints! { tunnel:
-    sensitive body(REQUEST_BYTES_MAX) since(Format::V4) Handler Send(SendRequest) -> SendResponse;
+endpoints! { tunnel since(Format::V4):
+    sensitive body(REQUEST_BYTES_MAX) Handler Send(SendRequest) -> SendResponse;
 }
 
 /// Neither `url` nor `host` was given.

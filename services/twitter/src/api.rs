@@ -3,11 +3,11 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { twitter:
-    since(Format::V4) reads Handler Timeline(TimelineRequest) -> TimelineResponse;
-    since(Format::V4) reads Handler Search(SearchRequest) -> SearchResponse;
-    since(Format::V4) reads Handler User(UserRequest) -> UserResponse;
-    since(Format::V4) reads Handler Trends(TrendsRequest) -> TrendsResponse;
+endpoints! { twitter since(Format::V4):
+    reads Handler Timeline(TimelineRequest) -> TimelineResponse;
+    reads Handler Search(SearchRequest) -> SearchResponse;
+    reads Handler User(UserRequest) -> UserResponse;
+    reads Handler Trends(TrendsRequest) -> TrendsResponse;
 }
 
 /// The user name is empty.

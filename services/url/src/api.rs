@@ -45,6 +45,12 @@ pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
 /// The link does not exist or belongs to another account.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (ALREADY_EXISTS, "A short link with this id exists. Choose another id, or change the link with url.Update."),
+    (NOT_FOUND, "There is no such short link. url.List shows the existing ones."),
+];
+
 const NEW_ID: Bound = Bound::bytes(0, ID_CHARS_MAX);
 const ANY_ID: Bound = Bound::bytes(0, 1024);
 const ADDRESS: Bound = Bound::bytes(1, DESTINATION_BYTES_MAX).missing(BAD_DESTINATION, "missing destination url");

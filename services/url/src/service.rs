@@ -21,6 +21,7 @@ pub fn service() -> Service {
     Service::new("url", "Short links that count their visits")
         .category("web")
         .display_name("URL")
+        .hints(HINTS)
         .row(&LINK)
         .owned(&LINK, |link| &mut link.owner)
         .table(&MINE)

@@ -55,20 +55,22 @@ endpoints! { user:
     // This is a command because the mails hold reset codes, which a read-only token must not get.
     sensitive Command Outbox(OutboxRequest) -> OutboxResponse, key(|_| OUTBOX.into(), "the outbox");
 
-    since(Format::V4) sensitive Handler SignUp(SignUpRequest) -> SignInResponse;
-    since(Format::V4) sensitive Handler SignIn(SignInRequest) -> SignInResponse;
-    since(Format::V4) sensitive reads Handler Refresh(RefreshRequest) -> SignInResponse;
+    since(Format::V4) {
+        sensitive Handler SignUp(SignUpRequest) -> SignInResponse;
+        sensitive Handler SignIn(SignInRequest) -> SignInResponse;
+        sensitive reads Handler Refresh(RefreshRequest) -> SignInResponse;
 
-    since(Format::V4) Command SetMailTemplate(SetMailTemplateRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-    since(Format::V4) Query ListMailTemplates(ListMailTemplatesRequest) -> ListMailTemplatesResponse, key(|_| SETTINGS.into(), "the settings");
-    extends(SendVerificationEmailRequest) Handler SendVerificationEmailV2(SendVerificationEmailV2Request) -> Done;
-    extends(SendPasswordResetEmailRequest) Handler SendPasswordResetEmailV2(SendPasswordResetEmailV2Request) -> Done;
+        Command SetMailTemplate(SetMailTemplateRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+        Query ListMailTemplates(ListMailTemplatesRequest) -> ListMailTemplatesResponse, key(|_| SETTINGS.into(), "the settings");
+        extends(SendVerificationEmailRequest) Handler SendVerificationEmailV2(SendVerificationEmailV2Request) -> Done;
+        extends(SendPasswordResetEmailRequest) Handler SendPasswordResetEmailV2(SendPasswordResetEmailV2Request) -> Done;
 
-    since(Format::V4) sensitive Handler SetOidcProvider(SetOidcProviderRequest) -> Done;
-    since(Format::V4) Query ListOidcProviders(ListOidcProvidersRequest) -> ListOidcProvidersResponse, key(|_| SETTINGS.into(), "the settings");
-    since(Format::V4) frees Command DeleteOidcProvider(DeleteOidcProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-    since(Format::V4) Query StartOidc(StartOidcRequest) -> StartOidcResponse, key(|_| SETTINGS.into(), "the settings");
-    since(Format::V4) sensitive Handler FinishOidc(FinishOidcRequest) -> SignInResponse;
+        sensitive Handler SetOidcProvider(SetOidcProviderRequest) -> Done;
+        Query ListOidcProviders(ListOidcProvidersRequest) -> ListOidcProvidersResponse, key(|_| SETTINGS.into(), "the settings");
+        frees Command DeleteOidcProvider(DeleteOidcProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+        Query StartOidc(StartOidcRequest) -> StartOidcResponse, key(|_| SETTINGS.into(), "the settings");
+        sensitive Handler FinishOidc(FinishOidcRequest) -> SignInResponse;
+    }
 
     internal sensitive Command Draw(DrawRequest)           -> Drawn,           key new;
     internal settles   Command Insert(InsertRequest)       -> AccountResponse, key(|r: &InsertRequest| of_id(&r.id), "id");
@@ -84,17 +86,19 @@ endpoints! { user:
     internal sensitive Command Posted(PostedRequest)       -> Done,            key key;
     internal sensitive Command Keep(KeepRequest)           -> Done,            key(|_| OUTBOX.into(), "the outbox");
     internal sensitive Command Click(ClickRequest)         -> Served,          key(|r: &ClickRequest| of_token(&r.token), "the token's user");
-    internal since(Format::V4) Command RefundMail(RefundMailRequest) -> Done, key(|r: &RefundMailRequest| r.name.clone(), "name");
-    internal since(Format::V4) sensitive Query Grant(GrantRequest) -> SignInResponse, key(|r: &GrantRequest| of_token(&r.session_id), "the session's user");
-    internal since(Format::V4) sensitive Query Identify(IdentifyRequest) -> EndUser, key(|r: &IdentifyRequest| of_token(&r.credential), "the token's user");
-    internal since(Format::V4) sensitive Command SaveProvider(SaveProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-    internal since(Format::V4) sensitive Query CheckState(CheckStateRequest) -> Started, key(|_| SETTINGS.into(), "the settings");
-    internal since(Format::V4) Query Recall(RecallRequest) -> Identity, key attempt;
-    internal since(Format::V4) Command Remember(RememberRequest) -> Drawn, key attempt;
-    internal since(Format::V4) Command Resolve(ResolveRequest) -> Found, key name;
-    internal since(Format::V4) settles Command InsertVerified(InsertVerifiedRequest) -> Done, key(|r: &InsertVerifiedRequest| of_id(&r.id), "id");
-    internal since(Format::V4) settles Command Link(LinkRequest) -> Done, key key;
-    internal since(Format::V4) sensitive Command AdmitIdentity(AdmitIdentityRequest) -> Admitted, key key;
+    since(Format::V4) {
+        internal Command RefundMail(RefundMailRequest) -> Done, key(|r: &RefundMailRequest| r.name.clone(), "name");
+        internal sensitive Query Grant(GrantRequest) -> SignInResponse, key(|r: &GrantRequest| of_token(&r.session_id), "the session's user");
+        internal sensitive Query Identify(IdentifyRequest) -> EndUser, key(|r: &IdentifyRequest| of_token(&r.credential), "the token's user");
+        internal sensitive Command SaveProvider(SaveProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+        internal sensitive Query CheckState(CheckStateRequest) -> Started, key(|_| SETTINGS.into(), "the settings");
+        internal Query Recall(RecallRequest) -> Identity, key attempt;
+        internal Command Remember(RememberRequest) -> Drawn, key attempt;
+        internal Command Resolve(ResolveRequest) -> Found, key name;
+        internal settles Command InsertVerified(InsertVerifiedRequest) -> Done, key(|r: &InsertVerifiedRequest| of_id(&r.id), "id");
+        internal settles Command Link(LinkRequest) -> Done, key key;
+        internal sensitive Command AdmitIdentity(AdmitIdentityRequest) -> Admitted, key key;
+    }
 }
 
 const OUTBOX: &str = "outbox";
@@ -158,6 +162,17 @@ pub const BAD_STATE: Reason = Reason::bad_request("bad_state");
 pub const BAD_AUTHORIZATION_CODE: Reason = Reason::bad_request("bad_authorization_code");
 /// The OpenID Connect provider could not be reached, refused the client's credentials or sent an invalid ID token.
 pub const PROVIDER_FAILED: Reason = Reason { code: 502, word: "oidc_provider_failed" };
+
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (ID_TAKEN, "Another user has this id. Leave `id` out to get a new one."),
+    (EMAIL_TAKEN, "Another user has this email address. Log in with user.Login, or reset the password."),
+    (USERNAME_TAKEN, "Another user has this username. Choose a different one."),
+    (NOT_FOUND, "The user or session does not exist. A session also disappears when it expires or its user logs out."),
+    (SUSPENDED, "The user is suspended. Lift the suspension with user.Suspend."),
+    (BAD_TOKEN, "A code works once and for a limited time. Request a new email and use the code in it."),
+    (MAIL_NOT_CONFIGURED, "Add a mail server with `commons config set email.smtp_url`."),
+];
 
 const fn given(bytes: usize, detail: &'static str) -> Bound {
     Bound::bytes(1, bytes).missing(MISSING_FIELD, detail)

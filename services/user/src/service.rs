@@ -26,6 +26,7 @@ pub fn with_mail(mut catalogue: Vec<Service>, provider: MailProvider) -> Vec<Ser
 pub fn with_provider(provider: &'static MailProvider) -> Service {
     let service = rows(Service::new("user", "Accounts for your users: sign-up, login, sessions, password reset"))
         .category("auth")
+        .hints(HINTS)
         .handler(accounts::create)
         .handler(accounts::read)
         .command(accounts::update)

@@ -35,10 +35,12 @@ endpoints! { wallet:
     internal Command Accept(AcceptRequest)    -> AcceptResponse,       key to_id;
     internal Command Finish(FinishRequest)    -> FinishResponse,       key from_id;
     internal Command Refund(RefundRequest)    -> RefundResponse,       key from_id;
-    internal since(Format::V5) Handler AuditLostWrites(AuditLostWritesRequest) -> AuditLostWritesResponse;
-    internal since(Format::V5) Query Halves(HalvesRequest)           -> HalvesResponse, key id;
-    internal since(Format::V5) settles Command Flush(FlushRequest)   -> FlushResponse,  key id;
-    internal since(Format::V5) settles Command Repair(RepairRequest) -> RepairResponse, key id;
+    since(Format::V5) {
+        internal Handler AuditLostWrites(AuditLostWritesRequest) -> AuditLostWritesResponse;
+        internal Query Halves(HalvesRequest)           -> HalvesResponse, key id;
+        internal settles Command Flush(FlushRequest)   -> FlushResponse,  key id;
+        internal settles Command Repair(RepairRequest) -> RepairResponse, key id;
+    }
 }
 
 /// The wallet every account has without creating it.
@@ -78,6 +80,30 @@ pub const HAS_TRANSFERS: Reason = Reason::conflict("has_transfers");
 pub const IN_FLIGHT: Reason = Reason::conflict("in_flight");
 /// The wallet has the maximum number of transfers in flight. Try again.
 pub const TOO_MANY_TRANSFERS: Reason = Reason::too_many("too_many_transfers");
+
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[
+    (MISSING_REFERENCE, "Set `reference` to a note on what the payment is for."),
+    (
+        INVALID_AMOUNT,
+        "The amount must be at least 1, must keep the balance within 64 bits, and cannot exceed the hold that it \
+         captures.",
+    ),
+    (
+        INSUFFICIENT_CREDIT,
+        "The wallet's available balance is below the amount. Add to it with wallet.Credit, or release holds with \
+         wallet.Void.",
+    ),
+    (TOTAL_OUT_OF_RANGE, "A total does not fit into a 64-bit integer. Ask for a shorter period."),
+    (INVALID_ACCOUNT, "No wallet has this id. Create it with wallet.Create."),
+    (
+        INVALID_HOLD,
+        "The hold does not exist, or it was captured, voided or has expired. wallet.Holds lists the open ones.",
+    ),
+    (ALREADY_EXISTS, "A wallet with this id exists. Use it, or choose another id."),
+    (KEY_REUSED, "This `idempotency_key` was already used for a different request. Use a new key for each payment."),
+    (HAS_HOLDS, "The wallet has open holds. End them with wallet.Capture or wallet.Void first."),
+];
 
 /// The limits of request fields. They are enforced before a command runs, and shown in the documentation.
 const ID: Bound = Bound::bytes(0, 128);

@@ -37,6 +37,7 @@ pub fn service() -> Service {
     };
     Service::new("wallet", "Named balances with credit, debit, transfer and history")
         .category("finance")
+        .hints(HINTS)
         .row(&WALLET)
         .table(&SHOWN)
         .table(&HIDDEN)

@@ -4,10 +4,10 @@ use sdk::public::Served;
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { weather:
-    since(Format::V4) reads Handler Now(NowRequest) -> NowResponse;
-    since(Format::V4) reads Handler Forecast(ForecastRequest) -> ForecastResponse;
-    since(Format::V4) internal reads Handler Icon(IconRequest) -> Served;
+endpoints! { weather since(Format::V4):
+    reads Handler Now(NowRequest) -> NowResponse;
+    reads Handler Forecast(ForecastRequest) -> ForecastResponse;
+    internal reads Handler Icon(IconRequest) -> Served;
 }
 
 /// The location is blank, or its coordinates are out of range.

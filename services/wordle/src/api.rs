@@ -25,6 +25,9 @@ pub const UNKNOWN_WORD: Reason = Reason::bad_request("unknown_word");
 /// The challenge was not made by this cluster, or was given together with a date.
 pub const INVALID_CHALLENGE: Reason = Reason::bad_request("invalid_challenge");
 
+/// The hints that accompany these errors. Their wording may change.
+pub const HINTS: &[(Reason, &str)] = &[(INVALID_GUESS, "Set `word` to a five-letter word.")];
+
 const PLAYER: Bound = Bound::bytes(0, 64);
 const WORD: Bound = Bound::bytes(1, 256).missing(INVALID_GUESS, "invalid guess");
 const CHALLENGE: Bound = Bound::bytes(0, 64);

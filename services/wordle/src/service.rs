@@ -15,6 +15,7 @@ pub fn service() -> Service {
     };
     Service::new("wordle", "Guess the five-letter word of the day")
         .category("fun")
+        .hints(HINTS)
         .table(&GAMES)
         .row(&RECORD)
         .command(guess)

@@ -38,6 +38,7 @@
 /// - `internal`: only services can call the endpoint.
 /// - `sensitive`: calls are never logged, and stored replies are encrypted.
 /// - `frees`: the endpoint only deletes data, so it is allowed on a full disk.
+/// - `destructive`: the endpoint can delete data. See [`Request::DESTRUCTIVE`](crate::Request::DESTRUCTIVE).
 /// - `reads`: the handler or stream changes nothing, so the scope `service:read` is enough.
 /// - `settles`: the reply waits until the command's messages have finished.
 /// - `shared`: the entities belong to the whole cluster and not to the caller's account.
@@ -48,64 +49,85 @@
 /// - `extends(ReleasedRequest)` declares an [extension](crate::extension) of a released endpoint.
 /// - `replaces(ReleasedRequest)` declares an extension that takes every JSON call of a released handler.
 /// - `since(Format::V4)` refuses calls until that format is active. It is implied for extensions.
+///
+/// A whole table or a block of lines can share one `since`. The innermost one applies, also to an extension.
+///
+/// ```text
+/// endpoints! { greeter since(Format::V4):
+///     Command Greet(GreetRequest) -> GreetResponse, key name;
+///     since(Format::V5) {
+///         Query Count(CountRequest) -> CountResponse, key name;
+///         Command Reset(ResetRequest) -> ResetResponse, key name;
+///     }
+/// }
+/// ```
 #[macro_export]
 macro_rules! endpoints {
-    ($service:ident: $($table:tt)*) => {
-        $crate::endpoints!(@lines $service [] $($table)*);
+    ($service:ident $(since($format:expr))?: $($table:tt)*) => {
+        $crate::endpoints!(@lines ($service [$($format)?] []) [] $($table)*);
     };
-    // One line at a time; `[...]` gathers what `endpoints()` lists.
-    (@lines $service:ident [$($done:expr,)*]) => {
+    // The rules below take one line at a time. Their first argument holds the service, the format of the table or block,
+    // and the format of the current line. The second gathers what `endpoints()` lists.
+    (@lines $s:tt [$($done:expr,)*]) => {
         /// Every endpoint of this service, in the order of its table.
         pub fn endpoints() -> Vec<$crate::Endpoint> {
             vec![$($done),*]
         }
     };
-    (@lines $service:ident [$($done:expr,)*] $($rest:tt)*) => {
-        $crate::endpoints!(@modifiers $service [$($done,)*] {} $($rest)*);
+    (@lines ($service:ident $outer:tt $line:tt) $done:tt since($format:expr) {$($block:tt)*} $($rest:tt)*) => {
+        $crate::endpoints!(@lines ($service [$format] []) $done $($block)* @restore $outer $($rest)*);
+    };
+    (@lines ($service:ident $block:tt $line:tt) $done:tt @restore $outer:tt $($rest:tt)*) => {
+        $crate::endpoints!(@lines ($service $outer []) $done $($rest)*);
+    };
+    (@lines ($service:ident $outer:tt $line:tt) $done:tt $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers ($service $outer $outer) $done {} $($rest)*);
     };
     // The modifiers of a line become constants of its request.
-    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} internal $($rest:tt)*) => {
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} internal $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const INTERNAL: bool = true;} $($rest)*);
     };
-    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} sensitive $($rest:tt)*) => {
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} sensitive $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const SENSITIVE: bool = true;} $($rest)*);
     };
-    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} frees $($rest:tt)*) => {
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} frees $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const FREES: bool = true;} $($rest)*);
     };
-    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} reads $($rest:tt)*) => {
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} destructive $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const DESTRUCTIVE: bool = true;} $($rest)*);
+    };
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} reads $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const READS: bool = true;} $($rest)*);
     };
-    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} settles $($rest:tt)*) => {
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} settles $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const SETTLES: bool = true;} $($rest)*);
     };
-    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} shared $($rest:tt)*) => {
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} shared $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const SHARED: bool = true;} $($rest)*);
     };
-    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} body($bytes:expr) $($rest:tt)*) => {
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} body($bytes:expr) $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*]
             {$($consts)* const BODY_BYTES_MAX: usize = $bytes;} $($rest)*);
     };
-    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} since($format:expr) $($rest:tt)*) => {
-        $crate::endpoints!(@modifiers $s [$($done,)*]
-            {$($consts)* const SINCE: $crate::Format = $format;} $($rest)*);
+    (@modifiers ($service:ident $outer:tt $line:tt) $done:tt $consts:tt since($format:expr) $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers ($service $outer [$format]) $done $consts $($rest)*);
     };
     // `EXTENDS` goes first, where `@from_page` looks for it.
-    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} extends($released:ty) $($rest:tt)*) => {
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} extends($released:ty) $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*] {
             const EXTENDS: Option<&'static str> = Some(<$released as $crate::Request>::ENDPOINT);
             $($consts)*
         } $($rest)*);
     };
-    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} replaces($released:ty) $($rest:tt)*) => {
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} replaces($released:ty) $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*] {
             $($consts)* const REPLACES: bool = true;
         } extends($released) $($rest)*);
     };
-    (@modifiers $s:ident [$($done:expr,)*] $consts:tt $($rest:tt)*) => {
+    (@modifiers $s:tt [$($done:expr,)*] $consts:tt $($rest:tt)*) => {
         $crate::endpoints!(@line $s [$($done,)*] $consts $($rest)*);
     };
-    (@line $s:ident [$($done:expr,)*] $consts:tt Gather $name:ident($req:ty) -> $resp:ty, page($field:ident: $item:ty, $default:literal..$max:literal $(, $skip:ident)?); $($rest:tt)*) => {
+    (@line $s:tt [$($done:expr,)*] $consts:tt Gather $name:ident($req:ty) -> $resp:ty, page($field:ident: $item:ty, $default:literal..$max:literal $(, $skip:ident)?); $($rest:tt)*) => {
         $crate::endpoints!(@request $s $consts Gather $name $req, $resp, "", {});
         impl $crate::Page for $req {
             type Item = $item;
@@ -123,31 +145,31 @@ macro_rules! endpoints {
         $crate::endpoints!(@from_page $consts $resp, $field, $item);
         $crate::endpoints!(@lines $s [$($done,)* $crate::Endpoint::paged::<$req>(),] $($rest)*);
     };
-    (@line $s:ident [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key new; $($rest:tt)*) => {
+    (@line $s:tt [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key new; $($rest:tt)*) => {
         $crate::endpoints!(@keyed $s [$($done,)*] $consts $kind $name $req, $resp, "new",
             { fn key(&self) -> $crate::Key { $crate::Key::New } }, $($rest)*);
     };
-    (@line $s:ident [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key $field:ident or new; $($rest:tt)*) => {
+    (@line $s:tt [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key $field:ident or new; $($rest:tt)*) => {
         $crate::endpoints!(@keyed $s [$($done,)*] $consts $kind $name $req, $resp, concat!(stringify!($field), " or new"),
             { fn key(&self) -> $crate::Key { $crate::Key::or_new(&self.$field) } }, $($rest)*);
     };
-    (@line $s:ident [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key $field:ident or $default:literal; $($rest:tt)*) => {
+    (@line $s:tt [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key $field:ident or $default:literal; $($rest:tt)*) => {
         $crate::endpoints!(@keyed $s [$($done,)*] $consts $kind $name $req, $resp, concat!(stringify!($field), " or ", stringify!($default)),
             { fn key(&self) -> $crate::Key { $crate::Key::or_default(&self.$field, $default) } }, $($rest)*);
     };
-    (@line $s:ident [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key $field:ident; $($rest:tt)*) => {
+    (@line $s:tt [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key $field:ident; $($rest:tt)*) => {
         $crate::endpoints!(@keyed $s [$($done,)*] $consts $kind $name $req, $resp, stringify!($field),
             { fn key(&self) -> $crate::Key { $crate::Key::of(&self.$field) } }, $($rest)*);
     };
-    (@line $s:ident [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key($of:expr, $words:literal); $($rest:tt)*) => {
+    (@line $s:tt [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key($of:expr, $words:literal); $($rest:tt)*) => {
         $crate::endpoints!(@keyed $s [$($done,)*] $consts $kind $name $req, $resp, $words,
             { fn key(&self) -> $crate::Key { $crate::Key::Entity($of(self)) } }, $($rest)*);
     };
-    (@line $s:ident [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty; $($rest:tt)*) => {
+    (@line $s:tt [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty; $($rest:tt)*) => {
         $crate::endpoints!(@unkeyed $kind);
         $crate::endpoints!(@keyed $s [$($done,)*] $consts $kind $name $req, $resp, "", {}, $($rest)*);
     };
-    (@keyed $s:ident [$($done:expr,)*] $consts:tt $kind:ident $name:ident $req:ty, $resp:ty, $words:expr, $key:tt, $($rest:tt)*) => {
+    (@keyed $s:tt [$($done:expr,)*] $consts:tt $kind:ident $name:ident $req:ty, $resp:ty, $words:expr, $key:tt, $($rest:tt)*) => {
         $crate::endpoints!(@request $s $consts $kind $name $req, $resp, $words, $key);
         $crate::endpoints!(@lines $s [$($done,)* $crate::Endpoint::of::<$req>(),] $($rest)*);
     };
@@ -164,13 +186,15 @@ macro_rules! endpoints {
     (@unkeyed Query) => { compile_error!("a Query needs a key: `, key field` (a pure function is `Local`)"); };
     (@unkeyed Gather) => { compile_error!("a Gather needs a page: `, page(field: Item, default..max)`"); };
     (@unkeyed $kind:ident) => {};
-    (@request $s:ident {$($consts:tt)*} $kind:ident $name:ident $req:ty, $resp:ty, $words:expr, {$($key:tt)*}) => {
+    (@request ($service:ident $outer:tt [$($since:expr)?]) {$($consts:tt)*}
+        $kind:ident $name:ident $req:ty, $resp:ty, $words:expr, {$($key:tt)*}) => {
         impl $crate::Request for $req {
             type Response = $resp;
             type Kind = $crate::endpoint::kind::$kind;
-            const SERVICE: &'static str = stringify!($s);
+            const SERVICE: &'static str = stringify!($service);
             const ENDPOINT: &'static str = stringify!($name);
             const KEY: &'static str = $words;
+            $(const SINCE: $crate::Format = $since;)?
             $($consts)*
             $($key)*
         }

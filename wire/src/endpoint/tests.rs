@@ -11,6 +11,39 @@ crate::endpoints! { demo:
     Gather List(ListRequest) -> ListResponse, page(names: String, 10..100);
     frees shared Command Drop(DropRequest) -> Empty, key id;
 }
+
+mod later {
+    use crate::Format;
+
+    crate::endpoints! { later since(Format::V4):
+        Local First(First) -> First;
+        since(Format::V5) {
+            destructive Handler Reset(Reset) -> First;
+            internal since(Format(6)) Handler WipeAll(WipeAll) -> First;
+            frees Handler Logout(Logout) -> First;
+        }
+        Handler Dropdown(Dropdown) -> First;
+    }
+    crate::api_types! {
+        pub struct First {}
+        pub struct Reset {}
+        pub struct WipeAll {}
+        pub struct Logout {}
+        pub struct Dropdown {}
+    }
+
+    #[test]
+    fn the_innermost_since_applies() {
+        assert_eq!(endpoints().iter().map(|endpoint| endpoint.since.0).collect::<Vec<_>>(), [4, 5, 6, 5, 4]);
+    }
+
+    #[test]
+    fn an_endpoint_is_destructive_by_declaration_or_by_name() {
+        let destructive = endpoints().into_iter().filter(|endpoint| endpoint.destructive);
+        assert_eq!(destructive.map(|endpoint| endpoint.name).collect::<Vec<_>>(), ["Reset", "WipeAll", "Logout"]);
+    }
+}
+
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 struct DropRequest {
     id: String,

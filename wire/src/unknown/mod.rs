@@ -9,14 +9,17 @@
 //! - always, in [strict](Strictness::Strict) mode.
 //!
 //! A *target* is a field that selects what the call acts on, such as `id`, `path` or `table`. A call is *destructive*
-//! if its endpoint is declared `frees` or is named with a verb such as `Delete`. All of this is derived from the
-//! endpoint table and the request schema, so a service declares nothing. Free-form JSON has no unknown fields. The
-//! entry point is [`Versions::unknown_fields`](crate::extension::Versions::unknown_fields).
+//! if [its endpoint is](crate::Request::DESTRUCTIVE). Targets are derived from the endpoint table and the request
+//! schema, so a service does not declare them. Free-form JSON has no unknown fields. The entry point is
+//! [`Versions::unknown_fields`](crate::extension::Versions::unknown_fields).
 
 mod names;
 mod targets;
 #[cfg(test)]
 mod tests;
+
+#[doc(hidden)]
+pub use names::has_destructive_verb;
 
 use crate::coerce::Coercer;
 use crate::coerce::shape::{Message, Shape};

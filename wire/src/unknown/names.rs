@@ -8,6 +8,9 @@ const COMPARED_BYTES_MAX: usize = 64;
 /// Words that decorate a name without changing what it refers to, as in `table_name` or `filter_by_tag`.
 const FILLERS: &str = "id uuid uid name key code by filter only with for str string text expr expression list the";
 
+/// The verbs that make an endpoint destructive without a declaration.
+const DESTRUCTIVE: &str = "delete remove drop truncate clear purge erase destroy wipe flush forget prune revoke cancel";
+
 /// The stem of a target or filter, and the stems that callers use instead of it.
 const SYNONYMS: &[(&str, &str)] = &[
     ("id", "id uuid uid guid identifier pk"),
@@ -53,6 +56,11 @@ const SYNONYMS: &[(&str, &str)] = &[
 /// Returns whether the space-separated `list` contains `word`.
 pub fn has(list: &str, word: &str) -> bool {
     list.split(' ').any(|listed| listed == word)
+}
+
+/// Returns whether a word of `name` is a verb such as `delete`.
+pub fn has_destructive_verb(name: &str) -> bool {
+    words(name).iter().any(|word| has(DESTRUCTIVE, word))
 }
 
 /// Splits a name in any case convention into lower-case singular words: `walletIDs` gives `wallet` and `id`.

@@ -7,8 +7,6 @@ use crate::coerce::shape::{Field, Shape};
 use crate::{Endpoint, Kind};
 use serde_json::Value;
 
-/// An endpoint whose name contains one of these verbs is destructive even if it is not declared `frees`.
-const DESTRUCTIVE: &str = "delete remove drop truncate clear purge erase destroy wipe flush forget prune revoke cancel";
 /// A field whose name ends in one of these words is a target or a guard on every endpoint.
 const TARGETS: &str = "id key path project table index query prefix topic channel group player namespace bucket \
     collection folder filter parent purpose upload location region category date version match";
@@ -55,7 +53,7 @@ struct Target {
 impl Targets {
     pub fn of(endpoint: &Endpoint, schema: &Coercer, object: Object, is_root: bool) -> Targets {
         let service = words(endpoint.service).concat();
-        let destroys = is_root && (endpoint.frees || words(endpoint.name).iter().any(|word| has(DESTRUCTIVE, word)));
+        let destroys = is_root && endpoint.destructive;
         let filters = is_root && endpoint.reads && endpoint.kind != Kind::Local;
         let is_key = |field: &Field| is_root && endpoint.key.split([' ', ',']).any(|word| word == field.name);
         // A key such as "id or shortURL" needs only one of its fields.

@@ -4,14 +4,31 @@
 //! binary, so it cannot gain a field. Hints are therefore added at the edge: to JSON errors by the HTTP listener, and to
 //! messages by the CLI. They are meant for people, and their wording may change. An error whose `detail` already names
 //! the remedy has none.
+//!
+//! A service declares its own hints with [`Service::hints`], and `table` has the others.
 
 mod table;
 #[cfg(test)]
 mod tests;
 
 use crate::accounts::secret;
+use sdk::Service;
+use std::collections::BTreeMap;
+use std::sync::{PoisonError, RwLock};
 use wire::error::reasons;
 use wire::{Error, Outcome};
+
+/// The hints of this program's services, by service and reason. They are constants of the program, so all nodes of a
+/// process share them, and the code that writes an error needs no access to a node.
+static OF_SERVICES: RwLock<BTreeMap<(&str, &str), &str>> = RwLock::new(BTreeMap::new());
+
+/// Makes the hints of these services known to [`hint`].
+pub fn register(services: &[Service]) {
+    let mut hints = OF_SERVICES.write().unwrap_or_else(PoisonError::into_inner);
+    for service in services {
+        hints.extend(service.declared_hints().iter().map(|(reason, hint)| ((service.name(), reason.word), *hint)));
+    }
+}
 
 /// What a caller presented as its token, judged by the text alone. A hint therefore reveals nothing about which
 /// accounts or tokens exist.
@@ -80,8 +97,9 @@ pub(crate) fn for_credential(error: &Error, credential: Credential) -> Option<&'
         return Some(credential.hint());
     }
     let service = error.id.split('.').next().unwrap_or_default();
-    let of_service = table::SERVICES.iter().find(|(name, reason, _)| *name == service && *reason == error.reason);
+    let of_service =
+        OF_SERVICES.read().unwrap_or_else(PoisonError::into_inner).get(&(service, &*error.reason)).copied();
     let general = || table::GENERAL.iter().find(|(reason, _)| *reason == error.reason).map(|(_, hint)| *hint);
     let unknown = || (error.outcome == Outcome::Unknown).then_some(table::OUTCOME_UNKNOWN);
-    of_service.map(|(.., hint)| *hint).or_else(general).or_else(unknown)
+    of_service.or_else(general).or_else(unknown)
 }

@@ -26,6 +26,7 @@ fn each_kind_of_bad_token_has_its_own_hint() {
 
 #[test]
 fn a_reason_is_explained_for_its_own_service() {
+    Catalogue::new(&services::all());
     let not_found = |id| hint(&Reason::not_found("not_found").because("not found").at(id), None);
     assert!(not_found("url.resolve").unwrap().contains("url.List"));
     assert!(not_found("analytics.read").unwrap().contains("analytics.List"));
@@ -38,19 +39,21 @@ fn a_reason_is_explained_for_its_own_service() {
 #[test]
 fn hints_name_reasons_and_endpoints_that_exist() {
     let services = services::all();
-    for (name, reason, _) in table::SERVICES {
-        let service = services.iter().find(|service| service.name() == *name).unwrap();
+    let declared =
+        || services.iter().flat_map(|service| service.declared_hints().iter().map(move |row| (service, row)));
+    assert!(declared().count() >= 52, "a service no longer declares its hints");
+    for (service, (reason, _)) in declared() {
+        let (name, reason) = (service.name(), reason.word);
         let mut refusals = service.endpoints().filter_map(|endpoint| service.refusals(endpoint.name)).flatten();
         // The reasons of field limits are declared in the request schemas.
         let mut schemas = service.endpoints().map(|endpoint| (endpoint.request)().to_string());
         // `time` lists no refusals for its endpoints.
         let of_time = [services::time::INVALID_LOCATION.word, services::time::LOCATION_NOT_FOUND.word];
-        let is_declared =
-            refusals.any(|refusal| refusal.word == *reason) || *name == "time" && of_time.contains(reason);
+        let is_declared = refusals.any(|refusal| refusal.word == reason) || name == "time" && of_time.contains(&reason);
         assert!(is_declared || schemas.any(|schema| schema.contains(&format!("\"{reason}\""))), "{name} {reason}");
     }
     let catalogue = Catalogue::new(&services);
-    let hints = table::SERVICES.iter().map(|row| row.2).chain(table::GENERAL.iter().map(|row| row.1));
+    let hints = declared().map(|(_, row)| row.1).chain(table::GENERAL.iter().map(|row| row.1));
     for word in hints.flat_map(str::split_whitespace) {
         let word = word.trim_end_matches(['.', ',', '`']);
         if let Some((service, endpoint)) = word.split_once('.') {

@@ -76,7 +76,9 @@ impl ResolvedEndpoint {
 }
 
 impl Catalogue {
+    /// Indexes the endpoints of `services`, and registers the hints of their errors.
     pub fn new(services: &[Service]) -> Catalogue {
+        crate::hint::register(services);
         let mut by_name: BTreeMap<_, _> =
             services.iter().map(|service| (service.name(), entries(service.endpoints().cloned()))).collect();
         by_name.insert(actors::system::SERVICE, entries(crate::system::endpoints()));

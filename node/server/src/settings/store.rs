@@ -5,9 +5,9 @@ use sdk::Format;
 use sdk::prelude::*;
 
 // `frees`: an operator may need a setting to deal with a full disk.
-endpoints! { account:
-    since(Format::V4) sensitive Query ReadSettings(ReadSettingsRequest) -> ReadSettingsResponse, key(entity, "the settings");
-    since(Format::V4) sensitive frees Command WriteSetting(WriteSettingRequest) -> WriteSettingResponse, key(entity, "the settings");
+endpoints! { account since(Format::V4):
+    sensitive Query ReadSettings(ReadSettingsRequest) -> ReadSettingsResponse, key(entity, "the settings");
+    sensitive frees Command WriteSetting(WriteSettingRequest) -> WriteSettingResponse, key(entity, "the settings");
 }
 
 /// Returns the key of the entity that holds the settings. No account can have this name.

@@ -8,12 +8,12 @@ use sdk::Format;
 use sdk::prelude::*;
 use wire::limits::Bound;
 
-endpoints! { account:
-    since(Format::V4) shared Command BeginData(BeginDataRequest) -> BeginDataResponse, key name;
-    since(Format::V4) shared Command PutData(PutDataRequest) -> PutDataResponse, key name;
-    since(Format::V4) shared Command CommitData(CommitDataRequest) -> DataInfo, key name;
-    since(Format::V4) shared frees Command RemoveData(RemoveDataRequest) -> DataInfo, key name;
-    since(Format::V4) shared Query ReadData(ReadDataRequest) -> ReadDataResponse, key name;
+endpoints! { account since(Format::V4):
+    shared Command BeginData(BeginDataRequest) -> BeginDataResponse, key name;
+    shared Command PutData(PutDataRequest) -> PutDataResponse, key name;
+    shared Command CommitData(CommitDataRequest) -> DataInfo, key name;
+    shared frees Command RemoveData(RemoveDataRequest) -> DataInfo, key name;
+    shared Query ReadData(ReadDataRequest) -> ReadDataResponse, key name;
 }
 
 /// The upload was replaced by a later one, or lacks blocks.

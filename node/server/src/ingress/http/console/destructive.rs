@@ -3,18 +3,16 @@
 
 use sdk::describe::{DescribedEndpoint, Field};
 use wire::Endpoint;
+use wire::unknown::has_destructive_verb;
 
-const VERBS: [&str; 14] = [
-    "cancel", "clear", "delete", "destroy", "drop", "erase", "flush", "forget", "pop", "prune", "purge", "remove",
-    "revoke", "truncate",
-];
-
-/// Returns whether the endpoint is declared `frees`, is named with a verb such as `Remove`, or takes such a verb as an
-/// operation, as `db.Batch` does.
+/// Returns whether the endpoint has the `destructive` flag, takes a verb such as `delete` as an operation, as `db.Batch`
+/// does, or has a name such as `Pop` or `KVDelete`.
+///
+/// The last two do not set the flag, because the flag would refuse unknown fields that released versions ignore.
 pub fn is_destructive(endpoint: &Endpoint, described: &DescribedEndpoint) -> bool {
     let starts = endpoint.name.match_indices(char::is_uppercase).map(|(at, _)| &endpoint.name[at..]);
     let mut words = starts.map(|rest| &rest[..rest[1..].find(char::is_uppercase).map_or(rest.len(), |end| end + 1)]);
-    !endpoint.reads && (endpoint.frees || words.any(is_verb) || offers_deletion(&described.fields))
+    !endpoint.reads && (endpoint.destructive || words.any(is_verb) || offers_deletion(&described.fields))
 }
 
 fn offers_deletion(fields: &[Field]) -> bool {
@@ -25,7 +23,7 @@ fn offers_deletion(fields: &[Field]) -> bool {
 }
 
 fn is_verb(word: &str) -> bool {
-    VERBS.iter().any(|verb| verb.eq_ignore_ascii_case(word))
+    has_destructive_verb(&word.to_lowercase()) || word.eq_ignore_ascii_case("pop")
 }
 
 #[cfg(test)]
