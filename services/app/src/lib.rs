@@ -9,27 +9,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod build;
-#[cfg(feature = "implementation")]
-mod bundle;
-#[cfg(feature = "implementation")]
-mod deploy;
-#[cfg(feature = "implementation")]
-mod files;
-#[cfg(feature = "implementation")]
-mod ids;
-#[cfg(feature = "implementation")]
-mod queries;
-#[cfg(feature = "implementation")]
-mod rows;
-#[cfg(feature = "implementation")]
-mod serve;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod versions;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

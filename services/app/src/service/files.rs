@@ -1,7 +1,7 @@
 //! Serves static files, with validators and byte ranges.
 
-use super::api::*;
 use super::queries;
+use crate::api::*;
 use percent_encoding::percent_decode_str;
 use sdk::blob::PIECE_BYTES;
 use sdk::prelude::*;

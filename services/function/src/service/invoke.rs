@@ -1,6 +1,6 @@
 //! Runs a function for `Call` and for its public URL.
 
-use super::api::*;
+use crate::api::*;
 use futures::FutureExt;
 use sdk::prelude::*;
 use serde_json::{Map, Value};

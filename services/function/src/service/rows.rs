@@ -1,6 +1,6 @@
 //! The stored rows of a function.
 
-use super::api::*;
+use crate::api::*;
 use sdk::blob::{Blob, Blobs};
 use sdk::prelude::*;
 use service_support_guest::directory::Entry;

@@ -1,7 +1,7 @@
 //! The endpoints that only read.
 
-use super::api::*;
 use super::rows::*;
+use crate::api::*;
 use sdk::blob;
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};

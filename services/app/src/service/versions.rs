@@ -1,7 +1,7 @@
 //! The commands that store, switch and delete versions.
 
-use super::api::*;
 use super::rows::*;
+use crate::api::*;
 use sdk::Retry;
 use sdk::blob::Blob;
 use sdk::prelude::*;

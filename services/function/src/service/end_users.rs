@@ -1,8 +1,8 @@
 //! `Call` as an end user makes it. The function learns who the user is from a header that only the node can set: `Call`
 //! takes no headers, and the public URL drops those that start with `commons-`.
 
-use super::api::*;
 use super::invoke;
+use crate::api::*;
 use sdk::end_user::{EndUser, NOT_ALLOWED};
 use sdk::prelude::*;
 use serde_json::json;

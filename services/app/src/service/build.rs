@@ -1,8 +1,8 @@
 //! The job that deploys a version. It stores nothing until the new module has answered a request.
 
-use super::api::*;
 use super::bundle::Bundle;
 use super::{ids, queries, serve};
+use crate::api::*;
 use futures::FutureExt;
 use sdk::blob::PIECE_BYTES;
 use sdk::prelude::*;

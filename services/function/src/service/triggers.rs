@@ -4,9 +4,9 @@
 //! costs nothing: the `event` service sends `Wake` with the next event. `Wake` starts the job `Consume`, which passes
 //! events to the function in order and ends with `Advance`. That command watches again, or sets a timer for a retry.
 
-use super::api::*;
 use super::invoke;
 use super::rows::{FUNCTION, LOG, Record};
+use crate::api::*;
 use futures::TryFutureExt;
 use sdk::prelude::*;
 use sdk::schedule::Schedule;

@@ -1,15 +1,25 @@
 //! The definition of the `function` service: its rows, endpoints, errors and examples.
 
-use super::api::*;
-use super::rows::{BUILD_LOG, CODE, FUNCTION, ID, LOG, VERSIONS};
-use super::{deploy, end_users, ids, invoke, queries, triggers, versions};
+mod deploy;
+mod end_users;
+mod ids;
+mod invoke;
+mod queries;
+mod repo;
+mod rows;
+#[cfg(test)]
+mod tests;
+mod triggers;
+mod versions;
+
+use crate::api::*;
+use rows::{BUILD_LOG, CODE, FUNCTION, ID, LOG, VERSIONS};
 use sdk::blob::WRONG_PLACE;
 use sdk::end_user::Audience;
 use sdk::{Bytes, JsonObject, Reason, Service, Time};
 use service_support_guest::directory::REGIONS;
 use service_support_guest::replies;
 use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
-use service_support_source::repo;
 
 const CHANGE_ERRORS: &[Reason] = &[
     MISSING_NAME,
@@ -45,63 +55,66 @@ const CALL_ERRORS: &[Reason] = &[
 /// Returns the `function` service.
 pub fn service() -> Service {
     let service = examples(
-        repo::declare(Service::new("function", "Run JavaScript, TypeScript and WebAssembly functions"))
-            .category("hosting")
-            .display_name("Functions")
-            .row(&FUNCTION)
-            .table(&VERSIONS)
-            .blobs(&CODE)
-            .table(&LOG)
-            .table(&BUILD_LOG)
-            .row(&ID)
-            .owned(&ID, |entry| &mut entry.owner)
-            .handler(deploy::deploy)
-            .handler(deploy::update)
-            .handler(invoke::call)
-            .query(queries::describe)
-            .gather(queries::list())
-            .command(versions::delete)
-            .query(ids::proxy)
-            .local(queries::regions)
-            .local(queries::runtimes)
-            .handler(ids::reserve)
-            .query(queries::logs)
-            .stream(queries::tail)
-            .command(versions::upload)
-            .query(queries::versions)
-            .handler(deploy::rollback)
-            .query(queries::load)
-            .query(queries::read_code)
-            .query(queries::read_log)
-            .command(versions::store)
-            .command(versions::finish)
-            .command(versions::switch)
-            .command(versions::sweep)
-            .command(versions::append)
-            .command(triggers::tick)
-            .command(triggers::wake)
-            .command(triggers::advance)
-            .command(ids::claim)
-            .command(ids::bind)
-            .command(ids::hold)
-            .query(ids::resolve)
-            .handler(invoke::serve)
-            .job(deploy::build)
-            .job(triggers::fire)
-            .job(triggers::consume)
-            .user_handler(Audience::SignedIn, end_users::call)
-            .refuses::<DeployRequest>(CHANGE_ERRORS)
-            .refuses::<UpdateRequest>(CHANGE_ERRORS)
-            .refuses::<CallRequest>(CALL_ERRORS)
-            .refuses::<DescribeRequest>(&[MISSING_NAME, NOT_FOUND])
-            .refuses::<DeleteRequest>(&[MISSING_NAME])
-            .refuses::<ProxyRequest>(&[MISSING_NAME, NOT_FOUND])
-            .refuses::<ReserveRequest>(&[MISSING_NAME, BAD_NAME, NAME_TAKEN])
-            .refuses::<LogsRequest>(&[MISSING_NAME, BAD_LOGS_TYPE, NOT_FOUND])
-            .refuses::<TailRequest>(&[MISSING_NAME, NOT_FOUND])
-            .refuses::<UploadRequest>(&[MISSING_NAME, BAD_NAME, BAD_SOURCE, WRONG_PLACE])
-            .refuses::<VersionsRequest>(&[MISSING_NAME, NOT_FOUND])
-            .refuses::<RollbackRequest>(&[MISSING_NAME, NOT_FOUND, BUSY, NOT_DEPLOYED]),
+        service_support_source::repo::declare(Service::new(
+            "function",
+            "Run JavaScript, TypeScript and WebAssembly functions",
+        ))
+        .category("hosting")
+        .display_name("Functions")
+        .row(&FUNCTION)
+        .table(&VERSIONS)
+        .blobs(&CODE)
+        .table(&LOG)
+        .table(&BUILD_LOG)
+        .row(&ID)
+        .owned(&ID, |entry| &mut entry.owner)
+        .handler(deploy::deploy)
+        .handler(deploy::update)
+        .handler(invoke::call)
+        .query(queries::describe)
+        .gather(queries::list())
+        .command(versions::delete)
+        .query(ids::proxy)
+        .local(queries::regions)
+        .local(queries::runtimes)
+        .handler(ids::reserve)
+        .query(queries::logs)
+        .stream(queries::tail)
+        .command(versions::upload)
+        .query(queries::versions)
+        .handler(deploy::rollback)
+        .query(queries::load)
+        .query(queries::read_code)
+        .query(queries::read_log)
+        .command(versions::store)
+        .command(versions::finish)
+        .command(versions::switch)
+        .command(versions::sweep)
+        .command(versions::append)
+        .command(triggers::tick)
+        .command(triggers::wake)
+        .command(triggers::advance)
+        .command(ids::claim)
+        .command(ids::bind)
+        .command(ids::hold)
+        .query(ids::resolve)
+        .handler(invoke::serve)
+        .job(deploy::build)
+        .job(triggers::fire)
+        .job(triggers::consume)
+        .user_handler(Audience::SignedIn, end_users::call)
+        .refuses::<DeployRequest>(CHANGE_ERRORS)
+        .refuses::<UpdateRequest>(CHANGE_ERRORS)
+        .refuses::<CallRequest>(CALL_ERRORS)
+        .refuses::<DescribeRequest>(&[MISSING_NAME, NOT_FOUND])
+        .refuses::<DeleteRequest>(&[MISSING_NAME])
+        .refuses::<ProxyRequest>(&[MISSING_NAME, NOT_FOUND])
+        .refuses::<ReserveRequest>(&[MISSING_NAME, BAD_NAME, NAME_TAKEN])
+        .refuses::<LogsRequest>(&[MISSING_NAME, BAD_LOGS_TYPE, NOT_FOUND])
+        .refuses::<TailRequest>(&[MISSING_NAME, NOT_FOUND])
+        .refuses::<UploadRequest>(&[MISSING_NAME, BAD_NAME, BAD_SOURCE, WRONG_PLACE])
+        .refuses::<VersionsRequest>(&[MISSING_NAME, NOT_FOUND])
+        .refuses::<RollbackRequest>(&[MISSING_NAME, NOT_FOUND, BUSY, NOT_DEPLOYED]),
     );
     replies::declare::<invoke::Functions>(service)
 }

@@ -1,7 +1,7 @@
 //! Answers a visitor with a static file if there is one, and otherwise with the module.
 
-use super::api::*;
 use super::{files, queries};
+use crate::api::*;
 use futures::FutureExt;
 use sdk::prelude::*;
 use service_support_common::inner;

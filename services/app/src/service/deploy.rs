@@ -1,7 +1,7 @@
 //! The handlers that change an app. They check the caller and the request, and then store the change with one command.
 
-use super::api::*;
 use super::ids;
+use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner;
 use service_support_guest::directory::{REGIONS, check_name, normal};

@@ -1,7 +1,7 @@
 //! The handlers that change a function. They check the caller and the code, and then store the change with one command.
 
-use super::api::*;
 use super::{ids, invoke, repo};
+use crate::api::*;
 use base64::Engine as _;
 use futures::FutureExt;
 use sdk::blob::PIECE_BYTES;

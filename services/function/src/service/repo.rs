@@ -1,6 +1,6 @@
 //! Takes a function's code from a git repository.
 
-use super::api::*;
+use crate::api::*;
 use sdk::prelude::*;
 use service_support_guest::engine::Language;
 use service_support_guest::gateway::Context;

@@ -1,8 +1,8 @@
 //! The commands that store, switch and delete versions.
 
-use super::api::*;
 use super::rows::*;
 use super::{ids, triggers};
+use crate::api::*;
 use sdk::Retry;
 use sdk::blob::Blob;
 use sdk::prelude::*;

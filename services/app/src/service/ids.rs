@@ -1,7 +1,7 @@
 //! The endpoints of public ids.
 
-use super::api::*;
 use super::rows::ID;
+use crate::api::*;
 use sdk::prelude::*;
 use sdk::public::Route;
 use service_support_common::inner;

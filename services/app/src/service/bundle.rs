@@ -1,6 +1,6 @@
 //! Chooses what to serve from an archive's files, and joins it into the content of a version.
 
-use super::api::*;
+use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::media;
 use service_support_guest::code::digest;

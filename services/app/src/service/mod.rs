@@ -1,8 +1,19 @@
 //! The definition of the `app` service: its rows, settings, endpoints, errors and examples.
 
-use super::api::*;
-use super::rows::{APP, BUILD_LOG, CONTENT, FILES, ID, LOG, VERSIONS};
-use super::{build, deploy, ids, queries, serve, versions};
+mod build;
+mod bundle;
+mod deploy;
+mod files;
+mod ids;
+mod queries;
+mod rows;
+mod serve;
+#[cfg(test)]
+mod tests;
+mod versions;
+
+use crate::api::*;
+use rows::{APP, BUILD_LOG, CONTENT, FILES, ID, LOG, VERSIONS};
 use sdk::blob::WRONG_PLACE;
 use sdk::{Bytes, Service, Time};
 use service_support_guest::directory::REGIONS;

@@ -1,8 +1,8 @@
 //! The endpoints that only read.
 
-use super::api::*;
 use super::ids;
 use super::rows::*;
+use crate::api::*;
 use sdk::blob;
 use sdk::prelude::*;
 use service_support_common::inner;
