@@ -3,6 +3,7 @@
 mod internal;
 
 pub use internal::*;
+pub use service_support_guest::deployments::VERSIONS_KEPT;
 pub use service_support_guest::directory::{BAD_NAME, NAME_TAKEN, Reservation};
 pub use service_support_guest::reasons::*;
 pub use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO};
@@ -15,7 +16,7 @@ use service_support_guest::http::{HttpResponse, Owned};
 use service_support_guest::settings::{ENV, SCOPES, WORD};
 use std::collections::BTreeMap;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
-use wire::{Bytes, Format, Reason, Rfc3339, api_types, endpoints};
+use wire::{Bytes, Format, Rfc3339, api_types, endpoints};
 
 endpoints! { app:
     since(Format::V4) {
@@ -52,25 +53,8 @@ endpoints! { app:
     internal Handler Build(BuildRequest) -> Done;
 }
 
-/// How many versions of an app are kept.
-pub const VERSIONS_KEPT: usize = 5;
 /// The longest `source`, in bytes. A larger script is deployed in an archive.
 pub const SOURCE_BYTES_MAX: usize = PIECE_BYTES;
-
-/// The name is empty.
-pub const MISSING_NAME: Reason = Reason::bad_request("missing_name");
-/// The request has no source, has more than one, or names an upload that does not exist.
-pub const BAD_SOURCE: Reason = Reason::bad_request("bad_source");
-/// The region is not one of `Regions`.
-pub const BAD_REGION: Reason = Reason::bad_request("bad_region");
-/// The type of log is neither `build` nor `runtime`.
-pub const BAD_LOGS_TYPE: Reason = Reason::bad_request("bad_logs_type");
-/// The app or version does not exist.
-pub const NOT_FOUND: Reason = Reason::not_found("not_found");
-/// The account already has an app with this name.
-pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
-/// Another change of the app is in progress or came first.
-pub const BUSY: Reason = Reason::conflict("busy");
 
 const NAME: Bound = Bound::bytes(1, 72).missing(MISSING_NAME, "missing app name");
 const PUBLIC_ID: Bound = Bound::bytes(1, 72).missing(MISSING_NAME, "missing id");

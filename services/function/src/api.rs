@@ -3,6 +3,7 @@
 mod internal;
 
 pub use internal::*;
+pub use service_support_guest::deployments::VERSIONS_KEPT;
 pub use service_support_guest::directory::{BAD_NAME, NAME_TAKEN, Reservation};
 pub use service_support_guest::logs::LogLine;
 pub use service_support_guest::reasons::*;
@@ -60,28 +61,12 @@ endpoints! { function:
 
 /// The longest `source`, in bytes. Larger code is sent with `Upload`.
 pub const SOURCE_BYTES_MAX: usize = 4 << 20;
-/// How many versions of a function are kept.
-pub const VERSIONS_KEPT: usize = 5;
 const DEPLOY_BYTES_MAX: usize = SOURCE_BYTES_MAX + (1 << 20);
 
-/// The name is empty.
-pub const MISSING_NAME: Reason = Reason::bad_request("missing_name");
-/// The code is missing, given twice, or not in the form that the runtime takes.
-pub const BAD_SOURCE: Reason = Reason::bad_request("bad_source");
 /// The runtime is missing or not supported.
 pub const BAD_RUNTIME: Reason = Reason::bad_request("bad_runtime");
-/// The region is not one of `Regions`.
-pub const BAD_REGION: Reason = Reason::bad_request("bad_region");
 /// The schedule cannot be parsed.
 pub const BAD_SCHEDULE: Reason = Reason::bad_request("bad_schedule");
-/// The type of log is neither `build` nor `runtime`.
-pub const BAD_LOGS_TYPE: Reason = Reason::bad_request("bad_logs_type");
-/// The function or version does not exist.
-pub const NOT_FOUND: Reason = Reason::not_found("not_found");
-/// The account already has a function with this name.
-pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
-/// Another change of the function is in progress or came first.
-pub const BUSY: Reason = Reason::conflict("busy");
 /// The function has no version that compiled.
 pub const NOT_DEPLOYED: Reason = Reason::conflict("not_deployed");
 

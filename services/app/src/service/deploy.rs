@@ -1,10 +1,12 @@
 //! The handlers that change an app. They check the caller and the request, and then store the change with one command.
 
 use super::ids;
+use super::rows::Record;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner;
-use service_support_guest::directory::{REGIONS, check_name, normal};
+use service_support_guest::deployments::{Deployed, checked_region, is_retry, or};
+use service_support_guest::directory::{check_name, normal};
 use service_support_guest::gateway::Context;
 use service_support_guest::settings::{Settings, scopes_for};
 use service_support_source::repo::{self, DEFAULT_BRANCH, Repo};
@@ -15,7 +17,7 @@ pub async fn run(cx: Cx, req: RunRequest) -> Result<RunResponse> {
     let name = normal(&req.name);
     check_name(&name)?;
     let app = match inner::call(&cx, LoadRequest::default().name(name.clone())).await {
-        Ok(loaded) if is_retry(&loaded, &req.context) => loaded.app,
+        Ok(loaded) if is_retry(&loaded.request_id, &req.context) => loaded.app,
         Ok(_) => return Err(ALREADY_EXISTS.because(format!("{name} already running"))),
         Err(error) if error.is(&NOT_FOUND) => create(&cx, name, req.clone()).await?,
         Err(error) => return Err(error),
@@ -27,10 +29,7 @@ async fn create(cx: &Cx, name: String, req: RunRequest) -> Result<App> {
     if count_sources(&req.repo, &req.upload, &req.source)? == 0 {
         return Err(BAD_SOURCE.because("missing repo: give repo, upload or source"));
     }
-    let region = or(req.region, REGIONS[0]);
-    if !REGIONS.contains(&region.as_str()) {
-        return Err(BAD_REGION.because(format!("Unsupported region: use one of {}", REGIONS.join(", "))));
-    }
+    let region = checked_region(req.region)?;
     // Anybody can make an app run, so it gets no scope that was not asked for.
     let scopes = if req.scopes.is_empty() { vec![] } else { scopes_for(&req.scopes, &req.context) };
     let mut change = StoreRequest {
@@ -50,16 +49,11 @@ async fn create(cx: &Cx, name: String, req: RunRequest) -> Result<App> {
 
 pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     let old = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
-    if is_retry(&old, &req.context) {
+    if is_retry(&old.request_id, &req.context) {
         return Ok(UpdateResponse {});
     }
     let Loaded { app, mut settings, origin, revision, .. } = old;
-    for (name, value) in req.env_vars {
-        let _ = if value.is_empty() { settings.env.remove(&name) } else { settings.env.insert(name, value) };
-    }
-    if !req.scopes.is_empty() {
-        settings.scopes = scopes_for(&req.scopes, &req.context);
-    }
+    settings.update(req.env_vars, &req.scopes, &req.context);
     let keeps_origin =
         count_sources(&req.repo, &req.upload, &req.source)? == 0 || req.repo == origin.repo && !req.repo.is_empty();
     let origin = if keeps_origin { origin } else { Origin::default().repo(req.repo) };
@@ -74,11 +68,12 @@ pub async fn rollback(cx: Cx, req: RollbackRequest) -> Result<RollbackResponse> 
     let load = LoadRequest::default().name(normal(&req.name));
     let current = inner::call(&cx, load.clone()).await?;
     let version = match req.version {
-        _ if is_retry(&current, &req.context) => return Ok(RollbackResponse { version: current.app.version }),
+        _ if is_retry(&current.request_id, &req.context) => {
+            return Ok(RollbackResponse { version: current.app.version });
+        }
         0 => {
             let all = inner::call(&cx, VersionsRequest { name: load.name.clone() }).await?.versions;
-            let previous = all.iter().map(|one| one.version).find(|&number| number < current.app.version);
-            previous.ok_or_else(|| NOT_FOUND.because("the app has no earlier version"))?
+            Record::previous(all.iter().map(|one| one.version), current.app.version)?
         }
         version => version,
     };
@@ -108,13 +103,4 @@ fn count_sources(repo: &str, upload: &str, source: &str) -> Result<usize> {
         2.. => Err(BAD_SOURCE.because("give only one of repo, upload and source")),
         count => Ok(count),
     }
-}
-
-/// Returns whether an earlier attempt of this call made the app's last change.
-fn is_retry(loaded: &Loaded, caller: &Context) -> bool {
-    !caller.request_id.is_empty() && loaded.request_id == caller.request_id
-}
-
-fn or(value: String, default: &str) -> String {
-    if value.is_empty() { default.into() } else { value }
 }

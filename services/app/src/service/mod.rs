@@ -13,9 +13,10 @@ mod tests;
 mod versions;
 
 use crate::api::*;
-use rows::{APP, BUILD_LOG, CONTENT, FILES, ID, LOG, VERSIONS};
+use rows::{APP, FILES, VERSIONS};
 use sdk::blob::WRONG_PLACE;
 use sdk::{Bytes, Service, Time};
+use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
 use service_support_guest::directory::REGIONS;
 use service_support_guest::replies;
 use service_support_guest::site::DOMAIN;

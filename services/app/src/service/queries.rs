@@ -7,8 +7,9 @@ use sdk::blob;
 use sdk::prelude::*;
 use service_support_common::inner;
 use service_support_guest::code::{Code, Piece};
+use service_support_guest::deployments::uploads::UPLOADS;
+use service_support_guest::deployments::{CONTENT, Deployed};
 use service_support_guest::directory::{REGIONS, normal};
-use service_support_guest::logs;
 
 pub async fn get(cx: Cx, req: GetRequest) -> Result<GetResponse> {
     let loaded = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
@@ -38,7 +39,7 @@ pub fn regions(_: &NodeContext, _: RegionsRequest) -> Result<RegionsResponse> {
 
 pub fn versions(view: &View, _: VersionsRequest) -> Result<VersionsResponse> {
     let current = Record::read(view)?.shown.version;
-    let usable = StoredVersion::all(view)?.into_iter().filter(|(_, stored)| stored.is_usable);
+    let usable = Record::versions(view)?.into_iter().filter(|(_, stored)| stored.is_usable);
     let shown = |(version, stored): (i32, StoredVersion)| Version {
         version,
         created: stored.created,
@@ -49,18 +50,11 @@ pub fn versions(view: &View, _: VersionsRequest) -> Result<VersionsResponse> {
 }
 
 pub fn logs(view: &View, req: LogsRequest) -> Result<LogsResponse> {
-    let log = match normal(&req.logs_type).as_str() {
-        "" | "runtime" => &LOG,
-        "build" => &BUILD_LOG,
-        _ => return Err(BAD_LOGS_TYPE.because("Invalid logs_type specified: use runtime or build")),
-    };
-    Record::read(view)?;
-    Ok(LogsResponse { logs: logs::text(view, log)? })
+    Ok(LogsResponse { logs: Record::read_log(view, &req.logs_type)? })
 }
 
 pub fn load(view: &View, req: LoadRequest) -> Result<Loaded> {
-    let record = Record::read(view)?;
-    let version = StoredVersion::read(view, if req.version > 0 { req.version } else { record.base_version() })?;
+    let (record, version) = Record::load(view, req.version)?;
     Ok(Loaded {
         app: record.shown,
         settings: version.open_settings(view)?,
@@ -74,14 +68,14 @@ pub fn load(view: &View, req: LoadRequest) -> Result<Loaded> {
 }
 
 pub fn find(view: &View, req: FindRequest) -> Result<Found> {
-    let key = StoredVersion::read(view, req.version)?.key;
+    let key = Record::read_version(view, req.version)?.key;
     let mut found = req.paths.into_iter().filter_map(|path| view.get_at(&FILES, &(key, path)).transpose());
     Ok(Found { file: found.next().transpose()? })
 }
 
 /// Content is named by its digest, so that a download continues unchanged across an update.
 pub fn read_content(view: &View, req: ReadContentRequest) -> Result<Piece> {
-    let mut versions = StoredVersion::all(view)?.into_iter().map(|(_, version)| version);
+    let mut versions = Record::versions(view)?.into_iter().map(|(_, version)| version);
     let version =
         versions.find(|version| Code::of(&version.content).digest == req.digest && req.at < version.content.bytes);
     let version = version.ok_or_else(|| NOT_FOUND.because("the version has been deleted"))?;

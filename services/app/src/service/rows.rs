@@ -1,26 +1,16 @@
 //! The stored rows of an app.
 
 use crate::api::*;
-use sdk::blob::{Blob, Blobs};
+use sdk::blob::Blob;
 use sdk::prelude::*;
-use service_support_guest::directory::Entry;
-use service_support_guest::logs::Log;
+use service_support_guest::deployments::uploads::UPLOADS;
+use service_support_guest::deployments::{self, CONTENT, Deployed, Fields};
 use service_support_guest::settings::Settings;
 
 pub static APP: Row<Record> = Row::new("app");
 pub static VERSIONS: Table<u32, StoredVersion> = Table::new("versions");
-/// Content, under the number of the version that built it. Uploads are under [`UPLOADS`].
-pub static CONTENT: Blobs<u32> = Blobs::new("pieces", "uploads");
-pub const UPLOADS: u32 = 0;
-/// The static files, under the same number as their content.
+/// The static files, under the number of the version that built them, like their content.
 pub static FILES: Table<(u32, String), File> = Table::new("files");
-pub static LOG: Log = Table::new("log");
-pub static BUILD_LOG: Log = Table::new("build_log");
-/// The row of a public id, which is a shared entity.
-pub static ID: Row<Entry> = Row::new("id").expiring();
-
-/// The label under which a version's settings are sealed.
-pub const SETTINGS_LABEL: &str = "settings";
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Record {
@@ -51,37 +41,51 @@ pub struct StoredVersion {
     pub is_usable: bool,
 }
 
-impl Record {
-    pub fn read(rows: &impl Read) -> Result<Record> {
+impl Deployed for Record {
+    type Version = StoredVersion;
+    const NOUN: &'static str = "app";
+    const ACTIVE: &'static str = "Running";
+    const ROW: &'static Row<Record> = &APP;
+    const VERSIONS: &'static Table<u32, StoredVersion> = &VERSIONS;
+
+    fn read(rows: &impl Read) -> Result<Record> {
         rows.get(&APP)?.ok_or_else(|| NOT_FOUND.because(format!("{} does not exist", rows.key())))
     }
 
-    /// Returns the version in use or, if there is none, the newest.
-    pub fn base_version(&self) -> i32 {
-        if self.shown.version > 0 { self.shown.version } else { self.newest }
+    fn fields(&mut self) -> Fields<'_> {
+        let Record { shown: App { version, status, error, updated, .. }, newest, revision, request_id, .. } = self;
+        Fields { version, newest, status, error, updated, revision, request_id }
     }
 
-    /// Writes the record as a new revision.
-    pub fn write_changed(&mut self, tx: &mut Tx) -> Result<()> {
-        (self.revision, self.shown.updated) = (tx.new_id(), tx.now());
-        tx.put(&APP, self)
+    fn is_usable(version: &StoredVersion) -> bool {
+        version.is_usable
+    }
+
+    fn in_progress(&self) -> Option<String> {
+        self.deployment.is_some().then(|| format!("{} status: {}", self.shown.name, self.shown.status))
+    }
+
+    fn show(&mut self, tx: &Tx, version: &StoredVersion) -> Result<()> {
+        let (shown, Origin { repo, branch, path, .. }) = (&mut self.shown, version.origin.clone());
+        (shown.repo, shown.branch, shown.path, shown.scopes) = (repo, branch, path, version.open_settings(tx)?.scopes);
+        Ok(())
+    }
+
+    fn delete_content(tx: &mut Tx, version: &StoredVersion, kept: &[(i32, StoredVersion)]) {
+        if version.key != UPLOADS && kept.iter().all(|(_, other)| other.key != version.key) {
+            delete_built(tx, version.key);
+        }
     }
 }
 
 impl StoredVersion {
-    pub fn read(rows: &impl Read, number: i32) -> Result<StoredVersion> {
-        let found = rows.get_at(&VERSIONS, &number.unsigned_abs())?;
-        found.ok_or_else(|| NOT_FOUND.because(format!("version {number} does not exist")))
-    }
-
-    /// Returns all versions with their numbers, newest first.
-    pub fn all(rows: &impl Read) -> Result<Vec<(i32, StoredVersion)>> {
-        let found = rows.scan(&VERSIONS).backwards().take(usize::MAX)?;
-        Ok(found.into_iter().map(|(number, version)| (number as i32, version)).collect())
-    }
-
     pub fn open_settings(&self, rows: &impl Read) -> Result<Settings> {
-        let settings: Settings = wire::endpoint::decode(&rows.open(SETTINGS_LABEL, &self.settings)?)?;
-        Ok(settings.runtime(self.layout.runtime.clone()))
+        Ok(deployments::open_settings(rows, &self.settings)?.runtime(self.layout.runtime.clone()))
     }
+}
+
+/// Deletes the content and the files that the version with the number `key` built.
+pub fn delete_built(tx: &mut Tx, key: u32) {
+    tx.delete_blobs(&CONTENT, &key, &(key + 1));
+    tx.delete_range(&FILES, &(key, String::new()), &(key + 1, String::new()));
 }

@@ -9,7 +9,7 @@ use service_support_guest::effects::Effects;
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpRequest, HttpResponse};
 use service_support_guest::replies::{GuestService, Retriable};
-use service_support_guest::run::Guest;
+use service_support_guest::run::{Guest, hide_details};
 use std::sync::Arc;
 
 /// Names this service in the internal endpoints of stored replies.
@@ -30,11 +30,8 @@ pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
         return Ok(response);
     }
     let invocation = Retriable::<Apps>::new(&cx, &label(&loaded.app.name), &req.context);
-    // An exception or the key of a secret is only for the owner to read.
-    invocation.run(|effects| run(&cx, &req.context, &loaded, req.request, effects)).await.map_err(|error| {
-        let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
-        if is_private { FAILED.because("the app failed: its log has the details") } else { error }
-    })
+    let response = invocation.run(|effects| run(&cx, &req.context, &loaded, req.request, effects)).await;
+    response.map_err(|error| hide_details(error, "the app failed: its log has the details"))
 }
 
 async fn run(

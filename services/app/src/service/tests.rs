@@ -75,7 +75,7 @@ fn page(sandbox: &Sandbox, path: &str, headers: &[(&str, &str)]) -> String {
 /// Counts the stored rows, except those of the build log.
 fn stored(sandbox: &Sandbox) -> usize {
     use sdk::Read;
-    let logged = sandbox.view(NAME, |view| view.scan(&rows::BUILD_LOG).take(1000).unwrap().len());
+    let logged = sandbox.view(NAME, |view| view.scan(&BUILD_LOG).take(1000).unwrap().len());
     sandbox.row_count() - logged
 }
 

@@ -1,5 +1,6 @@
 //! The handlers that change a function. They check the caller and the code, and then store the change with one command.
 
+use super::rows::Record;
 use super::{ids, invoke, repo};
 use crate::api::*;
 use base64::Engine as _;
@@ -9,7 +10,8 @@ use sdk::prelude::*;
 use sdk::schedule::Schedule;
 use service_support_common::inner;
 use service_support_guest::code::digest;
-use service_support_guest::directory::{REGIONS, check_name, normal};
+use service_support_guest::deployments::{Deployed, checked_region, is_retry, or};
+use service_support_guest::directory::{check_name, normal};
 use service_support_guest::engine::Language;
 use service_support_guest::gateway::Context;
 use service_support_guest::run::Guest;
@@ -22,7 +24,7 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
     let name = normal(&req.name);
     check_name(&name)?;
     match inner::call(&cx, LoadRequest::default().name(name.clone())).await {
-        Ok(loaded) if is_retry(&loaded, &req.context) => {}
+        Ok(loaded) if is_retry(&loaded.request_id, &req.context) => {}
         Ok(_) => return Err(ALREADY_EXISTS.because(format!("{name} already exists"))),
         Err(error) if error.is(&NOT_FOUND) => create(&cx, &name, req).await?,
         Err(error) => return Err(error),
@@ -34,10 +36,7 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
     if req.source.is_empty() && req.upload.is_empty() && req.repo.is_empty() {
         return Err(BAD_SOURCE.because("Missing source or repo"));
     }
-    let region = or(req.region, REGIONS[0]);
-    if !REGIONS.contains(&region.as_str()) {
-        return Err(BAD_REGION.because(format!("Unsupported region: use one of {}", REGIONS.join(", "))));
-    }
+    let region = checked_region(req.region)?;
     let settings = Settings::default()
         .runtime(normal(&req.runtime))
         .entrypoint(or(req.entrypoint, name))
@@ -59,19 +58,14 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
 
 pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     let old = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
-    if is_retry(&old, &req.context) {
+    if is_retry(&old.request_id, &req.context) {
         return Ok(UpdateResponse {});
     }
     let (function, mut settings) = (old.function.clone(), old.settings.clone());
     settings.runtime = or(normal(&req.runtime), &settings.runtime);
     settings.entrypoint = or(req.entrypoint, &settings.entrypoint);
     settings.end_users = req.end_users.unwrap_or(settings.end_users);
-    for (name, value) in req.env_vars {
-        let _ = if value.is_empty() { settings.env.remove(&name) } else { settings.env.insert(name, value) };
-    }
-    if !req.scopes.is_empty() {
-        settings.scopes = scopes_for(&req.scopes, &req.context);
-    }
+    settings.update(req.env_vars, &req.scopes, &req.context);
     for (setting, new) in [(&mut settings.timeout, req.timeout), (&mut settings.memory, req.memory)] {
         *setting = if new == 0 { *setting } else { new.unsigned_abs() };
     }
@@ -139,11 +133,12 @@ pub async fn rollback(cx: Cx, req: RollbackRequest) -> Result<RollbackResponse> 
     let load = LoadRequest::default().name(normal(&req.name));
     let current = inner::call(&cx, load.clone()).await?;
     let version = match req.version {
-        _ if is_retry(&current, &req.context) => return Ok(RollbackResponse { version: current.function.version }),
+        _ if is_retry(&current.request_id, &req.context) => {
+            return Ok(RollbackResponse { version: current.function.version });
+        }
         0 => {
             let all = inner::call(&cx, VersionsRequest { name: load.name.clone() }).await?.versions;
-            let previous = all.iter().map(|one| one.version).find(|&number| number < current.function.version);
-            previous.ok_or_else(|| NOT_FOUND.because("the function has no earlier version"))?
+            Record::previous(all.iter().map(|one| one.version), current.function.version)?
         }
         version => version,
     };
@@ -166,11 +161,6 @@ pub async fn build(job: Job, req: BuildRequest) -> Result<()> {
 
 fn authorize(cx: &Cx, caller: &Context, settings: &Settings, topic: &str) -> Result<()> {
     settings.authorize(cx, caller, if topic.is_empty() { &[] } else { &[TOPIC_SCOPE] })
-}
-
-/// Returns whether an earlier attempt of this call made the function's last change.
-fn is_retry(loaded: &Loaded, caller: &Context) -> bool {
-    !caller.request_id.is_empty() && loaded.request_id == caller.request_id
 }
 
 async fn upload(cx: &Cx, name: &str, code: &[u8]) -> Result<String> {
@@ -208,8 +198,4 @@ fn unsupported(runtime: &str) -> Error {
         "invalid runtime: {runtime} is not available. Use js or ts, or build a wasi:http component or a WASI command \
          with {build} and deploy it with the runtime wasm"
     ))
-}
-
-fn or(value: String, default: &str) -> String {
-    if value.is_empty() { default.into() } else { value }
 }

@@ -1,10 +1,10 @@
 //! The endpoints of public ids.
 
-use super::rows::ID;
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::public::Route;
 use service_support_common::inner;
+use service_support_guest::deployments::ID;
 use service_support_guest::directory::{self, Claimed, check_name, normal};
 use service_support_guest::http::Owned;
 
@@ -17,22 +17,17 @@ pub fn url(rows: &impl Read, id: &str) -> String {
 
 /// Returns the public id for a new function.
 pub async fn claim_for(cx: &Cx, name: &str) -> Result<String> {
-    let mut request = ClaimRequest::default().id(name.into()).name(name.into()).account(cx.account().to_string());
-    loop {
-        match inner::call(cx, request.clone()).await?.instead {
-            instead if instead.is_empty() => return Ok(request.id),
-            instead => request.id = instead,
-        }
-    }
+    let request = ClaimRequest::default().name(name.into()).account(cx.account().to_string());
+    directory::claim_free(cx, name, |id| request.clone().id(id)).await
 }
 
 pub fn claim(tx: &mut Tx, req: ClaimRequest) -> Result<Claimed> {
-    directory::claim(tx, &ID, owned(req.account, req.name))
+    directory::claim(tx, &ID, Owned::new(req.account, req.name))
 }
 
 pub fn bind(tx: &mut Tx, req: BindRequest) -> Result<Done> {
     let change = if req.is_used { directory::bind } else { directory::release };
-    change(tx, &ID, owned(req.account, req.name)).map(|()| Done {})
+    change(tx, &ID, Owned::new(req.account, req.name)).map(|()| Done {})
 }
 
 pub async fn reserve(cx: Cx, req: ReserveRequest) -> Result<ReserveResponse> {
@@ -44,7 +39,7 @@ pub async fn reserve(cx: Cx, req: ReserveRequest) -> Result<ReserveResponse> {
 }
 
 pub fn hold(tx: &mut Tx, req: HoldRequest) -> Result<Reservation> {
-    directory::reserve(tx, &ID, owned(req.account, req.name))
+    directory::reserve(tx, &ID, Owned::new(req.account, req.name))
 }
 
 pub fn resolve(view: &View, _: ResolveRequest) -> Result<Owned> {
@@ -53,8 +48,4 @@ pub fn resolve(view: &View, _: ResolveRequest) -> Result<Owned> {
 
 pub fn proxy(view: &View, req: ProxyRequest) -> Result<ProxyResponse> {
     resolve(view, ResolveRequest::default()).map(|_| ProxyResponse { url: url(view, &req.id) })
-}
-
-fn owned(account: String, name: String) -> Owned {
-    Owned::default().account(account).name(name)
 }

@@ -10,7 +10,7 @@ use service_support_guest::effects::Effects;
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpRequest, HttpResponse};
 use service_support_guest::replies::{GuestService, Retriable};
-use service_support_guest::run::Guest;
+use service_support_guest::run::{Guest, hide_details};
 use std::sync::Arc;
 
 /// How much of an error response's body is quoted.
@@ -68,8 +68,7 @@ pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
 
 /// Hides what only the function's owner may read, such as an exception or the key of a secret.
 pub fn without_details(error: Error) -> Error {
-    let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
-    if is_private { FAILED.because("function failed: its log has the details") } else { error }
+    hide_details(error, "function failed: its log has the details")
 }
 
 /// Runs the version in use, and stores what it logged.

@@ -13,10 +13,11 @@ mod triggers;
 mod versions;
 
 use crate::api::*;
-use rows::{BUILD_LOG, CODE, FUNCTION, ID, LOG, VERSIONS};
+use rows::{FUNCTION, VERSIONS};
 use sdk::blob::WRONG_PLACE;
 use sdk::end_user::Audience;
 use sdk::{Bytes, JsonObject, Reason, Service, Time};
+use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
 use service_support_guest::directory::REGIONS;
 use service_support_guest::replies;
 use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
@@ -63,7 +64,7 @@ pub fn service() -> Service {
         .display_name("Functions")
         .row(&FUNCTION)
         .table(&VERSIONS)
-        .blobs(&CODE)
+        .blobs(&CONTENT)
         .table(&LOG)
         .table(&BUILD_LOG)
         .row(&ID)

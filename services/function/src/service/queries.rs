@@ -6,17 +6,18 @@ use sdk::blob;
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
 use service_support_guest::code::{Code, Piece};
+use service_support_guest::deployments::uploads::UPLOADS;
+use service_support_guest::deployments::{CONTENT, Deployed, LOG, open_settings};
 use service_support_guest::directory::{REGIONS, normal};
 use service_support_guest::engine::Language;
 use service_support_guest::logs::{self, LogLines};
 use service_support_guest::settings::language;
 
 pub fn describe(view: &View, _: DescribeRequest) -> Result<DescribeResponse> {
-    let record = Record::read(view)?;
-    let version = StoredVersion::read(view, record.base_version())?;
-    let mut function = record.shown.env_vars(version.open_settings(view)?.env);
+    let (record, version) = Record::load(view, 0)?;
+    let mut function = record.shown.env_vars(open_settings(view, &version.settings)?.env);
     if language(&function.runtime) != Some(Language::Wasm) && version.code.bytes <= SOURCE_BYTES_MAX as u64 {
-        function.source = String::from_utf8_lossy(&blob::read_all(view, &CODE, CODE_KEY, &version.code)?).into();
+        function.source = String::from_utf8_lossy(&blob::read_all(view, &CONTENT, &UPLOADS, &version.code)?).into();
     }
     Ok(DescribeResponse { function })
 }
@@ -35,7 +36,7 @@ pub fn runtimes(_: &NodeContext, _: RuntimesRequest) -> Result<RuntimesResponse>
 
 pub fn versions(view: &View, _: VersionsRequest) -> Result<VersionsResponse> {
     let current = Record::read(view)?.shown.version;
-    let usable = StoredVersion::all(view)?.into_iter().filter(|(_, stored)| stored.is_usable);
+    let usable = Record::versions(view)?.into_iter().filter(|(_, stored)| stored.is_usable);
     let shown = |(version, stored): (i32, StoredVersion)| Version {
         version,
         created: stored.created,
@@ -46,11 +47,10 @@ pub fn versions(view: &View, _: VersionsRequest) -> Result<VersionsResponse> {
 }
 
 pub fn load(view: &View, req: LoadRequest) -> Result<Loaded> {
-    let record = Record::read(view)?;
-    let version = StoredVersion::read(view, if req.version > 0 { req.version } else { record.base_version() })?;
+    let (record, version) = Record::load(view, req.version)?;
     Ok(Loaded {
         function: record.shown,
-        settings: version.open_settings(view)?,
+        settings: open_settings(view, &version.settings)?,
         code: Code::of(&version.code),
         revision: record.revision,
         request_id: record.request_id,
@@ -58,19 +58,13 @@ pub fn load(view: &View, req: LoadRequest) -> Result<Loaded> {
 }
 
 pub fn read_code(view: &View, req: ReadCodeRequest) -> Result<Piece> {
-    let found = StoredVersion::all(view)?.into_iter().find(|(_, version)| Code::of(&version.code).digest == req.digest);
+    let found = Record::versions(view)?.into_iter().find(|(_, version)| Code::of(&version.code).digest == req.digest);
     let (_, version) = found.ok_or_else(|| NOT_FOUND.because("the version has been deleted"))?;
-    Ok(Piece::default().content(Bytes(blob::read(view, &CODE, CODE_KEY, &version.code, req.at)?)))
+    Ok(Piece::default().content(Bytes(blob::read(view, &CONTENT, &UPLOADS, &version.code, req.at)?)))
 }
 
 pub fn logs(view: &View, req: LogsRequest) -> Result<LogsResponse> {
-    let log = match normal(&req.logs_type).as_str() {
-        "" | "runtime" => &LOG,
-        "build" => &BUILD_LOG,
-        _ => return Err(BAD_LOGS_TYPE.because("Invalid logs_type specified: use runtime or build")),
-    };
-    Record::read(view)?;
-    Ok(LogsResponse { logs: logs::text(view, log)? })
+    Ok(LogsResponse { logs: Record::read_log(view, &req.logs_type)? })
 }
 
 pub fn read_log(view: &View, req: ReadLogRequest) -> Result<LogLines> {

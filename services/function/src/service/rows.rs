@@ -1,24 +1,13 @@
 //! The stored rows of a function.
 
 use crate::api::*;
-use sdk::blob::{Blob, Blobs};
+use sdk::blob::Blob;
 use sdk::prelude::*;
-use service_support_guest::directory::Entry;
-use service_support_guest::logs::Log;
-use service_support_guest::settings::Settings;
+use service_support_guest::deployments::uploads::UPLOADS;
+use service_support_guest::deployments::{CONTENT, Deployed, Fields, open_settings};
 
 pub static FUNCTION: Row<Record> = Row::new("function");
 pub static VERSIONS: Table<u32, StoredVersion> = Table::new("versions");
-/// The code of all versions, under [`CODE_KEY`]. Versions that differ only in their settings share a blob.
-pub static CODE: Blobs<u32> = Blobs::new("pieces", "uploads");
-pub const CODE_KEY: &u32 = &0;
-pub static LOG: Log = Table::new("log");
-pub static BUILD_LOG: Log = Table::new("build_log");
-/// The row of a public id, which is a shared entity.
-pub static ID: Row<Entry> = Row::new("id").expiring();
-
-/// The label under which a version's settings are sealed.
-pub const SETTINGS_LABEL: &str = "settings";
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Record {
@@ -38,8 +27,9 @@ pub struct Record {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct StoredVersion {
+    /// The code, which stays under [`UPLOADS`]. Versions that differ only in their settings share it.
     pub code: Blob,
-    /// The sealed [`Settings`], whose environment may hold secrets.
+    /// The sealed settings, whose environment may hold secrets.
     pub settings: Bytes,
     pub origin: Origin,
     pub created: Time,
@@ -47,36 +37,43 @@ pub struct StoredVersion {
     pub is_usable: bool,
 }
 
-impl Record {
-    pub fn read(rows: &impl Read) -> Result<Record> {
+impl Deployed for Record {
+    type Version = StoredVersion;
+    const NOUN: &'static str = "function";
+    const ACTIVE: &'static str = "Deployed";
+    const ROW: &'static Row<Record> = &FUNCTION;
+    const VERSIONS: &'static Table<u32, StoredVersion> = &VERSIONS;
+
+    fn read(rows: &impl Read) -> Result<Record> {
         rows.need(&FUNCTION, NOT_FOUND, "function does not exist")
     }
 
-    /// Returns the version in use or, if there is none, the newest.
-    pub fn base_version(&self) -> i32 {
-        if self.shown.version > 0 { self.shown.version } else { self.newest }
+    fn fields(&mut self) -> Fields<'_> {
+        let Record { shown: Func { version, status, error, updated, .. }, newest, revision, request_id, .. } = self;
+        Fields { version, newest, status, error, updated, revision, request_id }
     }
 
-    /// Writes the record as a new revision.
-    pub fn write_changed(mut self, tx: &mut Tx) -> Result<()> {
-        (self.revision, self.shown.updated) = (tx.new_id(), tx.now());
-        tx.put(&FUNCTION, &self)
-    }
-}
-
-impl StoredVersion {
-    pub fn read(rows: &impl Read, number: i32) -> Result<StoredVersion> {
-        let found = rows.get_at(&VERSIONS, &number.unsigned_abs())?;
-        found.ok_or_else(|| NOT_FOUND.because(format!("version {number} does not exist")))
+    fn is_usable(version: &StoredVersion) -> bool {
+        version.is_usable
     }
 
-    /// Returns all versions with their numbers, newest first.
-    pub fn all(rows: &impl Read) -> Result<Vec<(i32, StoredVersion)>> {
-        let found = rows.scan(&VERSIONS).backwards().take(usize::MAX)?;
-        Ok(found.into_iter().map(|(number, version)| (number as i32, version)).collect())
+    fn in_progress(&self) -> Option<String> {
+        self.pending.is_some().then(|| format!("the function's status is {}", self.shown.status))
     }
 
-    pub fn open_settings(&self, rows: &impl Read) -> Result<Settings> {
-        wire::endpoint::decode(&rows.open(SETTINGS_LABEL, &self.settings)?)
+    fn show(&mut self, tx: &Tx, version: &StoredVersion) -> Result<()> {
+        let (shown, settings) = (&mut self.shown, open_settings(tx, &version.settings)?);
+        let (limits, Origin { repo, branch, subfolder, region }) = (settings.limits(), version.origin.clone());
+        (shown.timeout, shown.memory) = (limits.wall.as_secs() as i32, (limits.memory_bytes >> 20) as i32);
+        shown.end_users = settings.end_users;
+        (shown.runtime, shown.entrypoint, shown.scopes) = (settings.runtime, settings.entrypoint, settings.scopes);
+        (shown.repo, shown.branch, shown.subfolder, shown.region) = (repo, branch, subfolder, region);
+        Ok(())
+    }
+
+    fn delete_content(tx: &mut Tx, version: &StoredVersion, kept: &[(i32, StoredVersion)]) {
+        if kept.iter().all(|(_, other)| other.code != version.code) {
+            tx.delete_blob(&CONTENT, &UPLOADS, &version.code);
+        }
     }
 }

@@ -5,7 +5,7 @@
 //! events to the function in order and ends with `Advance`. That command watches again, or sets a timer for a retry.
 
 use super::invoke;
-use super::rows::{FUNCTION, LOG, Record};
+use super::rows::{FUNCTION, Record};
 use crate::api::*;
 use futures::TryFutureExt;
 use sdk::prelude::*;
@@ -13,6 +13,7 @@ use sdk::schedule::Schedule;
 use sdk::{JobState, Retry};
 use serde_json::json;
 use service_event::{AfterRequest, PublishRequest, TRIES_MAX, WatchRequest};
+use service_support_guest::deployments::{Deployed, LOG};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{Header, HttpRequest, HttpResponse};
 use service_support_guest::logs;

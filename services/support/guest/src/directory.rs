@@ -5,7 +5,7 @@
 //! halfway therefore holds no id for long.
 
 use crate::http::Owned;
-use sdk::{Owner, Read, Reason, Result, Row, Time, Tx, hex};
+use sdk::{Cx, Error, Owner, Read, Reason, Request, Result, Row, Time, Tx, hex};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use wire::api_types;
@@ -67,6 +67,22 @@ pub fn check_name(name: &str) -> Result<()> {
         return Ok(());
     }
     Err(BAD_NAME.because("Invalid name: use 3 to 63 letters, digits and hyphens, without a hyphen at either end"))
+}
+
+/// Returns the id for a new guest: its name, or another id if that is taken. `request` returns the command that calls
+/// [`claim`] for an id.
+pub async fn claim_free<R>(cx: &Cx, name: &str, request: impl Fn(String) -> R) -> Result<String>
+where
+    R: Request<Response = Claimed>,
+{
+    let mut id = name.to_string();
+    loop {
+        // The error gets the name of the calling handler instead of the internal endpoint's.
+        match cx.call(request(id.clone())).await.map_err(|error| Error { id: String::new(), ..error })?.instead {
+            instead if instead.is_empty() => return Ok(id),
+            instead => id = instead,
+        }
+    }
 }
 
 /// Claims this entity's id for the caller's guest.

@@ -87,8 +87,11 @@ pub struct SharedGateway(pub Arc<dyn Gateway>);
 pub trait Gateway: Send + Sync {
     /// Calls an endpoint as a token would, with the checks of scopes, quotas and fields. It returns the reply's JSON.
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>>;
-    /// Returns whether the endpoint exists and can change data.
-    fn writes(&self, service: &str, endpoint: &str) -> bool;
+    /// Returns whether the endpoint exists and can change data. The answer decides only which calls an error lists as
+    /// having taken effect, so the default lists them all.
+    fn writes(&self, _service: &str, _endpoint: &str) -> bool {
+        true
+    }
     /// Refuses unless every scope of `wanted` is valid and is allowed by those of `held`.
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error>;
 }

@@ -108,6 +108,12 @@ impl Header {
     }
 }
 
+impl Owned {
+    pub fn new(account: String, name: String) -> Owned {
+        Owned { account, name }
+    }
+}
+
 impl HttpRequest {
     /// Returns a `POST` of JSON.
     pub fn post_json(url: String, json: String) -> HttpRequest {

@@ -8,11 +8,13 @@
 //! | [`settings`] | a guest's environment, scopes and limits |
 //! | [`run`] | one invocation, with the host calls `fetch` and `commons.call` |
 //! | [`replies`], [`effects`] | what a retried invocation finds of its earlier attempts |
+//! | [`deployments`] | a guest's versions and uploads, and the switch between versions |
 //! | [`code`], [`logs`], [`directory`] | stored code, stored log lines, and ids that are unique in the cluster |
 //! | [`site`] | the host names of apps, and the limits of their archives |
 //! | [`testing`] | an engine and a gateway for `Sandbox` tests |
 
 pub mod code;
+pub mod deployments;
 pub mod directory;
 pub mod effects;
 pub mod engine;
@@ -21,6 +23,7 @@ pub mod http;
 pub mod logs;
 pub mod reasons;
 pub mod replies;
+mod resources;
 pub mod run;
 pub mod settings;
 pub mod site;

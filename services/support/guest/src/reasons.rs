@@ -3,6 +3,20 @@
 use crate::engine::Failure;
 use wire::{Error, Outcome, Reason};
 
+/// The name is empty.
+pub const MISSING_NAME: Reason = Reason::bad_request("missing_name");
+/// The source is missing, is given twice, is not in the form that the runtime takes, or is an unknown upload.
+pub const BAD_SOURCE: Reason = Reason::bad_request("bad_source");
+/// The region is not one of `Regions`.
+pub const BAD_REGION: Reason = Reason::bad_request("bad_region");
+/// The type of log is neither `build` nor `runtime`.
+pub const BAD_LOGS_TYPE: Reason = Reason::bad_request("bad_logs_type");
+/// The guest or version does not exist.
+pub const NOT_FOUND: Reason = Reason::not_found("not_found");
+/// The account already has a guest with this name.
+pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
+/// Another change of the guest is in progress or came first.
+pub const BUSY: Reason = Reason::conflict("busy");
 /// The code does not compile, or lacks the handler.
 pub const BAD_CODE: Reason = Reason::bad_request("bad_code");
 /// An environment variable has a bad name, or refers to a secret that cannot be read.

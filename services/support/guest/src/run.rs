@@ -1,11 +1,12 @@
 //! Runs one invocation of a guest, and answers its host calls.
 
 use crate::effects::Effects;
-use crate::engine::{Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report, SharedEngine};
-use crate::gateway::{Context, Gateway, GuestCall, SharedGateway};
+use crate::engine::{Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report};
+use crate::gateway::{Context, GuestCall};
 use crate::http::{DEPTH_HEADER, Header, HttpRequest, HttpResponse};
 use crate::logs::{self, LogLine};
-use crate::reasons::{BAD_CODE, BAD_ENV, ENGINE_DOWN, LIMIT_EXCEEDED, TOO_DEEP};
+use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, LIMIT_EXCEEDED, TOO_DEEP};
+use crate::resources::{engine, gateway};
 use crate::settings::{SECRET_PREFIX, SECRET_SCOPE, Settings, language};
 use futures::FutureExt;
 use futures::future::{BoxFuture, try_join_all};
@@ -15,7 +16,7 @@ use serde_json::{Value, json};
 use service_support_memory::WorkMemory;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use wire::error::reasons::ID_REUSED;
 
@@ -113,16 +114,10 @@ impl Guest<'_> {
     }
 }
 
-fn engine(cx: &Cx) -> Result<Arc<dyn Engine>> {
-    cx.node_context().resource::<SharedEngine>().map(|shared| shared.0.clone()).ok_or_else(no_engine)
-}
-
-pub(crate) fn gateway(cx: &Cx) -> Result<Arc<dyn Gateway>> {
-    cx.node_context().resource::<SharedGateway>().map(|shared| shared.0.clone()).ok_or_else(no_engine)
-}
-
-fn no_engine() -> Error {
-    ENGINE_DOWN.refuse("this node cannot run functions, because it was not started by the command line")
+/// Replaces the detail of an error that only the guest's owner may read, such as an exception or the key of a secret.
+pub fn hide_details(error: Error, detail: &str) -> Error {
+    let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
+    if is_private { FAILED.because(detail) } else { error }
 }
 
 struct GuestHost<'a, 'code> {

@@ -4,7 +4,7 @@ use crate::engine::{Language, Limits};
 use crate::gateway::Context;
 use crate::http::BODY_BYTES_MAX;
 use crate::reasons::BAD_ENV;
-use crate::run::gateway;
+use crate::resources::gateway;
 use sdk::{Cx, Result};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -93,6 +93,16 @@ impl Settings {
             memory_bytes: (or(self.memory, MEMORY_MIB_DEFAULT) as usize) << 20,
             body_bytes: BODY_BYTES_MAX,
             log_bytes: LOG_BYTES_MAX,
+        }
+    }
+
+    /// Applies an update. An empty value removes a variable, and an empty list leaves the scopes as they are.
+    pub fn update(&mut self, env: BTreeMap<String, String>, scopes: &[String], caller: &Context) {
+        for (name, value) in env {
+            let _ = if value.is_empty() { self.env.remove(&name) } else { self.env.insert(name, value) };
+        }
+        if !scopes.is_empty() {
+            self.scopes = scopes_for(scopes, caller);
         }
     }
 

@@ -60,10 +60,6 @@ impl Gateway for FakeGateway {
         Box::pin(async { Ok(r#"{"value":"fake"}"#.into()) })
     }
 
-    fn writes(&self, _: &str, _: &str) -> bool {
-        true
-    }
-
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<()> {
         let lacking = wanted.iter().find(|scope| !held.iter().any(|held| held == *scope || held == "admin"));
         lacking.map_or(Ok(()), |scope| Err(Reason::forbidden("forbidden").refuse(format!("lacks {scope}"))))
