@@ -1,8 +1,6 @@
 //! The places where backups are kept.
 
 mod directory;
-#[cfg(feature = "s3")]
-mod https;
 mod memory;
 #[cfg(feature = "s3")]
 mod s3;
@@ -10,7 +8,7 @@ mod s3;
 pub use directory::Directory;
 pub use memory::Memory;
 #[cfg(feature = "s3")]
-pub use s3::{S3, S3Options};
+pub use s3::{Http, S3, S3Options};
 
 use crate::Error;
 use bytes::Bytes;
@@ -52,11 +50,15 @@ pub trait Store: std::fmt::Display + Send + Sync {
     }
 }
 
-/// Opens `s3://BUCKET/PREFIX` or a directory.
+/// Opens `s3://BUCKET/PREFIX` or a directory. `http` is called only for a bucket, as in [`S3::new`].
 #[cfg(feature = "s3")]
-pub fn open(location: &str, s3: &S3Options) -> Result<Box<dyn Store>, Error> {
+pub fn open(
+    location: &str,
+    s3: &S3Options,
+    http: impl FnOnce(&str) -> Result<Http, String>,
+) -> Result<Box<dyn Store>, Error> {
     match location.split_once("://") {
-        Some((scheme, rest)) if scheme.eq_ignore_ascii_case("s3") => Ok(Box::new(S3::new(rest, s3)?)),
+        Some((scheme, rest)) if scheme.eq_ignore_ascii_case("s3") => Ok(Box::new(S3::new(rest, s3, http)?)),
         None if !location.is_empty() => Ok(Box::new(Directory::new(location))),
         _ => Err(Error::Store(format!("{location:?} is neither a directory nor of the form s3://BUCKET/PREFIX"))),
     }

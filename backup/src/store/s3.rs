@@ -1,19 +1,29 @@
 //! A store in an S3 bucket.
 
-use super::https::Https;
 use super::{File, Store};
 use crate::Error;
 use bytes::Bytes;
 use futures::TryStreamExt;
+use futures::future::BoxFuture;
+use http_body_util::BodyExt;
+use hyper::{Request, Response};
+use object_store::ClientOptions;
 use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
+};
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt, RetryConfig};
-use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
+use std::{fmt, io};
 
 /// A failed request is repeated up to this often, and for at most this long.
 const RETRIES: usize = 6;
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// An HTTP client. It sends one request within a time limit, and neither follows redirects nor decodes the body.
+pub type Http = Arc<dyn Fn(Request<Bytes>) -> BoxFuture<'static, Result<Response<Bytes>, String>> + Send + Sync>;
 
 /// How to reach a bucket. An empty string means that the option is not set.
 #[derive(Clone, Default)]
@@ -77,8 +87,13 @@ pub struct S3 {
 }
 
 impl S3 {
-    /// `location` is `BUCKET` or `BUCKET/PREFIX`. This makes no request.
-    pub fn new(location: &str, options: &S3Options) -> Result<S3, Error> {
+    /// `location` is `BUCKET` or `BUCKET/PREFIX`. `http` gets [`S3Options::ca_file`] and returns the client. This makes
+    /// no request.
+    pub fn new(
+        location: &str,
+        options: &S3Options,
+        http: impl FnOnce(&str) -> Result<Http, String>,
+    ) -> Result<S3, Error> {
         let invalid = |why: &dyn fmt::Display| Error::Store(format!("s3://{location}: {why}"));
         let (bucket, prefix) = location.split_once('/').unwrap_or((location, ""));
         if bucket.is_empty() || !is_label(bucket) {
@@ -91,7 +106,7 @@ impl S3 {
             .with_secret_access_key(&options.secret_access_key)
             .with_retry(RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() })
             .with_disable_bulk_delete(true)
-            .with_http_connector(Https::new(&options.ca_file).map_err(|why| invalid(&why))?);
+            .with_http_connector(Connector(http(&options.ca_file).map_err(|why| invalid(&why))?));
         if !options.endpoint.is_empty() {
             builder = builder.with_endpoint(&options.endpoint);
         }
@@ -152,5 +167,31 @@ impl Store for S3 {
 impl fmt::Display for S3 {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "s3://{}", self.location)
+    }
+}
+
+/// Passes the requests of the S3 library to an [`Http`] client.
+#[derive(Clone)]
+struct Connector(Http);
+
+impl HttpConnector for Connector {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(self.clone()))
+    }
+}
+
+#[async_trait::async_trait]
+impl HttpService for Connector {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let (head, body) = request.into_parts();
+        let response = (self.0)(Request::from_parts(head, body.collect().await?.to_bytes())).await;
+        // Every request of a backup can be repeated, so the error is of a kind that is retried.
+        Ok(response.map_err(|why| HttpError::new(HttpErrorKind::Request, io::Error::other(why)))?.map(Into::into))
+    }
+}
+
+impl fmt::Debug for Connector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Connector")
     }
 }

@@ -168,7 +168,7 @@ fn a_location_that_cannot_work_is_refused_before_any_request() {
         ("s3://bucket", S3Options { region: "a b".into(), ..keys.clone() }, "region"),
         ("s3://bucket", S3Options { access_key_id: "a\nb".into(), ..keys.clone() }, "visible ASCII"),
     ] {
-        let error = open(location, &options).err().unwrap().to_string();
+        let error = open(location, &options, |_| Err("no client is needed".into())).err().unwrap().to_string();
         assert!(error.contains(expected), "{error}");
     }
 }

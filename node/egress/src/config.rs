@@ -52,6 +52,7 @@ pub fn settings() -> Vec<&'static Setting> {
 }
 
 /// The certificate authorities that a client trusts whatever the settings are.
+#[derive(Clone)]
 pub(crate) struct Trust {
     public: RootCertStore,
     private: Vec<CertificateDer<'static>>,
@@ -75,6 +76,16 @@ impl Trust {
         };
         let public = webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect();
         Trust { public, private: path.map(read).unwrap_or_default() }
+    }
+
+    /// Adds the certificates of a PEM file, and ignores those that are invalid unless all are.
+    pub(crate) fn add_file(&mut self, path: &str) -> Result<(), String> {
+        let file = std::fs::read(path).map_err(|why| format!("cannot read {path}: {why}"))?;
+        let pem = wire::text_file::to_utf8(&file);
+        match self.public.add_parsable_certificates(CertificateDer::pem_slice_iter(&pem).flatten()) {
+            (0, _) => Err(format!("{path} holds no certificate")),
+            _ => Ok(()),
+        }
     }
 }
 
@@ -125,12 +136,18 @@ impl Config {
 pub(crate) struct Configs {
     settings: Arc<Settings>,
     trust: Trust,
+    uses_proxy: bool,
     latest: Mutex<Option<Arc<Config>>>,
 }
 
 impl Configs {
     pub(crate) fn new(settings: Arc<Settings>, trust: Trust) -> Configs {
-        Configs { settings, trust, latest: Mutex::default() }
+        Configs { settings, trust, uses_proxy: true, latest: Mutex::default() }
+    }
+
+    /// Returns a copy that ignores `outbound.proxy`.
+    pub(crate) fn without_proxy(&self) -> Configs {
+        Configs { uses_proxy: false, ..Configs::new(self.settings.clone(), self.trust.clone()) }
     }
 
     /// Returns the current settings. Until the node knows them it calls nobody, because there may be a proxy.
@@ -143,7 +160,7 @@ impl Configs {
             tokio::time::sleep(PENDING_WAITS.1).await;
         }
         let get = |setting| self.settings.get(setting);
-        let values = [get(&CA)?, get(&CONTACT)?, get(&NO_PROXY)?, get(&PROXY)?];
+        let values = [get(&CA)?, get(&CONTACT)?, get(&NO_PROXY)?, get(&PROXY)?.filter(|_| self.uses_proxy)];
         let mut latest = lock(&self.latest);
         if let Some(config) = latest.as_ref().filter(|config| config.values == values) {
             return Ok(config.clone());

@@ -18,8 +18,6 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 /// Outbound calls are paused. See [`Pause`].
 pub const OUTBOUND_PAUSED: Reason = Reason::unavailable("outbound_paused");
 
-/// The time for connecting to one address.
-const CONNECT: Duration = Duration::from_secs(2);
 /// The most addresses of one name that are tried.
 const ADDRESSES_TRIED: usize = 4;
 
@@ -154,7 +152,7 @@ impl Client {
         proxy: Option<&Proxy>,
     ) -> Result<Box<dyn Stream>, DialError> {
         let Some(proxy) = proxy else {
-            return connect(&self.addresses(target).await?).await.map_err(DialError::Connect);
+            return connect(&self.addresses(target).await?, self.connect_timeout).await.map_err(DialError::Connect);
         };
         let destinations = match (target.chosen_by, target.host) {
             // A network with a proxy often resolves no outside names, so the proxy resolves the operator's.
@@ -176,7 +174,7 @@ impl Client {
         let failed = |why: &str| UNREACHABLE.refuse(format!("the outbound proxy cannot be used: {why}"));
         let target = Target { host: &proxy.url.host, port: proxy.url.port, chosen_by: ChosenBy::Operator };
         let addresses = self.addresses(target).await.map_err(|_| failed("its address is unknown or forbidden"))?;
-        let stream = connect(&addresses).await.map_err(|why| failed(&why.to_string()))?;
+        let stream = connect(&addresses, self.connect_timeout).await.map_err(|why| failed(&why.to_string()))?;
         match proxy.url.https {
             true => secure(config, target.host, stream).await.map_err(|_| failed("the TLS handshake failed")),
             false => Ok(stream),
@@ -190,7 +188,7 @@ impl Client {
         let found = names.look_up(target.host, target.port).await.map_err(DialError::Lookup)?;
         let is_admitted = match target.chosen_by {
             ChosenBy::Caller => guard::admits(self.reach, &found, &self.own_addresses().await),
-            ChosenBy::Operator => guard::admits_for_operator(&found),
+            ChosenBy::Operator => !self.is_guarded || guard::admits_for_operator(&found),
         };
         if is_admitted { Ok(found) } else { Err(forbidden().into()) }
     }
@@ -229,17 +227,17 @@ pub(crate) fn assert_safe_in_tests(address: &SocketAddr) {
 }
 
 /// Connects to one of the checked addresses, and to nothing else.
-async fn connect(checked: &[SocketAddr]) -> io::Result<Box<dyn Stream>> {
+async fn connect(checked: &[SocketAddr], limit: Duration) -> io::Result<Box<dyn Stream>> {
     let mut failure = io::Error::other("the name has no address");
     for address in checked.iter().take(ADDRESSES_TRIED) {
         assert_safe_in_tests(address);
-        failure = match tokio::time::timeout(CONNECT, TcpStream::connect(address)).await {
+        failure = match tokio::time::timeout(limit, TcpStream::connect(address)).await {
             Ok(Ok(stream)) => {
                 let _ = stream.set_nodelay(true);
                 return Ok(Box::new(stream));
             }
             Ok(Err(error)) => error,
-            Err(_) => io::Error::new(io::ErrorKind::TimedOut, format!("no connection within {} s", CONNECT.as_secs())),
+            Err(_) => io::Error::new(io::ErrorKind::TimedOut, format!("no connection within {} s", limit.as_secs())),
         };
     }
     Err(failure)

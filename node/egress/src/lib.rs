@@ -5,10 +5,12 @@
 //! those same addresses, also through a proxy. There is no second lookup whose answer could differ (DNS rebinding). Such
 //! connections are not pooled, because the address of a pooled connection was checked some time ago.
 //!
-//! A server that the operator chose in a setting may be private, and its connections are pooled.
+//! A server that the operator chose in a setting may be private, and its connections are pooled. Backups reach
+//! their bucket through [`for_backups`].
 //!
 //! Proxy environment variables, cookies and HTTP/2 are not supported.
 
+mod backups;
 mod body;
 mod browser;
 mod config;
@@ -25,6 +27,7 @@ mod sockets;
 #[cfg(test)]
 mod tests;
 
+pub use backups::for_backups;
 pub use config::settings;
 pub use dial::{OUTBOUND_PAUSED, Pause, Stream};
 pub use guard::Reach;
@@ -39,6 +42,7 @@ use sdk::runtime::{Offline, Outbound};
 use service_support_network::Network;
 use service_support_network::browser::NodeBrowser;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio_rustls::rustls::RootCertStore;
 
 /// When this variable is `1`, only loopback addresses and `localhost` are called. Tests set it, so that they cannot
@@ -58,6 +62,10 @@ pub struct Client {
     configs: Arc<Configs>,
     pause: Arc<Pause>,
     is_loopback_only: bool,
+    /// Whether addresses must pass `guard`. Only the client of backups, which no caller can direct, is exempt.
+    is_guarded: bool,
+    /// The time for connecting to one address.
+    connect_timeout: Duration,
 }
 
 /// The limits of one class of targets. Callers' targets and the operator's servers share none, so that slow hosts and
@@ -122,6 +130,8 @@ impl Client {
             pause: resources.get_or_default(),
             // This crate's tests resolve made-up names to loopback, and `dial::connect` stops them from going further.
             is_loopback_only: !cfg!(test) && std::env::var_os(LOOPBACK_ONLY).is_some_and(|value| value == "1"),
+            is_guarded: true,
+            connect_timeout: Duration::from_secs(2),
         }
     }
 

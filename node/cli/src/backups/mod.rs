@@ -85,7 +85,9 @@ impl Source {
 }
 
 fn open(location: &str) -> Result<Box<dyn Store>, Failure> {
-    backup::store::open(location, &S3Options::from_env()).map_err(|why| Failure::Usage(why.to_string()))
+    // These commands may run far from the cluster or without one, so its settings do not apply.
+    let http = |ca_file: &str| node_egress::for_backups(Default::default(), ca_file);
+    backup::store::open(location, &S3Options::from_env(), http).map_err(|why| Failure::Usage(why.to_string()))
 }
 
 fn at_least_one(text: &str) -> Result<NonZeroUsize, &'static str> {

@@ -1,5 +1,6 @@
 //! Tests the client against real servers on loopback, with a scripted resolver.
 
+mod backups;
 pub mod options;
 mod server;
 mod sockets;

@@ -13,14 +13,18 @@ use tokio_rustls::rustls::{ServerConfig, SupportedProtocolVersion};
 
 type Issuer = CertifiedIssuer<'static, KeyPair>;
 
-fn authority() -> Issuer {
+pub fn authority() -> Issuer {
     let mut params = CertificateParams::new([]).expect("no names");
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a certificate")
 }
 
 /// A server that is `name`, as `issuer` says; its port, and how many requests it has heard.
-async fn server(issuer: &Issuer, name: &str, version: &'static SupportedProtocolVersion) -> (u16, Arc<AtomicUsize>) {
+pub async fn server(
+    issuer: &Issuer,
+    name: &str,
+    version: &'static SupportedProtocolVersion,
+) -> (u16, Arc<AtomicUsize>) {
     let key = KeyPair::generate().expect("a key");
     let params = CertificateParams::new([name.to_string()]).expect("a name");
     let certificate = params.signed_by(&key, issuer).expect("a certificate");

@@ -81,7 +81,8 @@ impl Schedule {
     /// Returns the moment of the new backup.
     async fn back_up(&self) -> Result<i64, backup::Error> {
         let keep = NonZeroUsize::new(self.settings.number(&KEEP)? as usize).unwrap_or(NonZeroUsize::MAX);
-        let store = backup::store::open(&self.settings.require(&TO)?, &self.s3()?)?;
+        let http = |ca_file: &str| node_egress::for_backups(self.settings.clone(), ca_file);
+        let store = backup::store::open(&self.settings.require(&TO)?, &self.s3()?, http)?;
         let name = manifest::new_name(SystemEnv.wall_ns(), rand::random());
         let options = create::Options { name, full: false, scheduled: true };
         let made = create::create(&self.agent, &*store, &options, &|_, _| ()).await?.manifest;
