@@ -25,6 +25,9 @@ pub const DPKG_DEV: Package =
 pub const STRACE: Package =
     Package { name: "strace", why: "counts a node's fsyncs in the tests", present: || on_path("strace") };
 
+pub const NFTABLES: Package =
+    Package { name: "nftables", why: "cuts nodes off from each other in chaos runs", present: || on_path("nft") };
+
 pub const PERF: Package =
     Package { name: "linux-perf", why: "samples and counts what a node does", present: || on_path("perf") };
 
@@ -70,7 +73,7 @@ pub fn install(packages: &[Package]) -> Result<()> {
             packages.join(", ")
         );
     }
-    if !is_root()? {
+    if !is_root() {
         bail!("only root may install packages: run `sudo sh -c '{line}'`, then this command again");
     }
     eprintln!("installing them with apt-get (about a minute)");
@@ -97,9 +100,9 @@ fn is_set(name: &str) -> bool {
 }
 
 /// The standard library cannot report the current user, but that user owns /proc/self.
-fn is_root() -> Result<bool> {
+pub fn is_root() -> bool {
     use std::os::unix::fs::MetadataExt;
-    Ok(std::fs::metadata("/proc/self")?.uid() == 0)
+    std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0)
 }
 
 /// Looks where bindgen looks: `LIBCLANG_PATH`, then the folders in which Debian and Fedora keep it.

@@ -4,7 +4,7 @@
 //! interrupted installation is repeated, and so is one whose pins have changed.
 
 use crate::process::{on_path, run};
-use crate::{apt, paths};
+use crate::{apt, cargo, paths};
 use anyhow::{Context, Result};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -43,6 +43,21 @@ pub fn conda(name: &str, packages: &[&str], finish: impl FnOnce(&Path) -> Result
         finish(prefix)
     });
     installed.inspect_err(|error| eprintln!("xtask: {error:#}; continuing without conda-forge")).ok()
+}
+
+/// Installs a cargo subcommand from conda-forge, or else from source, and returns the directory that holds it.
+pub fn cargo_subcommand(name: &str, version: &str) -> Result<PathBuf> {
+    if let Some(prefix) = conda(name, &[&format!("{name}={version}")], |_| Ok(())) {
+        return Ok(prefix.join("bin"));
+    }
+    let root = cached(&format!("{name}-source"), version, |root| {
+        eprintln!("compiling {name} takes a few minutes, once per machine");
+        let target = tempfile::tempdir_in(paths::cache())?;
+        let args = ["install", name, "--version", version, "--locked", "--quiet", "--debug", "--root"];
+        let mut install = cargo::command(&args);
+        run(install.arg(root).env("CARGO_TARGET_DIR", target.path()).env("CARGO_PROFILE_DEV_DEBUG", "false"))
+    })?;
+    Ok(root.join("bin"))
 }
 
 /// Installs a requirements file that pins every dependency, and returns the directory to put on `PYTHONPATH`.

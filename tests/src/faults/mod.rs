@@ -13,4 +13,4 @@ pub use clock::Clock;
 pub use failing::{Call, Failing, Which};
 pub use fast_forward::FastForward;
 pub use network::{Cut, Network};
-pub use space::{Namespace, can_mount};
+pub use space::Namespace;

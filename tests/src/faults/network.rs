@@ -193,11 +193,8 @@ mod tests {
     }
 
     #[test]
-    fn who_is_cut_off_hears_no_other_node_and_still_hears_us() {
-        if let Some(missing) = Network::missing() {
-            eprintln!("not tried: it needs {missing}");
-            return;
-        }
+    fn a_cut_separates_a_node_from_the_others_but_not_from_the_test() {
+        assert_eq!(Network::missing(), None, "this test needs what is missing");
         let network = Network::make(3).unwrap();
         assert!(reaches(&network, 0, 1) && reaches(&network, 1, 0) && we_reach(&network, 0));
         for cut in [Cut::Full, Cut::In, Cut::Out] {

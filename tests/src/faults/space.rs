@@ -1,6 +1,5 @@
 //! Small and read-only disks, in a mount namespace that is removed when its test ends.
 
-use crate::binary;
 use anyhow::{Context, Result, ensure};
 use std::ffi::OsString;
 use std::fs;
@@ -8,19 +7,10 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-/// A mount that only those see who enter it.
+/// A mount that is visible only to the processes that enter its namespace.
 #[derive(Debug)]
 pub struct Namespace {
     holder: Child,
-}
-
-/// Can this user make one? Root in a container may be forbidden to.
-pub fn can_mount() -> bool {
-    let tried = || {
-        let dir = std::env::temp_dir();
-        Command::new("unshare").args(["-m", "mount", "-t", "tmpfs", "none"]).arg(dir).stderr(Stdio::null()).status()
-    };
-    binary::is_root() && binary::on_path("nsenter") && tried().is_ok_and(|status| status.success())
 }
 
 impl Namespace {
@@ -29,12 +19,12 @@ impl Namespace {
         Namespace::hold(&format!("mount -t tmpfs -o size={bytes} none \"$1\""), at)
     }
 
-    /// `at` as it is, and nothing in it can be written.
+    /// Makes `at` read-only.
     pub fn read_only(at: &Path) -> Result<Namespace> {
         Namespace::hold("mount --bind \"$1\" \"$1\" && mount -o remount,ro,bind \"$1\"", at)
     }
 
-    /// A process that has the mount and ends when its stdin does: with this test.
+    /// Starts a process that holds the mount. It ends with the test, when its stdin is closed.
     fn hold(mount: &str, at: &Path) -> Result<Namespace> {
         let script = format!("{mount} && echo held && exec cat >/dev/null");
         let mut command = Command::new("unshare");
@@ -42,22 +32,22 @@ impl Namespace {
         let mut holder = command.spawn().context("unshare (package util-linux)")?;
         let mut line = String::new();
         BufReader::new(holder.stdout.take().context("piped")?).read_line(&mut line)?;
-        ensure!(line == "held\n", "the mount failed");
+        ensure!(line == "held\n", "the mount failed: this test needs root and mount namespaces");
         Ok(Namespace { holder })
     }
 
-    /// Words that run a program in it: for [`crate::Setup::under`].
+    /// The command prefix that runs a program in the namespace, for [`crate::Setup::under`].
     pub fn enter(&self) -> Vec<OsString> {
         ["nsenter", "-m", "-t", &self.holder.id().to_string(), "--"].map(Into::into).to_vec()
     }
 
-    /// A path in it, as seen from outside.
+    /// Returns the path by which a process outside the namespace reaches `path`.
     pub fn path(&self, path: &Path) -> PathBuf {
         let root = format!("/proc/{}/root", self.holder.id());
         Path::new(&root).join(path.strip_prefix("/").unwrap_or(path))
     }
 
-    /// Writes to `file` until nothing more fits, but for `left` bytes.
+    /// Writes to `file` until only `left` bytes are free.
     pub fn fill(&self, file: &Path, left: u64) -> Result<()> {
         let path = self.path(file);
         let block = vec![0x5a; 64 << 10];
@@ -69,7 +59,7 @@ impl Namespace {
         Ok(out.set_len(bytes.saturating_sub(left))?)
     }
 
-    /// Room again.
+    /// Frees the space that [`Namespace::fill`] took.
     pub fn empty(&self, file: &Path) -> Result<()> {
         Ok(fs::remove_file(self.path(file))?)
     }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::time::Duration;
 use tests::cluster::{Cluster, Size};
-use tests::faults::{Namespace, can_mount};
+use tests::faults::Namespace;
 use tests::http::{Http, Reply};
 use tests::{Node, Setup, Verb, wait};
 
@@ -27,18 +27,13 @@ struct Small {
 }
 
 impl Small {
-    /// `None` where this user can make none.
-    fn under(setup: Setup) -> Result<Option<(Small, Setup)>> {
-        if !can_mount() {
-            eprintln!("not tested: a full disk needs a mount namespace, which needs root");
-            return Ok(None);
-        }
+    fn under(setup: Setup) -> Result<(Small, Setup)> {
         let at = setup.folder().join("disk");
         std::fs::create_dir_all(&at)?;
         let small =
             Small { disk: Namespace::small_disk(&at, DISK)?, data: at.join("data"), foreign: at.join("foreign") };
         let setup = setup.data(small.disk.path(&small.data)).seen_as(&small.data).under(small.disk.enter());
-        Ok(Some((small, setup)))
+        Ok((small, setup))
     }
 
     /// Another program takes all of the disk but so many bytes.
@@ -101,7 +96,7 @@ async fn fill_by_writes(node: &mut Node) -> Result<usize> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_node_alone_refuses_growth_by_name_and_deletes_make_room() -> Result<()> {
     let setup = Setup::new(Verb::Start)?.arg("--groups").arg("2");
-    let Some((small, setup)) = Small::under(setup)? else { return Ok(()) };
+    let (small, setup) = Small::under(setup)?;
     let mut node = setup.start().await?;
     let done = fill_by_writes(&mut node).await?;
     ensure!(done > 500, "only {done} of 60 KiB were kept");
@@ -149,17 +144,14 @@ async fn a_full_node_alone_refuses_growth_by_name_and_deletes_make_room() -> Res
 async fn one_full_node_of_three_is_named_and_nobody_else_notices() -> Result<()> {
     let mut held = None;
     let small = |number: usize, setup: Setup| match number {
-        1 => Ok(match Small::under(setup)? {
-            Some((small, setup)) => {
-                held = Some(small);
-                setup
-            }
-            None => Setup::new(Verb::Start)?,
+        1 => Small::under(setup).map(|(small, setup)| {
+            held = Some(small);
+            setup
         }),
         _ => Ok(setup),
     };
     let mut cluster = Cluster::start_with(Size { nodes: 3, groups: 4 }, None, small).await?;
-    let Some(small) = held else { return Ok(()) };
+    let small = held.expect("the second node has a small disk");
     cluster.settled(SOON).await?;
     for n in 0..100 {
         set(&cluster.http(n % 3), &format!("b{n}"), &blob(n)).await?.done()?;

@@ -13,11 +13,9 @@ fn run(command: &mut Command) -> Result<String> {
 
 #[test]
 fn the_package_installs_serves_upgrades_and_leaves_only_the_data() -> Result<()> {
-    // Where a node is installed, the test would start a twin of it.
-    if !binary::is_root() || !binary::on_path("dpkg") || std::fs::exists("/var/lib/commons")? {
-        println!("NOT run: it takes root, on a Debian without Commons");
-        return Ok(());
-    }
+    // Where a node is installed, the test would start a duplicate of it.
+    let can_install = binary::is_root() && binary::on_path("dpkg") && !std::fs::exists("/var/lib/commons")?;
+    ensure!(can_install, "this test needs root on a Debian where Commons is not installed");
     let setup = Setup::new(Verb::Start)?;
     for revision in ["1", "2"] {
         let mut dist = Command::new(binary::program("xtask")?);

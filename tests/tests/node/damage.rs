@@ -8,7 +8,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 use tests::cli::commons;
-use tests::faults::{Namespace, can_mount, crc32, cut, flip, last_written_page, segments};
+use tests::faults::{Namespace, crc32, cut, flip, last_written_page, segments};
 use tests::{Exit, Node, Setup, Verb, place, wait};
 
 const SOON: Duration = Duration::from_secs(30);
@@ -266,10 +266,6 @@ async fn files_in_a_newer_format_are_rejected() -> Result<()> {
 async fn a_read_only_data_directory_is_reported() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
-    if !can_mount() {
-        eprintln!("not tested: a read-only folder needs a mount namespace, which needs root");
-        return Ok(());
-    }
     let disk = Namespace::read_only(&node.data())?;
     node.setup.plain();
     node.setup.add_under(disk.enter());

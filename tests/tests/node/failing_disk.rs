@@ -13,7 +13,7 @@ use services::cache;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tests::faults::{Call, Failing, Namespace, Which, can_mount};
+use tests::faults::{Call, Failing, Namespace, Which};
 use tests::load::{Listeners, Until, check, collect, start, under_way};
 use tests::{Exit, Setup, Verb};
 
@@ -111,10 +111,6 @@ async fn a_failed_flush_of_the_state_loses_nothing() -> Result<()> {
 /// The disk has no space for the next segment. Every acknowledged write must be there once space is freed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_disk_loses_no_acknowledged_write() -> Result<()> {
-    if !can_mount() {
-        eprintln!("not tested: a full disk needs a mount namespace, which needs root");
-        return Ok(());
-    }
     let setup = setup()?;
     let at = setup.folder().join("disk");
     std::fs::create_dir_all(&at)?;

@@ -106,10 +106,7 @@ fn owners(directory: &Path) -> Result<Vec<u32>> {
 #[tokio::test]
 async fn root_leaves_no_files_in_another_users_data_directory() -> Result<()> {
     const NOBODY: u32 = 65_534;
-    if !binary::is_root() {
-        eprintln!("only root can give files away: nothing is tested");
-        return Ok(());
-    }
+    ensure!(binary::is_root(), "this test needs root, to change the owner of files");
     let mut node = small()?.start().await?;
     node.stop().await?;
     let (data, secret) = (node.data().display().to_string(), fs::read_to_string(node.path("secret"))?);

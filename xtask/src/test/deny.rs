@@ -1,9 +1,8 @@
 //! Checks the licences, bans, sources and security advisories of dependencies with cargo-deny.
 
 use super::{Unreachable, run_within};
-use crate::{cargo, paths, process, tools};
+use crate::{paths, tools};
 use anyhow::{Result, ensure};
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 /// Pinned, so that a new check in cargo-deny does not fail an unrelated change.
@@ -22,20 +21,8 @@ pub fn advisories() -> Result<()> {
 
 fn deny() -> Result<Command> {
     let mut command = Command::new("timeout");
-    command.arg("120").arg(install()?.join("bin/cargo-deny")).args(["deny", "--log-level", "error"]);
+    let program = tools::cargo_subcommand("cargo-deny", VERSION)?.join("cargo-deny");
+    command.arg("120").arg(program).args(["deny", "--log-level", "error"]);
     command.current_dir(paths::root()).stdin(Stdio::null());
     Ok(command)
-}
-
-fn install() -> Result<PathBuf> {
-    if let Some(prefix) = tools::conda("cargo-deny", &[&format!("cargo-deny={VERSION}")], |_| Ok(())) {
-        return Ok(prefix);
-    }
-    tools::cached("cargo-deny-source", VERSION, |root| {
-        eprintln!("compiling cargo-deny takes a few minutes, once per machine");
-        let target = tempfile::tempdir_in(paths::cache())?;
-        let args = ["install", "cargo-deny", "--version", VERSION, "--locked", "--quiet", "--debug", "--root"];
-        let mut install = cargo::command(&args);
-        process::run(install.arg(root).env("CARGO_TARGET_DIR", target.path()).env("CARGO_PROFILE_DEV_DEBUG", "false"))
-    })
 }

@@ -1,9 +1,9 @@
 //! The steps that `cargo xtask test --full` adds. They take minutes, use fresh seeds or need the release build.
 
-use super::run_within;
-use super::steps::{LIGHT, api_features, run_chaos, run_tests};
+use super::steps::{LIGHT, api_features, run_chaos};
+use super::{nextest, run_within};
 use crate::cargo::{self, Profile};
-use crate::{drill, programs};
+use crate::{apt, drill, programs};
 use anyhow::Result;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -52,17 +52,19 @@ pub fn upgrade() -> Result<()> {
 
 /// Runs a cluster through 40 days of shifted clock. It runs alone, because it compares CPU times.
 pub fn forty_days() -> Result<()> {
-    run_tests(&cargo::build(Profile::Dev, "commons")?, &["--test", "full", "--", "--nocapture", FORTY_DAYS])
+    nextest::run(&cargo::build(Profile::Dev, "commons")?, &["--test", "full", "--no-capture"], &[FORTY_DAYS])
 }
 
 /// Runs the black-box tests against the release binary, with those that only it can pass.
 pub fn release_tests() -> Result<()> {
     let targets = ["node", "cluster", "docs", "full"].map(|target| ["--test", target]);
-    let selection = [targets.as_flattened(), &["--", "--skip", FORTY_DAYS]].concat();
-    run_tests(&cargo::build(Profile::Release, "commons")?, &selection)
+    nextest::run(&cargo::build(Profile::Release, "commons")?, targets.as_flattened(), &["--skip", FORTY_DAYS])
 }
 
 pub fn chaos() -> Result<()> {
+    if apt::is_root() {
+        apt::install(&[apt::NFTABLES])?;
+    }
     run_chaos(30, "--release --nodes 3 --rounds 20")?;
     run_chaos(30, "--release --nodes 5 --rounds 20 --moves")
 }

@@ -5,13 +5,17 @@
 
 mod deny;
 mod long;
+mod nextest;
 mod peers;
+mod prune;
+mod requirements;
 mod scripts;
 mod steps;
 
 use crate::process::{display, run as run_command};
 use anyhow::{Context, Result, bail, ensure};
 use std::fmt;
+use std::io::Seek;
 use std::process::Command;
 use std::time::Instant;
 
@@ -46,6 +50,7 @@ const STEPS: &[Step] = &[
     ("clippy", Level::Fast, steps::clippy),
     ("build", Level::Fast, steps::build),
     ("tests", Level::Fast, steps::tests),
+    ("doc-tests", Level::Fast, steps::doc_tests),
     ("released", Level::Standard, steps::released),
     ("simulate", Level::Standard, steps::simulate),
     ("schemathesis", Level::Standard, steps::schemathesis),
@@ -60,7 +65,18 @@ const STEPS: &[Step] = &[
     ("forty-days", Level::Full, long::forty_days),
     ("release-tests", Level::Full, long::release_tests),
     ("long-chaos", Level::Full, long::chaos),
+    ("prune", Level::Fast, prune::stale),
 ];
+
+/// The steps that run one after another while the step `tests` runs, because each leaves a processor idle.
+const BESIDE_TESTS: [&str; 5] = ["doc-tests", "released", "simulate", "schemathesis", "chaos"];
+
+/// How a step ended, as a line of the summary.
+struct Outcome {
+    name: &'static str,
+    line: String,
+    failed: bool,
+}
 
 pub fn run(args: &[String]) -> Result<()> {
     if let [flag, names @ ..] = args
@@ -68,26 +84,62 @@ pub fn run(args: &[String]) -> Result<()> {
     {
         return peers::run(names);
     }
-    let started = Instant::now();
-    let (mut summary, mut failed) = (String::new(), Vec::new());
-    for (name, _, step) in select(args)? {
+    let (started, selected) = (Instant::now(), select(args)?);
+    let has = |wanted: &str| selected.iter().any(|(name, ..)| *name == wanted);
+    let (beside, in_order): (Vec<&Step>, Vec<&Step>) =
+        selected.iter().copied().partition(|(name, ..)| has("tests") && BESIDE_TESTS.contains(name));
+    let mut outcomes = Vec::new();
+    for (name, level, step) in in_order {
         eprintln!("== {name}");
-        let began = Instant::now();
-        let outcome = match step() {
-            Ok(()) => "ok".into(),
-            Err(error) if error.is::<Unreachable>() => format!("NOT RUN: {error}"),
-            Err(error) => {
-                failed.push(*name);
-                format!("FAILED: {error:#}")
-            }
-        };
-        let line = format!("{name:<14} {:>4} s  {outcome}", began.elapsed().as_secs());
-        eprintln!("== {line}");
-        summary += &format!("    {line}\n");
+        match *name {
+            "tests" => outcomes.extend(run_tests(*step, &beside)),
+            _ if *level == Level::Full && has("prune") => outcomes.push(measure(name, || prune::after(*step))),
+            _ => outcomes.push(measure(name, step)),
+        }
     }
-    eprint!("\ncargo xtask test took {} s:\n{summary}", started.elapsed().as_secs());
+    eprintln!("\ncargo xtask test took {} s:", started.elapsed().as_secs());
+    outcomes.iter().for_each(|outcome| eprintln!("    {}", outcome.line));
+    if has("tests") || has("release-tests") {
+        requirements::unmet().iter().for_each(|(test, needs)| eprintln!("    SKIPPED {test}: it needs {needs}"));
+    }
+    let failed: Vec<&str> = outcomes.iter().filter(|outcome| outcome.failed).map(|outcome| outcome.name).collect();
     ensure!(failed.is_empty(), "failed: {}", failed.join(", "));
     Ok(())
+}
+
+fn measure(name: &'static str, step: impl FnOnce() -> Result<()>) -> Outcome {
+    let began = Instant::now();
+    let (result, failed) = match step() {
+        Ok(()) => ("ok".into(), false),
+        Err(error) if error.is::<Unreachable>() => (format!("NOT RUN: {error}"), false),
+        Err(error) => (format!("FAILED: {error:#}"), true),
+    };
+    let line = format!("{name:<14} {:>4} s  {result}", began.elapsed().as_secs());
+    eprintln!("== {line}");
+    Outcome { name, line, failed }
+}
+
+/// Runs the step `tests`, and the steps `beside` it on another thread.
+fn run_tests(tests: fn() -> Result<()>, beside: &[&Step]) -> Vec<Outcome> {
+    std::thread::scope(|scope| {
+        let in_turn = || beside.iter().map(|(name, ..)| measure(name, || run_quietly(name))).collect::<Vec<_>>();
+        let others = scope.spawn(in_turn);
+        let tests = measure("tests", tests);
+        std::iter::once(tests).chain(others.join().expect("steps return their errors")).collect()
+    })
+}
+
+/// Runs a step in a child process, and shows its output only if it fails, so that it does not mix with other output.
+fn run_quietly(name: &str) -> Result<()> {
+    let mut log = tempfile::tempfile()?;
+    // `current_exe` may name a deleted file by now, because the step `build` replaces xtask too.
+    let mut command = Command::new(std::env::args_os().next().context("xtask was started without a name")?);
+    let result = run_command(command.args(["test", name]).stdout(log.try_clone()?).stderr(log.try_clone()?));
+    if result.is_err() {
+        log.rewind()?;
+        std::io::copy(&mut log, &mut std::io::stderr().lock())?;
+    }
+    result
 }
 
 fn select(args: &[String]) -> Result<Vec<&'static Step>> {

@@ -1,10 +1,9 @@
 //! The steps of the standard test run. They all use the development build and fixed seeds.
 
-use super::run_within;
+use super::{nextest, run_within};
 use crate::cargo::{self, Profile};
 use crate::{apt, paths, process, programs};
 use anyhow::{Result, ensure};
-use std::path::Path;
 use std::process::Command;
 
 /// Packages that build without RocksDB and libclang.
@@ -78,20 +77,14 @@ pub fn build() -> Result<()> {
 }
 
 pub fn tests() -> Result<()> {
-    let skipped = SLOW_TESTS.iter().flat_map(|test| ["--skip", test]);
-    run_tests(&cargo::build(Profile::Dev, "commons")?, &std::iter::once("--").chain(skipped).collect::<Vec<_>>())
+    let skipped: Vec<&str> = SLOW_TESTS.iter().flat_map(|test| ["--skip", test]).collect();
+    nextest::run(&cargo::build(Profile::Dev, "commons")?, &[], &skipped)
 }
 
-/// Runs the selected test targets, or all of them. Black-box tests start the binary `node`.
-pub fn run_tests(node: &Path, selection: &[&str]) -> Result<()> {
-    apt::install(&[apt::CURL, apt::JQ, apt::STRACE, apt::NODE, apt::NPM, apt::CHROMIUM, apt::NGINX])?;
-    let mut command = cargo::with_rocksdb(Profile::Dev, &["test", "--workspace", "--no-fail-fast"])?;
-    command.args(selection).env("COMMONS_BIN", node).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
-    // Under plain `cargo test`, property tests and tests of real nodes draw new seeds.
-    for variable in ["PROPTEST_RNG_SEED", "COMMONS_TEST_SEED"] {
-        command.env(variable, std::env::var(variable).unwrap_or_else(|_| "1".into()));
-    }
-    run_within(55, &mut command)
+/// Runs the examples in doc comments, which cargo-nextest cannot run.
+pub fn doc_tests() -> Result<()> {
+    let args = ["test", "--quiet", "--workspace", "--doc", "--no-fail-fast"];
+    run_within(15, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
 }
 
 /// Checks the binary against the recorded API, flags, data directories, export and backup of every release.

@@ -1,0 +1,33 @@
+//! Runs tests with cargo-nextest, which schedules those of all packages together. `.config/nextest.toml` says how.
+
+use super::{requirements, run_within};
+use crate::cargo::{self, Profile};
+use crate::{apt, process, tools};
+use anyhow::Result;
+use std::path::Path;
+
+/// The version to install on a machine that has none.
+const VERSION: &str = "0.9.132";
+
+/// Runs the tests of `targets`, or of all targets, that `filters` select. Black-box tests start the binary `node`.
+pub fn run(node: &Path, targets: &[&str], filters: &[&str]) -> Result<()> {
+    apt::install(&[apt::CURL, apt::JQ, apt::STRACE, apt::NODE, apt::NPM, apt::CHROMIUM, apt::NGINX])?;
+    let mut command = cargo::with_rocksdb(Profile::Dev, &["nextest", "run", "--workspace"])?;
+    if !process::on_path("cargo-nextest") {
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let installed = tools::cargo_subcommand("cargo-nextest", VERSION)?;
+        command.env("PATH", std::env::join_paths(std::env::split_paths(&path).chain([installed]))?);
+    }
+    command.env("COMMONS_BIN", node).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
+    let threads = (2 * std::thread::available_parallelism()?.get() + 1).to_string();
+    // Under plain `cargo test`, property tests and tests of real nodes draw new seeds.
+    for (name, default) in [("PROPTEST_RNG_SEED", "1"), ("COMMONS_TEST_SEED", "1"), ("NEXTEST_TEST_THREADS", &threads)]
+    {
+        command.env(name, std::env::var(name).unwrap_or_else(|_| default.into()));
+    }
+    command.args(targets).arg("--").args(filters);
+    for (test, _) in requirements::unmet() {
+        command.args(["--skip", test]);
+    }
+    run_within(55, &mut command)
+}
