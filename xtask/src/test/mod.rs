@@ -50,10 +50,10 @@ const STEPS: &[Step] = &[
     ("clippy", Level::Fast, steps::clippy),
     ("build", Level::Fast, steps::build),
     ("tests", Level::Fast, steps::tests),
+    ("schemathesis", Level::Standard, steps::schemathesis),
     ("doc-tests", Level::Fast, steps::doc_tests),
     ("released", Level::Standard, steps::released),
     ("simulate", Level::Standard, steps::simulate),
-    ("schemathesis", Level::Standard, steps::schemathesis),
     ("chaos", Level::Standard, steps::chaos),
     ("advisories", Level::Full, deny::advisories),
     ("light-builds", Level::Full, long::light_builds),
@@ -69,7 +69,7 @@ const STEPS: &[Step] = &[
 ];
 
 /// The steps that run one after another while the step `tests` runs, because each leaves a processor idle.
-const BESIDE_TESTS: [&str; 5] = ["doc-tests", "released", "simulate", "schemathesis", "chaos"];
+const BESIDE_TESTS: [&str; 5] = ["schemathesis", "doc-tests", "released", "simulate", "chaos"];
 
 /// How a step ended, as a line of the summary.
 struct Outcome {
