@@ -83,10 +83,10 @@ impl Gateway for RouterGateway {
         let endpoint = self.find(&call.service, &call.endpoint).expect("the programs call known endpoints").clone();
         Box::pin(async move {
             let router = router.ok_or_else(|| reasons::NO_LEADER.refuse("this node is starting"))?;
-            let origin = if call.invoker == Invoker::Trigger { Origin::Job } else { Origin::Guest };
-            let request_id = match call.request_id.as_str() {
-                "" => RequestId::None,
-                id => CallId::guest(id, origin).into(),
+            let request_id = match Invoker::split(&call.request_id) {
+                (_, "") => RequestId::None,
+                (Invoker::Trigger, id) => CallId::guest(id, Origin::Job).into(),
+                (_, id) => CallId::guest(id, Origin::Guest).into(),
             };
             let body = (endpoint.request_from_json)(serde_json::from_str(&call.json).unwrap_or_default())?.into();
             let (to_json, deadline) = (endpoint.response_to_json, tokio::time::Instant::now().into_std() + call.time);

@@ -70,9 +70,9 @@ async fn enter(ingress: &IngressState, call: GuestCall) -> Result<String, Error>
     operation.restrict_integers(&mut request, active);
     operation.unknown_fields(&request, Strictness::Lenient)?;
     let (resolved, body) = operation.select(request, active, false)?;
-    let request_id = match call.request_id.as_str() {
-        "" => RequestId::None,
-        id => CallId::guest(id, origin(call.invoker, active)).into(),
+    let request_id = match Invoker::split(&call.request_id) {
+        (_, "") => RequestId::None,
+        (invoker, id) => CallId::guest(id, origin(invoker, active)).into(),
     };
     let request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
     match ingress.enter(&resolved, request).await? {

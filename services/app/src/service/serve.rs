@@ -44,7 +44,7 @@ async fn run(
     let (name, read) = (&loaded.app.name, || read_code(cx, loaded).boxed());
     let guest =
         Guest { label: label(name), settings: &loaded.settings, digest: &loaded.layout.code_digest, code: &read };
-    let ran = guest.run(cx, context, request, &effects).await;
+    let ran = guest.run_recording(cx, context, request, &effects).await;
     if !ran.logs.is_empty() {
         // The app has run and the visitor needs its response, so a failure to store the log is ignored.
         let _ = cx.call(AppendRequest { name: name.clone(), lines: ran.logs }).await;

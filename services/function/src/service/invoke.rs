@@ -85,7 +85,7 @@ pub async fn run(
     }
     let read = || read_code(cx, loaded).boxed();
     let guest = Guest { label: label(name), settings: &loaded.settings, digest: &loaded.code.digest, code: &read };
-    let ran = guest.run(cx, context, request, &effects).await;
+    let ran = guest.run_recording(cx, context, request, &effects).await;
     append(cx, context, name, ran.logs).await;
     ran.result
 }

@@ -38,8 +38,7 @@ impl Context {
 
     /// Splits the request id into the invoker that [`Invoker::request_id`] put there, and the id itself.
     pub fn invoker(&self) -> (Invoker, &str) {
-        let strip = |invoker: Invoker| Some((invoker, self.request_id.strip_prefix(invoker.prefix())?));
-        strip(Invoker::Session).or_else(|| strip(Invoker::Trigger)).unwrap_or((Invoker::Caller, &self.request_id))
+        Invoker::split(&self.request_id)
     }
 }
 
@@ -56,10 +55,16 @@ pub enum Invoker {
 }
 
 impl Invoker {
-    /// Returns the [`Context::request_id`] of the invocation `id`. The invoker travels in that field, because the
-    /// layout of a context is released.
+    /// Returns the `request_id` of a [`Context`] or a [`GuestCall`]. The invoker travels in that field, because the
+    /// fields of both are released.
     pub fn request_id(self, id: &str) -> String {
         format!("{}{id}", self.prefix())
+    }
+
+    /// The inverse of [`Invoker::request_id`].
+    pub fn split(request_id: &str) -> (Invoker, &str) {
+        let strip = |invoker: Invoker| Some((invoker, request_id.strip_prefix(invoker.prefix())?));
+        strip(Invoker::Session).or_else(|| strip(Invoker::Trigger)).unwrap_or((Invoker::Caller, request_id))
     }
 
     pub fn retention(self) -> Duration {
@@ -108,8 +113,7 @@ pub struct GuestCall {
     pub service: String,
     pub endpoint: String,
     pub json: String,
-    /// The id under which the call takes effect once. It is empty if the call has none.
+    /// The id under which the call takes effect once. It is empty if the call has none. See [`Invoker::split`].
     pub request_id: String,
-    pub invoker: Invoker,
     pub time: Duration,
 }

@@ -61,8 +61,13 @@ impl Guest<'_> {
         }
     }
 
+    /// Passes a request to the guest.
+    pub async fn run(&self, cx: &Cx, context: &Context, request: HttpRequest) -> Ran {
+        self.run_recording(cx, context, request, &Effects::default()).await
+    }
+
     /// Passes a request to the guest, and adds the writes that it makes to `effects`.
-    pub async fn run(&self, cx: &Cx, context: &Context, request: HttpRequest, effects: &Effects) -> Ran {
+    pub async fn run_recording(&self, cx: &Cx, context: &Context, request: HttpRequest, effects: &Effects) -> Ran {
         let (mut result, mut logged) = match self.invoke(cx, context, Some(request), effects).await {
             Ok(Report { result, logs }) => (result.map_err(Error::from), logs),
             Err(error) => (Err(error), vec![]),
@@ -152,9 +157,10 @@ impl Host for GuestHost<'_, '_> {
                 let count = by_endpoint.entry(name.clone()).or_default();
                 *count += u32::from(key.is_empty());
                 let which = if key.is_empty() { json!(count) } else { json!(key) };
-                let request_id = match self.context.invoker().1 {
-                    "" => String::new(),
-                    id => hex(&Sha256::digest(json!([id, self.guest.label, name, which]).to_string())),
+                let request_id = match self.context.invoker() {
+                    (_, "") => String::new(),
+                    (invoker, id) => invoker
+                        .request_id(&hex(&Sha256::digest(json!([id, self.guest.label, name, which]).to_string()))),
                 };
                 self.call_catalogue(GuestCall { request_id, ..self.call_of(&service, &endpoint, json) }, which).boxed()
             }
@@ -191,7 +197,6 @@ impl GuestHost<'_, '_> {
             endpoint: endpoint.into(),
             json,
             request_id: String::new(),
-            invoker: self.context.invoker().0,
             time: self.time_left(),
         }
     }
