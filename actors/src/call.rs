@@ -71,3 +71,10 @@ pub(crate) fn log_panic(kind: &str, endpoint: &str, account: &str, payload: &(dy
     let text = payload.downcast_ref::<&str>().copied().or_else(|| payload.downcast_ref::<String>().map(String::as_str));
     tracing::error!(endpoint, account, panic = text.unwrap_or("(no message)"), "{kind} panicked");
 }
+
+/// Puts the future of a rare branch on the heap. A future is as large as its largest branch, and is copied when it
+/// moves.
+#[inline(never)]
+pub(crate) fn boxed<F: Future>(create: impl FnOnce() -> F) -> Pin<Box<F>> {
+    Box::pin(create())
+}

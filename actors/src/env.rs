@@ -2,10 +2,14 @@
 //!
 //! Monotonic time is not among them. It comes from tokio, which simulations can pause.
 
-use crate::shard::{LOCAL_MESSAGES_MAX, Mutant, Mutants};
+use crate::mutants::{Mutant, Mutants};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use std::time::{SystemTime, UNIX_EPOCH};
+
+/// The most messages that are delivered locally after one command. Long work that continues by sending messages to
+/// itself therefore still lets other calls run in between.
+pub const LOCAL_MESSAGES_MAX: usize = 8;
 
 /// A node's wall clock, randomness and cores.
 pub trait Env: Send + Sync + 'static {

@@ -5,11 +5,12 @@
 //! | layer | modules |
 //! |---|---|
 //! | dispatch by kind of endpoint | [`router`] |
-//! | the system service `_`, and delivery of messages | [`system`], [`messaging::delivery`] |
+//! | the system service `_`, delivery of messages, and in-memory publications | [`system`], [`delivery`], `pubsub` |
 //! | finding a group's leader or replica, retries, scatter-gather | `groups`, `registry`, `protocol`, [`peers`] |
 //! | one supervised actor for each active shard | `actor` |
 //! | a shard connected to its Raft group, without tasks or clocks | [`driver`] |
 //! | the pure state machine of a shard | [`shard`], [`messaging`], [`invariants`] |
+//! | what all layers share: calls, time, threads for slow work, deliberate faults | [`call`], [`clock`], [`mod@env`], `blocking`, [`mutants`] |
 //!
 //! Start reading at [`call::Dispatch`] and its implementation in [`router`].
 
@@ -18,6 +19,7 @@ mod blocking;
 pub mod call;
 pub mod call_id;
 pub mod clock;
+pub mod delivery;
 pub mod driver;
 pub mod env;
 mod format;
@@ -25,9 +27,11 @@ mod groups;
 mod in_flight;
 pub mod invariants;
 pub mod messaging;
+pub mod mutants;
 pub mod node_services;
 pub mod peers;
 mod protocol;
+mod pubsub;
 mod registry;
 pub mod ring;
 pub mod router;

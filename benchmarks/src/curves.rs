@@ -5,9 +5,8 @@
 //! machines.
 
 use crate::cases::SET;
-use crate::figures::figure;
 use crate::load::{Load, Round, VALUE_BYTES, Work};
-use crate::report::{Figure, median, rounded};
+use crate::report::{Figure, figure, median, rounded};
 use crate::stores::{Commons, Store, binary};
 use crate::{Bench, compare};
 use anyhow::{Context, Result};

@@ -3,10 +3,10 @@
 //! All nodes share one machine and its page cache. A restart therefore reads nothing from disk, and a killed node's
 //! peers see its connections close immediately, which they would not after a power failure.
 
-use crate::load::{self, Load, VALUE_BYTES, Work};
+use crate::load::{self, Load, VALUE_BYTES, Work, Writer};
 use crate::machine::CpuTime;
-use crate::report::{Figure, median};
-use crate::stores::{Commons, Store, Writer};
+use crate::report::{Figure, figure, median};
+use crate::stores::{Commons, Store};
 use crate::{Bench, compare, curves, flood, functions, sizes, stall, timers};
 use anyhow::Result;
 use futures::future::try_join_all;
@@ -31,10 +31,6 @@ pub async fn run(bench: &Bench, binary: &Path, name: &str) -> Result<Vec<Figure>
         "size" => sizes::keys(bench, binary).await,
         _ => flood::run(bench, binary).await,
     }
-}
-
-pub fn figure(id: &'static str, what: impl Into<String>, value: f64) -> Figure {
-    Figure { id, what: what.into(), value, target: None }
 }
 
 async fn idle(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {

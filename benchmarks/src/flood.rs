@@ -7,10 +7,9 @@
 
 use crate::Bench;
 use crate::cases::SET;
-use crate::figures::figure;
-use crate::load::{self, Load, Round, VALUE_BYTES};
-use crate::report::{Figure, median};
-use crate::stores::{Commons, Writer};
+use crate::load::{self, Load, Round, VALUE_BYTES, Writer};
+use crate::report::{Figure, figure, median};
+use crate::stores::Commons;
 use anyhow::Result;
 use futures::future::try_join_all;
 use rand::distr::{Alphanumeric, SampleString};

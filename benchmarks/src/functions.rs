@@ -5,9 +5,8 @@
 //! that is not loaded: for Commons a new version of the script, and for Node a new process.
 
 use crate::Bench;
-use crate::figures::figure;
 use crate::processes::{Process, free_address, until};
-use crate::report::{Figure, median};
+use crate::report::{Figure, figure, median};
 use crate::stores::{Commons, Http};
 use anyhow::{Result, ensure};
 use futures::future::try_join_all;

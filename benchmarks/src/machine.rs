@@ -72,7 +72,7 @@ pub fn cores() -> usize {
 }
 
 /// For the report: where these numbers are from.
-pub fn described(folder: &Path, filesystem: &str, fsync: (Duration, Duration)) -> Value {
+pub fn described(folder: &Path, filesystem: &str, fsync: (Duration, Duration), versions: Value) -> Value {
     let line = |path: &str, starts: &str| {
         let text = fs::read_to_string(path).unwrap_or_default();
         let found = text.lines().find(|line| line.starts_with(starts)).unwrap_or_default();
@@ -86,7 +86,7 @@ pub fn described(folder: &Path, filesystem: &str, fsync: (Duration, Duration)) -
         "memory": line("/proc/meminfo", "MemTotal"),
         "kernel": kernel,
         "load_before": line("/proc/loadavg", ""),
-        "versions": crate::stores::versions(),
+        "versions": versions,
         "filesystem": filesystem,
         "folder": folder.display().to_string(),
         "write_and_fdatasync_4k_ms": { "growing": ms(fsync.0), "in_place": ms(fsync.1) },

@@ -63,7 +63,7 @@ async fn main() -> Result<()> {
     let scratch = processes::ScratchDir::new(&args.data)?;
     let bench = Bench { device: disk::Device::of(scratch.path())?, scratch, args };
     let fsync = disk::probe(bench.scratch.path()).context("cannot measure the disk")?;
-    let machine = machine::described(&bench.args.data, &bench.device.filesystem, fsync);
+    let machine = machine::described(&bench.args.data, &bench.device.filesystem, fsync, stores::versions());
     println!("{machine}");
     if let Some(folder) = &bench.args.profile {
         return profile::run(&bench, folder).await;
@@ -87,7 +87,7 @@ async fn main() -> Result<()> {
         let mut measured = figures::run(&bench, &stores::binary()?, name).await.context(name)?;
         if let Some(before) = &bench.args.before {
             let earlier = figures::run(&bench, before, name).await.context(name)?.into_iter();
-            measured.extend(earlier.map(|of| figures::figure(of.id, format!("{}, before", of.what), of.value)));
+            measured.extend(earlier.map(|of| report::figure(of.id, format!("{}, before", of.what), of.value)));
         }
         figures.extend(measured.into_iter().inspect(|of| println!("{}", of.line())));
     }

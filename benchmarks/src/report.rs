@@ -27,6 +27,10 @@ pub struct Figure {
     pub target: Option<(f64, f64)>,
 }
 
+pub fn figure(id: &'static str, what: impl Into<String>, value: f64) -> Figure {
+    Figure { id, what: what.into(), value, target: None }
+}
+
 impl Comparison {
     pub const HEAD: &str = "| id | work | workers | peer | Commons ops/s | peer ops/s | ratio | p99 ms, Commons : peer | CPU µs, Commons : peer | target |\n\
                             |---|---|--:|---|--:|--:|--:|--:|--:|---|";

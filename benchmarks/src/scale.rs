@@ -10,10 +10,9 @@
 
 use crate::Bench;
 use crate::cgroup::Cap;
-use crate::figures::figure;
 use crate::load::{self, Load, Round, VALUE_BYTES, Work};
 use crate::machine::CpuTime;
-use crate::report::{Comparison, Figure};
+use crate::report::{Comparison, Figure, figure};
 use crate::stores::{Commons, Node, Rpc, binary};
 use anyhow::Result;
 use futures::future::try_join_all;

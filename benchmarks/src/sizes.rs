@@ -1,8 +1,7 @@
 //! Measures what many rows and many streams cost on one node.
 
-use crate::figures::figure;
 use crate::load::{KEYS, VALUE_BYTES};
-use crate::report::{Figure, median};
+use crate::report::{Figure, figure, median};
 use crate::stores::Commons;
 use crate::{Bench, compare};
 use anyhow::{Context, Result, ensure};

@@ -4,10 +4,10 @@
 //! The control is four busy processes, which take the same cores but share no thread or queue with the node. Each read is
 //! sent when it is due, however many are still waiting. The phases alternate, and their samples are pooled.
 
-use crate::figures::figure;
+use crate::load::Writer;
 use crate::processes::Process;
-use crate::report::Figure;
-use crate::stores::{Commons, Rpc, Writer};
+use crate::report::{Figure, figure};
+use crate::stores::{Commons, Rpc};
 use crate::{Bench, load};
 use anyhow::{Result, ensure};
 use client::Client;

@@ -1,8 +1,7 @@
 //! Measures how late `cron` makes its callbacks. The delay includes the timer's command, a durable job and an HTTP
 //! call, and a node has only a few calls in flight to one host. Only the first call of each job counts.
 
-use crate::figures::figure;
-use crate::report::{Figure, median};
+use crate::report::{Figure, figure, median};
 use crate::stores::Commons;
 use crate::{Bench, load};
 use anyhow::{Context, Result, ensure};

@@ -20,6 +20,19 @@ pub struct Builder {
     ca: Option<String>,
 }
 
+impl Client {
+    /// Returns a builder, with which you can set several nodes, a token, a CA certificate or a deadline.
+    pub fn builder() -> Builder {
+        Builder::default()
+    }
+
+    /// Connects to the node at `HOST:PORT`. The token comes from `COMMONS_TOKEN` and the CA certificate from the file
+    /// that `COMMONS_CA` names, if those variables are set.
+    pub async fn connect(node: impl Into<String>) -> Result<Client, Error> {
+        Client::builder().node(node).connect().await
+    }
+}
+
 impl Builder {
     /// Adds the `HOST:PORT` of a node's RPC listener. If you add several, the client uses the first that answers. The
     /// default is the value of `COMMONS_NODE`, or else `127.0.0.1:7070`.

@@ -1,11 +1,11 @@
 //! The [`Client`] and its retry loop. A call has one request id, as many attempts as are safe, and one result.
 
+use crate::Error;
 use crate::budget::{self, Budget};
 use crate::direct::{Direct, Target};
 use crate::link::CallResult;
 use crate::pool::Pool;
 use crate::session::{Session, Ticket};
-use crate::{Builder, Error, Items};
 use serde_json::Value;
 use std::any::TypeId;
 use std::collections::BTreeMap;
@@ -77,17 +77,6 @@ enum IdSource {
 }
 
 impl Client {
-    /// Returns a builder, with which you can set several nodes, a token, a CA certificate or a deadline.
-    pub fn builder() -> Builder {
-        Builder::default()
-    }
-
-    /// Connects to the node at `HOST:PORT`. The token comes from `COMMONS_TOKEN` and the CA certificate from the file
-    /// that `COMMONS_CA` names, if those variables are set.
-    pub async fn connect(node: impl Into<String>) -> Result<Client, Error> {
-        Client::builder().node(node).connect().await
-    }
-
     pub(crate) fn new(pool: Pool, deadline: Duration) -> Client {
         let (session, budget) = (Session::new(), Budget::new());
         let (pool, direct) = (Arc::new(pool), Arc::new(Direct::new()));
@@ -170,27 +159,13 @@ impl Client {
         self.call_json_detailed(service, endpoint, request).await
     }
 
-    /// Opens the stream that the request's type belongs to. The node sends items only as fast as you read them.
-    pub async fn stream<R: Request<Kind = wire::endpoint::kind::Stream>>(
-        &self,
-        request: R,
-    ) -> Result<Items<R::Response>, Error> {
-        Items::open(self.clone(), self.envelope(&request)?, decode::<R>).await
-    }
-
-    /// Opens a stream by name. The request and the items are the same JSON as over HTTP.
-    pub async fn stream_json(&self, service: &str, endpoint: &str, request: &Value) -> Result<Items<Value>, Error> {
-        let envelope = self.by_name(service, endpoint, request);
-        Items::open(self.clone(), envelope, decode_json).await
-    }
-
-    fn by_name(&self, service: &str, endpoint: &str, request: &Value) -> Envelope {
+    pub(crate) fn by_name(&self, service: &str, endpoint: &str, request: &Value) -> Envelope {
         let request = Payload::Json(wire::exact::print(request.to_string()).into_bytes());
         let (service, endpoint) = (service.into(), endpoint.into());
         Envelope { service, endpoint, request, target: None, stale_ok: self.stale_ok }
     }
 
-    fn envelope<R: Request>(&self, request: &R) -> Result<Envelope, Error> {
+    pub(crate) fn envelope<R: Request>(&self, request: &R) -> Result<Envelope, Error> {
         let target = self.target(request);
         let binary =
             codec::encode(request).map_err(|why| Error::Unsendable(format!("the request does not encode: {why}")))?;
@@ -387,7 +362,7 @@ impl Envelope {
 
 /// Decodes a response. It is binary if both sides have the same schema. Otherwise it is JSON, which is coerced to our
 /// type, and a field that the node does not know gets its zero value.
-fn decode<R: Request>(reply: rpc::Reply) -> Result<R::Response, Error> {
+pub(crate) fn decode<R: Request>(reply: rpc::Reply) -> Result<R::Response, Error> {
     let unreadable = |why: String| Error::Unreadable(why);
     match reply.body {
         Body::Binary { bytes, .. } => codec::decode(&bytes.0).map_err(|why| unreadable(why.to_string())),
@@ -400,7 +375,7 @@ fn decode<R: Request>(reply: rpc::Reply) -> Result<R::Response, Error> {
     }
 }
 
-fn decode_json(reply: rpc::Reply) -> Result<Value, Error> {
+pub(crate) fn decode_json(reply: rpc::Reply) -> Result<Value, Error> {
     match reply.body {
         Body::Json(text) => {
             wire::exact::parse(&String::from_utf8_lossy(&text.0)).map_err(|why| Error::Unreadable(why.to_string()))

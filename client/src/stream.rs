@@ -1,15 +1,16 @@
 //! Reading a stream, with credit-based flow control: the node sends items only as fast as the reader consumes them.
 
-use crate::call::Envelope;
+use crate::call::{Envelope, decode, decode_json};
 use crate::link::{Event, Link};
 use crate::{Client, Error};
+use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{timeout, timeout_at};
-use wire::Outcome;
 use wire::error::reasons;
 use wire::rpc::{Body, Reply};
+use wire::{Outcome, Request};
 
 /// How many items may be in flight to a reader.
 const WINDOW: u32 = 64;
@@ -45,8 +46,24 @@ struct Open {
     events: Receiver<Event>,
 }
 
+impl Client {
+    /// Opens the stream that the request's type belongs to. The node sends items only as fast as you read them.
+    pub async fn stream<R: Request<Kind = wire::endpoint::kind::Stream>>(
+        &self,
+        request: R,
+    ) -> Result<Items<R::Response>, Error> {
+        Items::open(self.clone(), self.envelope(&request)?, decode::<R>).await
+    }
+
+    /// Opens a stream by name. The request and the items are the same JSON as over HTTP.
+    pub async fn stream_json(&self, service: &str, endpoint: &str, request: &Value) -> Result<Items<Value>, Error> {
+        let envelope = self.by_name(service, endpoint, request);
+        Items::open(self.clone(), envelope, decode_json).await
+    }
+}
+
 impl<T> Items<T> {
-    pub(crate) async fn open(
+    async fn open(
         client: Client,
         envelope: Envelope,
         decode: fn(Reply) -> Result<T, Error>,

@@ -2,8 +2,8 @@
 //!
 //! Each group is judged by itself, so a group that has lost its quorum stops no other. That includes the meta group.
 
-use crate::eviction::Electorates;
 use crate::meta::Meta;
+use crate::meta::eviction::Electorates;
 use crate::topology::Placement;
 use std::collections::BTreeSet;
 use wire::ids::{GroupId, NodeId, ReplicaId};

@@ -10,7 +10,8 @@
 //! | [`runtime`] | Drives consensus with threads, the log and the state engine. |
 //! | [`group`], [`entry`] | The interface that services use to write to a group, and the format of what they write. |
 //! | [`meta`], [`topology`], [`placement`] | The cluster's metadata, and the decisions about where replicas and leaders go. |
-//! | [`eviction`] | The removal of lost nodes, and the rebuilding of groups that lost their quorum. |
+//! | [`meta::eviction`] | The removal of lost nodes, and the rebuilding of groups that lost their quorum. |
+//! | [`exclusions`] | The reasons why a node should lead no group at present. |
 //! | [`contact`] | Which groups a node can use while it does not hear every other node. |
 //! | [`member`] | The background tasks that keep a node in line with the metadata. |
 //! | [`transport`], [`gossip`], [`trust`] | Connections between nodes, liveness hints, and the cluster secret. |
@@ -19,7 +20,7 @@
 pub mod consensus;
 pub mod contact;
 pub mod entry;
-pub mod eviction;
+pub mod exclusions;
 pub mod gossip;
 pub mod group;
 pub mod invariants;

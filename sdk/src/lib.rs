@@ -5,6 +5,9 @@
 //!
 //! The SDK deliberately has no runtime, and no way to name a row of another entity or account.
 
+// `Tx`, `Read`, `Table`, `Cx`, `Service` and `runtime` name each other, and services see them as one interface.
+// tidy: cycle because the released signatures of these modules refer to each other
+
 pub mod blob;
 mod bus;
 mod compute;

@@ -19,9 +19,11 @@ pub mod invariants;
 pub mod node;
 pub mod oracle;
 pub mod outside;
+mod probe;
 pub mod run;
 pub mod scale;
 mod simulation;
+mod traffic;
 pub mod workload;
 pub mod workloads;
 pub mod worlds;
@@ -32,5 +34,5 @@ pub use simulation::Simulation;
 /// How many messages of a chain a shard delivers locally under this seed: the usual number, one, or none. Messages are
 /// therefore seen in flight even in a world with a single group.
 fn local_messages_max(seed: u64) -> usize {
-    [actors::shard::LOCAL_MESSAGES_MAX, 1, 0][(seed % 3) as usize]
+    [actors::env::LOCAL_MESSAGES_MAX, 1, 0][(seed % 3) as usize]
 }

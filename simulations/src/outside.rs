@@ -1,5 +1,7 @@
 //! A simulated external server for services to call. It records each request, and its response may be lost.
 
+pub use crate::traffic::OutboundRequest;
+
 use crate::run::RunState;
 use futures::future::BoxFuture;
 use sdk::fetch::{Fetch, Fetched, Outbound, Url};
@@ -7,20 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use wire::Outcome;
 use wire::error::reasons;
-
-/// A request that an external server received.
-#[derive(Clone, Debug)]
-pub struct OutboundRequest {
-    pub url: String,
-    pub headers: Vec<(String, String)>,
-}
-
-impl OutboundRequest {
-    /// The value of a header, by its name in lower case.
-    pub fn header(&self, name: &str) -> &str {
-        self.headers.iter().find(|(header, _)| header == name).map_or("", |(_, value)| value)
-    }
-}
 
 /// The [`Outbound`] implementation of a simulated node.
 pub struct MockOutbound(pub Arc<RunState>);

@@ -1,10 +1,9 @@
 //! The interface between a workload and its simulation: clients that retry like the Rust client, seeded randomness,
 //! virtual time, and whether faults are still being injected.
 
-use crate::cluster::{ClientCall, ClientEvent};
 use crate::consensus::Rng;
 use crate::node::Queue;
-use crate::outside::OutboundRequest;
+use crate::traffic::{ClientCall, ClientEvent, OutboundRequest};
 use actors::call_id::CallId;
 use bytes::Bytes;
 use std::collections::BTreeSet;

@@ -14,8 +14,8 @@
 //! Numbers with a fraction or an exponent remain doubles.
 
 use crate::Format;
-use crate::coerce::Coercer;
-use crate::coerce::shape::Shape;
+// tidy: cycle because the released `restrict` takes a `Coercer`, which parses JSON with this module
+use crate::coerce::{Coercer, shape::Shape};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use std::borrow::Cow;

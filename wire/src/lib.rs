@@ -4,6 +4,7 @@
 
 pub mod codec;
 pub mod coerce;
+mod coercion_error;
 pub mod endpoint;
 pub mod error;
 pub mod exact;

@@ -9,8 +9,9 @@ use crate::shard::{AHEAD_NS, next_timer};
 #[cfg(test)]
 mod tests;
 
+use crate::mutants::Mutants;
 pub use crate::rows::{Committed, group_time};
-use crate::shard::{Command, Mutants, Now, QuarantineEntry, Shard, Step, has_pending_messages, has_sessions};
+use crate::shard::{Command, Now, QuarantineEntry, Shard, Step, has_pending_messages, has_sessions};
 use cluster::group::{Group, Settled};
 use cluster::runtime::ReplicaCell;
 use rand::Rng;

@@ -4,18 +4,18 @@
 //! linearizable snapshot of one group's rows (P3, P4), or, if the call sets `stale_ok`, whatever the replica has
 //! applied.
 
-use super::read_pool::{Budgeted, Mode, ReadPool};
 use super::view::{ClusterView, no_leader};
 use crate::actor::mailbox::Pushed;
+use crate::blocking::reads::{Budgeted, Mode, ReadPool};
 use crate::blocking::{SlowRuns, block_in_place};
-use crate::call::{Call, catch_panic};
+use crate::call::{Call, boxed, catch_panic};
 use crate::clock::Clock;
 use crate::format::ActiveFormat;
 use crate::in_flight::InFlight;
+use crate::mutants::Mutant;
 use crate::registry::ServiceEntry;
-use crate::router::boxed;
 use crate::rows::{Committed, engine_error, group_time};
-use crate::shard::{Command, Mutant, ReplyTo, RunCommand};
+use crate::shard::{Command, ReplyTo, RunCommand};
 use crate::trace::{self, Tracer};
 use bytes::Bytes;
 use sdk::runtime::{Rows, Scope};
@@ -144,7 +144,7 @@ impl LocalGroups {
         result.map(|(reply, stale)| (reply.into(), stale))
     }
 
-    /// Runs a reader from `new_reader` on the group's rows and clock, in the [pool](super::read_pool) if it is long.
+    /// Runs a reader from `new_reader` on the group's rows and clock, in the [pool](crate::blocking::reads) if it is long.
     /// Returns its result, and whether the result may be stale.
     pub(crate) async fn read_pooled<T, R>(
         &self,

@@ -12,7 +12,6 @@
 mod budget;
 pub(crate) mod lease;
 pub(crate) mod local;
-pub(crate) mod read_pool;
 pub(crate) mod retry;
 pub(crate) mod scatter;
 pub(crate) mod search;

@@ -5,8 +5,8 @@
 
 use super::view::ClusterView;
 use crate::clock::monotonic_now;
+use crate::mutants::Mutant;
 use crate::peers::PeerError;
-use crate::shard::Mutant;
 use cluster::contact::CutOff;
 use sdk::Error;
 use std::time::{Duration, Instant};

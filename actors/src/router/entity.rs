@@ -2,10 +2,10 @@
 //!
 //! A command needs the leader of the entity's group. A query needs any replica, and prefers the local one.
 
+use super::entity_id;
 use super::live_query::{Follow, LiveQueries, TrustedReplicas};
 use super::session::Session;
-use super::{boxed, entity_id};
-use crate::call::{Answer, Call};
+use crate::call::{Answer, Call, boxed};
 use crate::clock::monotonic_now;
 use crate::groups::local::{LocalGroups, RunQuery};
 use crate::groups::retry::{Failure, READ_ATTEMPT, Retries, Safety};

@@ -3,7 +3,7 @@
 use crate::call::Call;
 use crate::call_id::CallId;
 use crate::env::Env;
-use crate::shard::Mutant;
+use crate::mutants::Mutant;
 use hmac::{Hmac, Mac};
 use rand::Rng;
 use sdk::{Error, Key};

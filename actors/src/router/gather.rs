@@ -1,8 +1,8 @@
 //! Gather endpoints, which read a page of a listing from every group and merge the parts in order.
 
+use crate::blocking::reads::{BUDGET_ROWS, Mode};
 use crate::call::{Answer, Call};
 use crate::groups::local::LocalGroups;
-use crate::groups::read_pool::{BUDGET_ROWS, Mode};
 use crate::groups::retry::Failure;
 use crate::groups::scatter::{GroupFuture, GroupOperation, GroupResults, Scatter, run_concurrently, trim_lines};
 use crate::protocol::{GroupResult, GroupsRequest, PeerRequest};

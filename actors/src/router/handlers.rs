@@ -2,13 +2,13 @@
 
 use super::Router;
 use super::live_query::TrustedReplicas;
-use super::pool::Pool;
+use crate::blocking::compute::ComputePool;
 use crate::call::{Answer, Call, catch_panic, log_panic};
 use crate::call_id::CallId;
 use crate::clock::monotonic_now;
+use crate::mutants::Mutant;
 use crate::protocol::Topic;
 use crate::registry::ServiceEntry;
-use crate::shard::Mutant;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -40,7 +40,7 @@ pub(super) struct Handlers {
     pub(super) context: NodeContext,
     pub(super) site: Site,
     /// Without a pool, as in simulations, `cx.compute` runs its work inline.
-    pub(super) pool: Option<Pool>,
+    pub(super) pool: Option<ComputePool>,
 }
 
 impl Handlers {

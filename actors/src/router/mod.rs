@@ -20,7 +20,6 @@ mod forward;
 mod gather;
 mod handlers;
 mod live_query;
-mod pool;
 mod relay;
 mod serve;
 mod session;
@@ -34,14 +33,14 @@ pub use crate::groups::view::GroupEntry;
 pub use start::{IdleConfig, StartError};
 
 use crate::actor::supervisor::StartService;
-use crate::call::{Answer, Call, Dispatch, Pending};
+use crate::call::{Answer, Call, Dispatch, Pending, boxed};
 use crate::clock::{ClockLead, monotonic_now};
+use crate::delivery::Delivery;
 use crate::groups::lease::WorkerLeases;
 use crate::groups::local::LocalGroups;
 use crate::groups::scatter::Scatter;
 use crate::groups::view::ClusterView;
-use crate::messaging::delivery::Delivery;
-use crate::messaging::pubsub::PubSub;
+use crate::pubsub::PubSub;
 use crate::registry::ServiceRegistry;
 use crate::system::backlog::Backlog;
 use crate::system::hot::HotEntities;
@@ -61,7 +60,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Instant;
 use streams::HostedStreams;
-use wire::Endpoint;
 use wire::error::reasons;
 use wire::ids::GroupId;
 
@@ -127,11 +125,6 @@ impl Router {
     /// The pending work in the groups that this node leads, by service. It reads rows, and so may block.
     pub fn backlog(&self) -> Result<BTreeMap<&'static str, Backlog>, Error> {
         self.parts.system.backlog()
-    }
-
-    /// The endpoints of the system service that a router answers.
-    pub fn system_endpoints() -> Vec<Endpoint> {
-        system::endpoints()
     }
 
     /// The service and group of every shard that currently has an actor.
@@ -216,11 +209,4 @@ fn check_deadline(deadline: Instant) -> Result<(), Error> {
         return Err(reasons::DEADLINE.refuse("the call's deadline passed before it ran"));
     }
     Ok(())
-}
-
-/// Puts the future of a rare branch on the heap. A future is as large as its largest branch, and is copied when it
-/// moves.
-#[inline(never)]
-pub(crate) fn boxed<F: Future>(create: impl FnOnce() -> F) -> std::pin::Pin<Box<F>> {
-    Box::pin(create())
 }

@@ -3,7 +3,8 @@
 use super::{Router, WeakRouter};
 use crate::call::Call;
 use crate::clock::monotonic_now;
-use crate::messaging::{AckCallback, Launch, MessageBatch, OutboxRelay, TimerBlockers, delivery};
+use crate::delivery;
+use crate::messaging::{AckCallback, Launch, MessageBatch, OutboxRelay, TimerBlockers};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::runtime::Handle;

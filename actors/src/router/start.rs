@@ -3,24 +3,24 @@
 use super::entity::EntityRouter;
 use super::forward::Forwarder;
 use super::handlers::Handlers;
-use super::pool::Pool;
 use super::relay::RouterRelay;
 use super::{Parts, Router, sweeper};
 use crate::actor::ActorConfig;
 use crate::actor::mailbox::Mailbox;
 use crate::actor::supervisor::{NodeSupervisor, StartService};
+use crate::blocking::compute::ComputePool;
 use crate::clock::recorded::RecordedTimes;
 use crate::clock::{Clock, monotonic_now};
+use crate::delivery::Delivery;
 use crate::driver::ShardConfig;
 use crate::format::ActiveFormat;
 use crate::groups::lease::WorkerLeases;
 use crate::groups::local::LocalGroups;
 use crate::groups::scatter::Scatter;
 use crate::groups::view::{ClusterView, GroupEntry};
-use crate::messaging::delivery::Delivery;
-use crate::messaging::pubsub::PubSub;
 use crate::node_services::{LocalNodeServices, NodeConfig};
 use crate::peers::Peers;
+use crate::pubsub::PubSub;
 use crate::registry::{ServiceEntry, ServiceRegistry};
 use crate::system::System;
 use crate::system::hot::HotEntities;
@@ -135,7 +135,7 @@ impl Router {
             handlers: Handlers {
                 context: NodeContext::new(node_services.clone()),
                 site,
-                pool: env.cores().map(Pool::new),
+                pool: env.cores().map(ComputePool::new),
             },
             forwarder: Forwarder::new(cluster.clone()),
             hosted_streams: Arc::default(),

@@ -3,18 +3,15 @@
 //! Such a message gets no number and no row, because the entry holds either both its cause and its effect or neither.
 //! Any message that cannot run at once is stored in the outbox in that same entry.
 
+use super::Shard;
 use super::batch::Batch;
 use super::incoming::{Incoming, RunContext};
 use super::outbox::decode;
 use super::outgoing::EncodedMessages;
-use super::{Mutant, Shard};
+use crate::mutants::Mutant;
 use sdk::Error;
 use sha2::{Digest, Sha256};
 use std::collections::VecDeque;
-
-/// The most messages that are delivered locally after one command. Long work that continues by sending messages to
-/// itself therefore still lets other calls run in between.
-pub const LOCAL_MESSAGES_MAX: usize = 8;
 
 impl Shard {
     /// Delivers or stores the messages of a command whose effects are staged in `batch`, and the messages that those

@@ -10,13 +10,15 @@ use super::idempotency::CommandResult;
 use super::outbox::{decode, encode, prefix};
 use super::{Command, Now, ReplyTo, Shard};
 use crate::messaging::{Message, MessageKind};
-use crate::system::losses::RESULT_LOST;
 use bytes::Bytes;
-use sdk::Error;
 use sdk::runtime::{Layered, Op, Rows, value::Value};
+use sdk::{Error, Reason};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use wire::error::reasons;
+
+/// A call ran, but messages that it waited for were lost together with a group's last writes.
+pub const RESULT_LOST: Reason = Reason::internal("result_lost");
 
 /// The tag of a saga's row.
 pub(crate) const SAGA: u8 = 9;

@@ -5,7 +5,8 @@
 //! that are written cause one more sweep. So the backlog shrinks however fast rows are written.
 
 use super::batch::Batch;
-use super::{Mutant, Now, Shard, SpeculativeState, Step};
+use super::{Now, Shard, SpeculativeState, Step};
+use crate::mutants::Mutant;
 use bytes::Bytes;
 use sdk::Error;
 use sdk::runtime::{Layered, Op, Order, Rows, expiry, keys};

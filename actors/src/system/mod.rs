@@ -13,7 +13,7 @@
 //! | [`tree`] | `Tree` |
 //!
 //! [`backlog`] and [`hot`] provide figures for metrics and status. The node adds further endpoints to `_` with
-//! [`system_endpoints!`](crate::system_endpoints) and answers those itself.
+//! [`system_endpoints!`](crate::system_endpoints). Its table in `node/server/src/system.rs` lists all that clients can call.
 
 pub mod account_data;
 pub mod backlog;
@@ -71,26 +71,6 @@ macro_rules! system_endpoints {
             $($($more)*)?
         }
     )*};
-}
-
-/// The endpoints that [`System::dispatch`] answers.
-pub(crate) fn endpoints() -> Vec<Endpoint> {
-    vec![
-        Endpoint::of::<OutcomeRequest>(),
-        Endpoint::of::<JobsRequest>(),
-        Endpoint::of::<TimersRequest>(),
-        Endpoint::of::<OutboxRequest>(),
-        Endpoint::of::<StoredRequest>(),
-        Endpoint::of::<EraseRequest>(),
-        Endpoint::of::<ExportRequest>(),
-        Endpoint::of::<ImportRequest>(),
-        Endpoint::of::<ParkedRequest>(),
-        Endpoint::of::<RetryParkedRequest>(),
-        Endpoint::of::<DropParkedRequest>(),
-        Endpoint::of::<TreeRequest>(),
-        Endpoint::of::<LossesRequest>(),
-        Endpoint::of::<AcknowledgeLossesRequest>(),
-    ]
 }
 
 /// What the system endpoints work with.

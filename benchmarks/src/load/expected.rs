@@ -1,6 +1,6 @@
 //! Records the last value that a writer wrote to each of its keys, so that the store's content can be verified.
 
-use crate::stores::Writer;
+use super::Writer;
 use rand::distr::{Alphanumeric, SampleString};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};

@@ -2,13 +2,14 @@
 
 mod expected;
 mod work;
+mod writer;
 
 pub use expected::fill;
 pub use work::{Work, Worker};
+pub use writer::Writer;
 
 use crate::disk::Device;
 use crate::machine::{self, CpuTime};
-use crate::stores::Writer;
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use std::time::{Duration, Instant};

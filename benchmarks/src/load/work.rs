@@ -1,8 +1,7 @@
 //! The operations that a worker repeats, and how their results are verified.
 
-use super::VALUE_BYTES;
 use super::expected::ExpectedValues;
-use crate::stores::Writer;
+use super::{VALUE_BYTES, Writer};
 use anyhow::{Result, ensure};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};

@@ -12,8 +12,8 @@ mod perf;
 
 use crate::Bench;
 use crate::cases::{CASES, Case};
-use crate::load::{Work, Worker};
-use crate::stores::{Commons, Kind, Writer, binary};
+use crate::load::{Work, Worker, Writer};
+use crate::stores::{Commons, Kind, binary};
 use anyhow::{Context, Result};
 use futures::future::try_join_all;
 use perf::{Perf, Probes};

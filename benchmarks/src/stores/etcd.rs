@@ -1,8 +1,8 @@
 //! Runs Debian's etcd with its defaults: an fsync on a quorum before each reply, and linearizable reads. Workers use
 //! gRPC to its leader.
 
-use super::Writer;
 use super::exchange::{Exchange, find};
+use crate::load::Writer;
 use crate::processes::{Process, ScratchDir, free_address, until};
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;

@@ -1,7 +1,7 @@
 //! A minimal HTTP/1.1 client for Commons. It keeps its connection open and sends no `Idempotency-Key`.
 
-use super::Writer;
 use super::exchange::{Exchange, find};
+use crate::load::Writer;
 use anyhow::{Context, Result, bail, ensure};
 use std::io::Write;
 use std::net::SocketAddr;

@@ -1,8 +1,8 @@
 //! Runs Debian's NATS with JetStream on files. Version 2.9 cannot fsync before it acknowledges, so it is shown but not
 //! ranked.
 
-use super::Writer;
 use super::exchange::{Exchange, find};
+use crate::load::Writer;
 use crate::processes::{Process, ScratchDir, free_address};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;

@@ -26,44 +26,6 @@ use std::fmt;
 use std::path::Path;
 use std::process::Command;
 
-/// One worker's connection to a store, with one command in flight. A write returns once the store reports that it is on
-/// disk, and any other reply is an error. A store implements only the methods of the cases that it takes part in.
-pub trait Writer {
-    async fn set(&mut self, _key: &str, _value: &str) -> Result<()> {
-        bail!("this store has no keys")
-    }
-
-    async fn get(&mut self, _key: &str) -> Result<String> {
-        bail!("this store has no keys")
-    }
-
-    async fn open(&mut self, wallet: &str, funds: i64) -> Result<()> {
-        self.set(wallet, &funds.to_string()).await
-    }
-
-    async fn balance(&mut self, wallet: &str) -> Result<i64> {
-        Ok(self.get(wallet).await?.parse()?)
-    }
-
-    /// Moves one unit.
-    async fn transfer(&mut self, _from: &str, _to: &str) -> Result<()> {
-        bail!("this store has no transfers")
-    }
-
-    async fn resize(&mut self) -> Result<()> {
-        bail!("this store has no pictures")
-    }
-
-    async fn subscribe(&mut self, _topic: &str) -> Result<()> {
-        bail!("this store has no topics")
-    }
-
-    /// Publishes, receives just that, and acknowledges it.
-    async fn relay(&mut self, _topic: &str, _message: &str) -> Result<()> {
-        bail!("this store has no topics")
-    }
-}
-
 /// A store, with its number of nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {

@@ -1,8 +1,8 @@
 //! A Redis client whose workers all share one connection, as the workers of the Commons client do. It sends all commands
 //! that are ready in one write, and Redis answers them in order.
 
-use super::Writer;
 use super::redis::{bulk, encode, line, stored, value};
+use crate::load::Writer;
 use anyhow::{Context, Result, ensure};
 use std::collections::VecDeque;
 use std::net::SocketAddr;

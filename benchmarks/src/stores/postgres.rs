@@ -1,8 +1,8 @@
 //! Runs PostgreSQL with its defaults (`synchronous_commit`, `fsync`). Statements are prepared, and a
 //! transaction takes one round trip.
 
-use super::Writer;
 use super::exchange::Exchange;
+use crate::load::Writer;
 use crate::processes::{Process, ScratchDir, free_address, until};
 use anyhow::{Context, Result, ensure};
 use std::net::SocketAddr;

@@ -1,8 +1,8 @@
 //! Runs Redis with an fsync before each reply, and implements a minimal client for it.
 
-use super::Writer;
 use super::exchange::{Exchange, find};
 use super::pipeline::Pipeline;
+use crate::load::Writer;
 use crate::processes::{Process, ScratchDir, free_address};
 use anyhow::{Context, Result, ensure};
 use std::io::Write;

@@ -1,6 +1,6 @@
 //! A worker that calls Commons over RPC through the `client` crate, as any Rust program would.
 
-use super::Writer;
+use crate::load::Writer;
 use anyhow::{Context, Result, ensure};
 use client::Client;
 use services::cache::{GetRequest, SetRequest};

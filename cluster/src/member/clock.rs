@@ -2,8 +2,8 @@
 //! (P13). The same requests renew the node's lease (P29).
 
 use super::{Member, MemberState, now_ns};
+use crate::exclusions::Exclusion;
 use crate::meta::request::{MetaRequest, MetaResponse};
-use crate::runtime::Exclusion;
 use crate::skew::{Exchange, Skew, SkewStatus};
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};

@@ -5,8 +5,8 @@
 
 use super::{Member, MemberState};
 use crate::consensus::Input;
-use crate::eviction::{self, Eviction, Holding, NodeLease, Survey};
 use crate::meta::Meta;
+use crate::meta::eviction::{self, Eviction, Holding, NodeLease, Survey};
 use crate::meta::request::{AgedReport, MetaRequest, MetaResponse, Overview};
 use crate::runtime::LoopRequest;
 use futures::future::join_all;

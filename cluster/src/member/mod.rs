@@ -20,13 +20,14 @@ mod shutdown;
 pub use eviction::EvictError;
 
 use crate::consensus::GroupView;
-use crate::eviction::NodeLease;
+use crate::exclusions::Exclusions;
 use crate::group::Group;
 use crate::meta::controller::PlacementController;
+use crate::meta::eviction::NodeLease;
 use crate::meta::request::{MetaRequest, MetaResponse};
 use crate::meta::{self, Meta, NodeRow};
 use crate::runtime::threads::Running;
-use crate::runtime::{self, DiskPressure, Exclusions, GroupHandle, ReplicaCell, SendRequest};
+use crate::runtime::{self, DiskPressure, GroupHandle, ReplicaCell, SendRequest};
 use crate::transport::Network;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};

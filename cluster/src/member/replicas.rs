@@ -1,8 +1,8 @@
 //! Creates, opens and destroys this node's replicas so that they match the placement in meta.
 
 use super::MemberState;
-use crate::eviction::{Rebuild, rebuild_on};
 use crate::meta::Meta;
+use crate::meta::eviction::{Rebuild, rebuild_on};
 use crate::meta::reconciler::has_dropped;
 use crate::runtime;
 use crate::topology::ReplicaStage;

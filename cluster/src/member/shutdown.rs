@@ -1,8 +1,8 @@
 //! Transfers this node's leaderships before it shuts down, while it can still vote and answer.
 
 use super::Member;
+use crate::exclusions::Exclusion;
 use crate::group::Group;
-use crate::runtime::Exclusion;
 use crate::topology::ReplicaStage;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -5,6 +5,7 @@ pub mod absence;
 mod backups;
 pub mod controller;
 pub mod desired_state;
+pub mod eviction;
 mod key;
 mod lease;
 pub mod reconciler;
@@ -20,11 +21,11 @@ pub use key::{DataKey, rewrap};
 pub use lease::{LEASE, lease};
 pub use update::{bootstrap, update};
 
-use crate::eviction::{Rebuild, Voters};
 use crate::group::{Group, Settled};
 use crate::topology::Topology;
 use crate::trust::rotation::Rotation;
 use absence::Absence;
+use eviction::{Rebuild, Voters};
 use futures::channel::oneshot;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -161,6 +162,12 @@ impl Meta {
     /// Whether placement may put replicas on the node.
     pub fn takes_replicas(&self, node: NodeId) -> bool {
         !self.duties.contains_key(&node) && self.absent.get(&node) != Some(&Absence::Replaced)
+    }
+
+    /// Whether other nodes hold copies of each node's data. Otherwise a node's damaged files must stay, because most
+    /// rows in them are intact.
+    pub fn is_replicated(&self) -> bool {
+        self.nodes.len() > 1 && self.topology.replication > 1
     }
 
     /// Returns the earlier node at the same address that `node` is still replacing.

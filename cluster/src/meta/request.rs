@@ -5,8 +5,8 @@
 
 use super::{DesiredState, Meta, NodeRow};
 use crate::consensus::{Conf, GroupView, PeerState, Role};
-use crate::eviction::{Eviction, Survey};
-use crate::runtime::Exclusion;
+use crate::exclusions::Exclusion;
+use crate::meta::eviction::{Eviction, Survey};
 use crate::trust::rotation::{Begin, Phase};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

@@ -169,9 +169,9 @@ mod tests {
         meta.duties.insert(NodeId(2), DesiredState::Drain);
         meta.removed.insert(NodeId(9));
         meta.absent.insert(NodeId(3), super::super::Absence::Down);
-        let rebuild = crate::eviction::Rebuild { number: 1, from: None, into: wire::ids::ReplicaId(2) };
+        let rebuild = crate::meta::eviction::Rebuild { number: 1, from: None, into: wire::ids::ReplicaId(2) };
         meta.rebuilds.insert(wire::ids::GroupId(1), rebuild);
-        meta.voters = Some(crate::eviction::Voters { current: [rebuild.into].into(), next: None });
+        meta.voters = Some(crate::meta::eviction::Voters { current: [rebuild.into].into(), next: None });
         meta
     }
 

@@ -10,7 +10,6 @@
 mod applier;
 mod disk;
 mod driver;
-mod exclusions;
 mod fence;
 mod fsync;
 mod handle;
@@ -33,7 +32,6 @@ mod writer;
 pub use applier::{Applier, ApplyJob, members};
 pub use disk::{DiskLevel, DiskPressure};
 pub use driver::LoopDriver;
-pub use exclusions::{Exclusion, Exclusions};
 pub use fence::{Mark, mark, mark_in, marks_in};
 pub use fsync::{Fsync, OnFsync};
 pub use handle::{GroupHandle, SendRequest};

@@ -3,7 +3,6 @@
 
 use super::applier::ApplyJob;
 use super::disk::DiskPressure;
-use super::exclusions::{Exclusion, Exclusions};
 use super::leadership::Leaderships;
 use super::slow_disk::SlowDiskDetector;
 use super::snapshots::SnapshotJob;
@@ -11,6 +10,7 @@ use super::writer::LogJob;
 use crate::consensus::{
     Change, Core, Effect, GroupView, Input, Outcome, ReplicaSeed, Role, Sync, Ticket, brings_entries,
 };
+use crate::exclusions::{Exclusion, Exclusions};
 use crate::group::{Done, NotLeading, ReadDone, Settled};
 use bytes::Bytes;
 use std::collections::BTreeMap;

@@ -8,7 +8,7 @@ use super::applier::{encode_members, members};
 use super::fence::{self, Mark, mark};
 use super::recovery::{apply_tail, copy_rows};
 use crate::consensus::{Conf, LogHealth, LogSeed, ReplicaSeed, StateSeed};
-use crate::eviction::{Rebuild, SKIPPED};
+use crate::meta::eviction::{Rebuild, SKIPPED};
 use crate::meta::{self, Meta};
 use bytes::Bytes;
 use std::sync::Arc;

@@ -80,7 +80,7 @@ fn an_interrupted_rebuild_is_ignored_at_a_start_and_then_continued() {
     assert_eq!(opened(), old.replica(), "an empty draft");
     super::recovery::copy_rows(group, &old, &draft).expect("copied");
     assert_eq!(opened(), old.replica(), "a draft with rows");
-    let rebuild = crate::eviction::Rebuild { number: 1, from: Some(old.replica()), into };
+    let rebuild = crate::meta::eviction::Rebuild { number: 1, from: Some(old.replica()), into };
     for _ in 0..2 {
         let survivor = Some(super::Survivor { store: old.clone(), tail: Vec::new() });
         let (seed, _) =

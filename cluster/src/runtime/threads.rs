@@ -7,10 +7,11 @@ use super::driver::{JobQueues, LoopDriver, RequestSender};
 use super::open::RuntimeParts;
 use super::snapshots::Snapshots;
 use super::{
-    DiskPressure, Exclusions, Fatal, Fsync, GroupHandle, LogJob, OnFsync, PeerSenderCell, Receiver as SnapshotReceiver,
+    DiskPressure, Fatal, Fsync, GroupHandle, LogJob, OnFsync, PeerSenderCell, Receiver as SnapshotReceiver,
     ReplicaCell, SendRequest,
 };
 use crate::consensus::Input;
+use crate::exclusions::Exclusions;
 use crossbeam_channel::{Receiver, RecvTimeoutError, TryRecvError, unbounded};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -1,8 +1,8 @@
 //! This module implements shell completion. The shell runs this program at each Tab, so it can complete the names of
 //! services, endpoints, fields and contexts.
 
-use super::args::Cli;
-use super::context::Config;
+use super::command::Cli;
+use super::context_file::Config;
 use super::failure::Failure;
 use super::{describe, output};
 use clap::{Arg, CommandFactory};
@@ -12,7 +12,6 @@ use sdk::describe::Described;
 
 /// The environment variable that the shell sets when it requests completions.
 const REQUEST_VARIABLE: &str = "COMMONS_COMPLETE";
-pub const SHELLS: [&str; 5] = ["bash", "zsh", "fish", "elvish", "powershell"];
 
 /// Prints completions and exits if a shell requested them.
 pub fn answer_shell() {

@@ -4,7 +4,8 @@
 //! that a token is not sent to a cluster that it was not meant for. If nothing names a node and the token file is in the
 //! data directory of a running node, that node is tried before the default address.
 
-use super::context::{Config, Context};
+use super::context_file::{Config, Context};
+use super::env::env;
 use super::failure::Failure;
 use super::local_nodes::{self, LocalNode};
 use super::spinner::Spinner;
@@ -138,11 +139,6 @@ fn token_of(context: &Context) -> Result<String, Failure> {
         // `$(cat FILE)` keeps a byte order mark and a carriage return.
         (token, _) => Ok(token.as_deref().unwrap_or_default().trim_start_matches('\u{feff}').trim().into()),
     }
-}
-
-/// Returns an environment variable, unless it is empty.
-pub fn env(name: &str) -> Option<String> {
-    std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
 fn read(flag: &str, path: &Path) -> Result<String, Failure> {

@@ -1,18 +1,15 @@
 //! `commons context` manages contexts. A *context* is a cluster's address, token and CA certificate, saved under a name
 //! in a configuration file.
 
-use super::connect::{ConnectArgs, env};
+use super::connect::ConnectArgs;
+use super::context_file::{Config, Context, path};
+use super::env::env;
 use super::failure::Failure;
 use super::output::{self, Format, show};
 use super::table::table;
-use node_server::ingress::catalogue::did_you_mean;
-use serde::{Deserialize, Serialize};
 use serde_json::json;
-use std::collections::BTreeMap;
 use std::fs;
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 #[derive(clap::Subcommand)]
 pub enum Verb {
@@ -39,28 +36,10 @@ pub enum Verb {
     },
 }
 
-/// The configuration file, which is at `COMMONS_CONFIG` or `~/.config/commons/config.toml`.
-#[derive(Default, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct Config {
-    pub current: Option<String>,
-    pub contexts: BTreeMap<String, Context>,
-}
-
-/// The settings for connecting to one cluster.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Context {
-    pub node: String,
-    pub token: Option<String>,
-    pub token_file: Option<PathBuf>,
-    pub ca: Option<PathBuf>,
-}
-
 pub fn run(verb: Verb, target: &ConnectArgs, format: Format) -> Result<(), Failure> {
     let mut config = Config::load()?;
     let said = match verb {
-        Verb::List => return config.list(format),
+        Verb::List => return list(&config, format),
         Verb::Set { name } => {
             config.contexts.insert(name.clone(), Context::of(target.clone())?);
             format!("saved context {name}; select it with --context {name} or `commons context use {name}`")
@@ -103,54 +82,13 @@ impl Context {
     }
 }
 
-impl Config {
-    /// Reads the file. A missing file counts as an empty one.
-    pub fn load() -> Result<Config, Failure> {
-        let Some(path) = path().filter(|path| path.exists()) else { return Ok(Config::default()) };
-        let text = wire::text_file::read(&path).map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))?;
-        toml::from_str(&text).map_err(|why: toml::de::Error| {
-            // The parser's own message quotes the line, which may hold a token.
-            let line =
-                1 + text.bytes().take(why.span().map_or(0, |span| span.start)).filter(|byte| *byte == b'\n').count();
-            Failure::Usage(format!("{}, line {line}: {}", path.display(), why.message()))
-        })
-    }
-
-    pub fn get(&self, name: &str) -> Result<&Context, Failure> {
-        self.contexts.get(name).ok_or_else(|| {
-            let near = did_you_mean(name, self.contexts.keys().map(String::as_str));
-            Failure::Usage(format!("there is no context {name:?}{near} (`commons context list` lists them)"))
-        })
-    }
-
-    /// Replaces the file atomically. Only its owner can read it, because it may hold tokens.
-    fn save(&self, path: &Path) -> io::Result<()> {
-        // Neither a symbolic link nor a device such as /dev/null may be replaced by a file.
-        let path = fs::canonicalize(path).unwrap_or_else(|_| path.into());
-        if path.exists() && !path.is_file() {
-            return Err(io::Error::other("not a regular file"));
-        }
-        path.parent().map_or(Ok(()), fs::create_dir_all)?;
-        let draft = path.with_extension(format!("{:x}", rand::random::<u32>()));
-        let mut file = fs::File::options().write(true).create_new(true).mode(0o600).open(&draft)?;
-        file.write_all(toml::to_string(self).map_err(io::Error::other)?.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(draft, path)
-    }
-
-    fn list(&self, format: Format) -> Result<(), Failure> {
-        let all: Vec<_> = self.contexts.iter().map(|(name, one)| json!({"name": name, "node": one.node})).collect();
-        let row = |(name, one): (&String, &Context)| {
-            vec![if self.current.as_ref() == Some(name) { "*" } else { "" }.into(), name.clone(), one.node.clone()]
-        };
-        show(format, &json!({"current": self.current, "contexts": all}), |_| match self.contexts.is_empty() {
-            true => "no contexts; add one: commons context set NAME --node HOST:PORT --token-file FILE".into(),
-            false => table(&["", "context", "node"], self.contexts.iter().map(row)),
-        })
-    }
-}
-
-fn path() -> Option<PathBuf> {
-    let folder = || env("XDG_CONFIG_HOME").or_else(|| Some(format!("{}/.config", env("HOME")?)));
-    env("COMMONS_CONFIG").or_else(|| Some(format!("{}/commons/config.toml", folder()?))).map(PathBuf::from)
+fn list(config: &Config, format: Format) -> Result<(), Failure> {
+    let all: Vec<_> = config.contexts.iter().map(|(name, one)| json!({"name": name, "node": one.node})).collect();
+    let row = |(name, one): (&String, &Context)| {
+        vec![if config.current.as_ref() == Some(name) { "*" } else { "" }.into(), name.clone(), one.node.clone()]
+    };
+    show(format, &json!({"current": config.current, "contexts": all}), |_| match config.contexts.is_empty() {
+        true => "no contexts; add one: commons context set NAME --node HOST:PORT --token-file FILE".into(),
+        false => table(&["", "context", "node"], config.contexts.iter().map(row)),
+    })
 }

@@ -1,10 +1,6 @@
-//! This module defines the errors of the command line, how they are printed, and their exit codes.
+//! The error of a command.
 
-use super::connect::ConnectArgs;
-use super::output::{self, Format};
 use client::Error;
-use std::process::ExitCode;
-use wire::{Outcome, Reason};
 
 /// The reason why a command failed.
 #[derive(Debug)]
@@ -23,117 +19,5 @@ impl From<Error> for Failure {
             Error::Unsendable(why) => Failure::Usage(why),
             error => Failure::Call(error),
         }
-    }
-}
-
-impl Failure {
-    /// Prints the failure and returns its exit code. The message and its hint share one line, and with
-    /// `--output json` or `yaml` the error object follows. `target` supplies the token and the node that advice is about.
-    pub fn report(&self, format: Format, target: Option<&ConnectArgs>) -> ExitCode {
-        let token = target.and_then(ConnectArgs::resolved_token);
-        let mut lines = self.lines(format, token.as_deref());
-        if let (Failure::Call(Error::Unreachable { outcome: Outcome::NotRun, .. }), Some(target)) = (self, target) {
-            lines[0] += &format!(": {}", output::one_line(&target.unreachable_advice()));
-        }
-        lines.iter().for_each(|line| output::remark(line));
-        ExitCode::from(self.code())
-    }
-
-    fn lines(&self, format: Format, token: Option<&str>) -> Vec<String> {
-        let hint = match self {
-            Failure::Call(Error::Answered(error)) => {
-                node_server::hint::register(&crate::linked::services());
-                node_server::hint::hint(error, token)
-            }
-            _ => None,
-        };
-        let suffix = hint.map(|hint| format!(". Hint: {hint}")).unwrap_or_default();
-        let mut lines = vec![format!("commons: {}{suffix}", self.line())];
-        if format != Format::Table {
-            let mut object = serde_json::to_value(self.object());
-            if let (Ok(object), Some(hint)) = (&mut object, hint) {
-                object["hint"] = hint.into();
-            }
-            lines.push(output::structured(format, object).unwrap_or_default());
-        }
-        lines
-    }
-
-    pub fn code(&self) -> u8 {
-        match self {
-            Failure::Call(Error::Answered(_) | Error::Unreadable(_)) | Failure::Run(_) => 1,
-            Failure::Call(_) | Failure::Usage(_) => 2,
-        }
-    }
-
-    fn line(&self) -> String {
-        match self {
-            Failure::Usage(what) | Failure::Run(what) => output::one_line(what),
-            // The id of a system endpoint, such as `_.drain`, means nothing to a user of `commons drain`.
-            Failure::Call(Error::Answered(error)) if error.id.starts_with("_.") && matches!(error.code, 400 | 404) => {
-                output::one_line(&error.detail)
-            }
-            Failure::Call(error) => {
-                let advice = match (error, error.outcome()) {
-                    (Error::Answered(error), _) if error.code == 401 => {
-                        ": pass a token with --token, COMMONS_TOKEN or --token-file DIR/token"
-                    }
-                    (_, Outcome::Unknown) => "; the call may have run: retry it with the same --request-id",
-                    _ => "",
-                };
-                output::one_line(&format!("{error}{advice}"))
-            }
-        }
-    }
-
-    fn object(&self) -> wire::Error {
-        let (reason, detail, outcome) = match self {
-            Failure::Call(Error::Answered(error)) => return error.clone(),
-            Failure::Usage(what) => (Reason::bad_request("usage"), what.clone(), Outcome::NotRun),
-            Failure::Run(what) => (Reason::internal("failed"), what.clone(), Outcome::Unknown),
-            Failure::Call(error) => {
-                let reason = match error {
-                    Error::TimedOut { .. } => wire::error::reasons::DEADLINE,
-                    Error::Unreadable(_) => Reason::internal("unreadable"),
-                    Error::Untrusted { .. } => Reason::unavailable("untrusted"),
-                    Error::Lost { .. } => Reason::unavailable("connection_lost"),
-                    _ => Reason::unavailable("unreachable"),
-                };
-                (reason, error.to_string(), error.outcome())
-            }
-        };
-        reason.refuse(detail).with_outcome(outcome).at("commons")
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn exit_codes_tell_services_from_usage_and_network() {
-        let answered = Failure::from(Error::Answered(Reason::bad_request("x").because("no")));
-        let lost = Failure::from(Error::Lost { node: "n".into(), outcome: Outcome::Unknown });
-        let nobody = Failure::from(Error::Unreachable { node: "n".into(), why: "w".into(), outcome: Outcome::NotRun });
-        assert_eq!([answered.code(), lost.code(), nobody.code(), Failure::Usage(String::new()).code()], [1, 2, 2, 2]);
-        assert!(lost.line().ends_with("retry it with the same --request-id"), "{}", lost.line());
-        assert_eq!(nobody.object().outcome, Outcome::NotRun);
-    }
-
-    #[test]
-    fn a_hint_follows_the_error_and_is_part_of_its_object() {
-        let refused = Failure::from(Error::Answered(wire::error::reasons::UNAUTHORIZED.refuse("Unauthorized")));
-        let (missing, damaged) = (refused.lines(Format::Json, None), refused.lines(Format::Json, Some("cmn_x")));
-        assert_ne!(missing[0], damaged[0]);
-        let object: serde_json::Value = serde_json::from_str(&missing[1]).unwrap();
-        assert_eq!(missing[0].split(". Hint: ").nth(1), object["hint"].as_str());
-        assert_eq!(Failure::Usage("no".into()).lines(Format::Table, None), ["commons: no"]);
-    }
-
-    #[test]
-    fn an_error_of_a_service_has_that_services_hint() {
-        let error = services::wallet::INVALID_ACCOUNT.because("invalid account").at("wallet.read");
-        let lines = Failure::from(Error::Answered(error)).lines(Format::Table, None);
-        assert!(lines[0].ends_with("Hint: No wallet has this id. Create it with wallet.Create."), "{lines:?}");
     }
 }

@@ -1,7 +1,7 @@
 //! `commons --help` lists the commands in groups, by who uses them. clap has only one list of commands, so this module
 //! writes that part of the help itself.
 
-use crate::args::Cli;
+use crate::command::Cli;
 use clap::{Command, CommandFactory};
 
 /// Each heading with the names of its commands. A test checks that every command is listed once.

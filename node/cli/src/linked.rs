@@ -42,7 +42,7 @@ pub fn services_with_mail(mail: Mail) -> Vec<Service> {
 /// Returns the engine of a node with this data directory. `COMMONS_WASM_CACHE` names another directory for its compiled
 /// code, which the nodes of one machine can share.
 pub fn engine(data: &Path) -> Option<SharedEngine> {
-    let cache = crate::connect::env("COMMONS_WASM_CACHE").map_or_else(|| data.join("wasm-cache"), PathBuf::from);
+    let cache = crate::env::env("COMMONS_WASM_CACHE").map_or_else(|| data.join("wasm-cache"), PathBuf::from);
     linked().engine.map(|engine| engine(cache))
 }
 

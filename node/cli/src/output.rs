@@ -1,7 +1,7 @@
 //! This module prints results as JSON or YAML for programs, and as text for people. Text is coloured only on a
 //! terminal.
 
-use super::connect::env;
+use super::env::env;
 use super::failure::Failure;
 use anstyle::{AnsiColor, Style};
 use clap::ValueEnum;

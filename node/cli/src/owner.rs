@@ -1,6 +1,7 @@
 //! Keeps `sudo` from leaving files in a data directory that the node's own user cannot open.
 
-use super::args::{Command, Secret};
+use super::args::Secret;
+use super::command::Command;
 use super::failure::Failure;
 use super::output;
 use rustix::thread::{Gid, Uid, set_thread_groups, set_thread_res_gid, set_thread_res_uid};

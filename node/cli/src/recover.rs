@@ -81,11 +81,11 @@ fn prospect(plan: &Plan) -> String {
                 .into(),
         );
     }
-    if cluster::eviction::can_evict(&plan.meta, &down) {
+    if cluster::meta::eviction::can_evict(&plan.meta, &down) {
         said.push(format!(
             "  Enough nodes remain for this cluster to continue. To keep what all of them hold, do not recover: start this node, and \
              run commons remove {} --force.",
-            cluster::eviction::names(&down, " ")
+            cluster::meta::eviction::names(&down, " ")
         ));
     } else if plan.meta.nodes.len() > 3 && plan.meta.active >= wire::Format::V4 {
         said.push(

@@ -2,12 +2,12 @@
 
 use crate::Permit;
 use crate::config::Config;
-use crate::exchange::Opened;
 use crate::pool::Connection;
 use flate2::write::MultiGzDecoder;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use http_body_util::BodyExt;
+use hyper::Response;
 use hyper::body::{Bytes, Incoming};
 use hyper::header::{CONTENT_ENCODING, HeaderValue};
 use sdk::fetch::{ANSWER_TOO_LARGE, BAD_ANSWER, Fetched, Host, Url};
@@ -20,6 +20,15 @@ use wire::error::Outcome;
 
 /// The compressed bytes that are decoded at once. Deflate expands at most about a thousandfold, so this bounds a piece.
 const GZIP_STEP: usize = 1024;
+
+/// A response whose body has not been read, with everything that must stay alive until it has.
+pub(crate) struct Opened {
+    pub response: Response<Incoming>,
+    pub connection: Connection,
+    /// The owner of the pool to which the connection returns, if it may be reused.
+    pub pooled_in: Option<Arc<Config>>,
+    pub permit: Permit,
+}
 
 /// The unread part of a response. Dropping it closes the connection.
 pub(crate) struct Reader {

@@ -2,6 +2,7 @@
 
 use crate::config::Config;
 use crate::proxy::Proxy;
+use crate::stream::Stream;
 use crate::{Client, LOOPBACK_ONLY, Permit, Reach, guard};
 use sdk::fetch::{ChosenBy, FORBIDDEN_ADDRESS, Host, OUTBOUND_OFF, TLS_FAILED, UNREACHABLE};
 use sdk::{Error, Reason, Result};
@@ -10,7 +11,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::rustls::RootCertStore;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
@@ -20,10 +20,6 @@ pub const OUTBOUND_PAUSED: Reason = Reason::unavailable("outbound_paused");
 
 /// The most addresses of one name that are tried.
 const ADDRESSES_TRIED: usize = 4;
-
-/// A connection to another server, which may run through a proxy or under TLS.
-pub trait Stream: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
-impl<S: AsyncRead + AsyncWrite + Send + Sync + Unpin> Stream for S {}
 
 /// A switch that makes the node refuse every new outbound call, on every protocol. Get it from the node's
 /// [`Resources`](sdk::Resources) with `get_or_default`.

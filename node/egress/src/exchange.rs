@@ -1,23 +1,21 @@
 //! Sends an HTTP/1.1 request and follows its redirects.
 
-use crate::body::{Reader, broken, too_large};
-use crate::config::Config;
+use crate::Client;
+use crate::body::{Opened, Reader, broken, too_large};
 use crate::dial::{Target, secure};
 use crate::pool::{Connection, IDLE_MAX};
 use crate::proxy::Proxy;
-use crate::{Client, Permit};
 use futures::future::BoxFuture;
 use http_body_util::Full;
-use hyper::body::{Body, Bytes, Incoming};
+use hyper::Request;
+use hyper::body::{Body, Bytes};
 use hyper::header::{ACCEPT_ENCODING, HOST, HeaderName, HeaderValue, LOCATION, USER_AGENT};
-use hyper::{Request, Response};
 use sdk::Result;
 use sdk::fetch::{
     BAD_ANSWER, BAD_FETCH, ChosenBy, Fetch, FetchOptions, Fetched, Method, NO_ANSWER, OUTBOUND_BUSY, REDIRECTS_MAX,
     Redirects, Streamed, Url,
 };
 use sdk::runtime::Outbound;
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 use wire::error::Outcome;
@@ -36,15 +34,6 @@ struct Call {
     options: FetchOptions,
     has_had_permit: bool,
     is_sent: bool,
-}
-
-/// A response whose body has not been read, with everything that must stay alive until it has.
-pub(crate) struct Opened {
-    pub response: Response<Incoming>,
-    pub connection: Connection,
-    /// The owner of the pool to which the connection returns, if it may be reused.
-    pub pooled_in: Option<Arc<Config>>,
-    pub permit: Permit,
 }
 
 impl Outbound for Client {

@@ -24,15 +24,17 @@ mod pool;
 mod proxy;
 mod smtp;
 mod sockets;
+mod stream;
 #[cfg(test)]
 mod tests;
 
 pub use backups::for_backups;
 pub use config::settings;
-pub use dial::{OUTBOUND_PAUSED, Pause, Stream};
+pub use dial::{OUTBOUND_PAUSED, Pause};
 pub use guard::Reach;
 pub use names::{Names, SystemNames};
 pub use permits::Permit;
+pub use stream::Stream;
 
 use config::{Configs, Trust};
 use permits::Permits;

@@ -1,7 +1,7 @@
 //! HTTP/1.1 connections, and the pool of idle ones to the operator's servers.
 
-use crate::dial::Stream;
 use crate::permits::lock;
+use crate::stream::Stream;
 use http_body_util::Full;
 use hyper::body::Bytes;
 use hyper::client::conn::http1;

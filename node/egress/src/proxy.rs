@@ -1,7 +1,7 @@
 //! HTTP proxies. Every connection through one is a `CONNECT` tunnel, also for plain HTTP, because only a tunnel can name
 //! the checked address while the request still names the host.
 
-use crate::dial::Stream;
+use crate::stream::Stream;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ipnet::IpNet;
 use percent_encoding::percent_decode_str;

@@ -12,19 +12,20 @@
 //! | [`start`] | the stages of running a node, and its configuration |
 //! | [`ingress`] | the HTTP and RPC listeners, and the checks that every call passes |
 //! | [`hint`], [`upload`] | advice that is added to errors; uploaded files as field values |
-//! | `system` | the dispatcher of the operator's service `_` |
+//! | `system` | the table of the operator's service `_` |
 //! | [`telemetry`] | metrics, traces and log lines |
-//! | [`admin`] | the operator's endpoints for nodes, groups and replica moves |
 //! | [`recovery`] | replacing damaged engines, `commons repair`, `commons recover` and `commons restore` |
 //! | [`error`] | why a node did not start |
 //! | [`assembly`] | the wiring of engines, consensus, network and actors |
-//! | [`backups`] | the node's part in backups, their schedule and their age |
-//! | [`bootstrap`] | creating or joining a cluster, and the files that record membership |
 //! | [`settings`] | cluster settings and `commons config` |
+//! | [`backups`] | the node's part in backups, their schedule and their age |
+//! | [`admin`] | the operator's endpoints for nodes, groups and replica moves |
+//! | [`bootstrap`] | creating or joining a cluster, and the files that record membership |
 //! | [`request`] | an authenticated request |
 //! | [`accounts`] | accounts, tokens, authentication, quotas and usage |
 //! | [`status`], `disk` | the node's status report; the monitor of free disk space |
 //! | [`limiter`], [`deadline`], [`shutdown`] | node-wide admission limits; call deadlines; the shutdown signal |
+//! | `suggest` | the nearest name to one that is unknown |
 
 // `testing::live_node` is shared with the tests of `node-cli`, so it names this crate as they do.
 #[cfg(test)]
@@ -48,6 +49,7 @@ pub mod settings;
 pub mod shutdown;
 pub mod start;
 pub mod status;
+mod suggest;
 mod system;
 pub mod telemetry;
 #[cfg(test)]

@@ -3,7 +3,6 @@
 use crate::accounts::Caller;
 use bytes::Bytes;
 use std::time::Instant;
-use wire::Endpoint;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
 
@@ -16,11 +15,4 @@ pub struct IngressRequest {
     pub body: Bytes,
     /// A read may be of rows that are behind (P22).
     pub stale_ok: bool,
-}
-
-/// Lets the node itself call an internal endpoint, which the router refuses to clients. No client can name the result,
-/// because the catalogue has no internal endpoints.
-pub(crate) fn callable(mut endpoint: Endpoint) -> Endpoint {
-    endpoint.internal = false;
-    endpoint
 }

@@ -1,11 +1,12 @@
 //! A node's report on itself and its cluster, for `GET /status` and `GET /readyz`.
 
-use crate::{VERSION, backups};
+use crate::VERSION;
+use actors::env::{Env, SystemEnv};
 use actors::system::hot::HotEntities;
 use cluster::gossip::{Gossip, Liveness};
 use cluster::group::Group;
 use cluster::member::{Member, RegistrationBlocker};
-use cluster::meta::{Meta, Services};
+use cluster::meta::{LastBackup, Meta, Services};
 use cluster::runtime::{GroupHandle, ReplicaCell};
 use cluster::skew::SkewStatus;
 use cluster::topology::ReplicaStage;
@@ -16,9 +17,9 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use storage::log::Counters;
 use storage::state::Engine;
-use wire::Format;
 use wire::format::Formats;
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
+use wire::{Format, Rfc3339};
 
 /// A node's report on itself.
 pub trait Status: Send + Sync + 'static {
@@ -91,7 +92,7 @@ impl Status for NodeStatus {
             "clock": self.member.clock().describe(),
             "stopping": self.member.is_stopping(),
             "paused": meta.backups.paused,
-            "last_backup": meta.backups.last.as_ref().map(|last| json!({ "name": last.name, "age_seconds": backups::age(last).as_secs() })),
+            "last_backup": meta.backups.last.as_ref().map(|last| json!({ "name": last.name, "age_seconds": backup_age(last).as_secs() })),
             "rows": engine.rows,
             "hottest": self.hot.busiest(Instant::now()),
             "disk": json!({ "level": format!("{:?}", room.level()).to_lowercase(), "free_bytes": room.free_bytes() }),
@@ -252,4 +253,14 @@ impl NodeStatus {
             _ => None,
         }
     }
+}
+
+/// Returns how long ago a backup was taken.
+pub(crate) fn backup_age(backup: &LastBackup) -> Duration {
+    since(backup.taken_ns)
+}
+
+/// Returns how long ago a time was, which is in nanoseconds since 1970.
+pub(crate) fn since(ns: i64) -> Duration {
+    Rfc3339(ns).until(Rfc3339(SystemEnv.wall_ns()))
 }

@@ -1,35 +1,145 @@
 //! The system service `_`, which operators call like any other service.
 //!
-//! Its endpoints belong to several parts of the node: the router (outcomes, dead letters, export and import, system tables),
-//! [`admin`], [`settings`] and [`telemetry`]. This module lists them all, and sends each call to the part that owns its endpoint.
-//!
-//! Two other modules know `_`. The interceptor in `accounts` audits some of its calls before they arrive here, and the RPC
-//! listener answers `Status`, `Topology` and `Services`, which are JSON only and in no catalogue.
+//! One table lists its endpoints, the part of the node that answers each, and what the audit log keeps of a call. The RPC
+//! listener also answers `Status`, `Topology` and `Services`, which are JSON only and in no catalogue.
 
-use crate::admin;
+use crate::admin::api::{
+    DoctorRequest, DoctorResponse, DrainRequest, GroupsRequest, MovesRequest, NodesRequest, PlanRequest, RemoveRequest,
+    UndrainRequest,
+};
+use crate::admin::force_remove::{ForceRemoveRequest, force_remove};
+use crate::admin::{self, groups::groups, look, look_or_survey, moves::moves, nodes::nodes, set_state};
 use crate::backups::Backups;
-use crate::settings::{self, SettingsAdmin};
-use crate::telemetry::{self, Observer};
+use crate::settings::api::{CheckProvidersRequest, SetSettingRequest, SettingsRequest, UnsetSettingRequest};
+use crate::settings::{SettingsAdmin, printable_key};
+use crate::telemetry::Observer;
+use crate::telemetry::api::{LogsRequest, MetricsRequest, TopRequest, TraceRequest, TracesRequest};
 use actors::call::{Answer, Call, Dispatch, Pending};
 use actors::clock::ClockLead;
-use actors::router::Router;
 use actors::system::SERVICE;
+use actors::system::account_data::{EraseRequest, ExportRequest, ImportRequest, StoredRequest};
+use actors::system::losses::{AcknowledgeLossesRequest, LossesRequest};
+use actors::system::outcome::OutcomeRequest;
+use actors::system::parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
+use actors::system::tables::{JobsRequest, OutboxRequest, TimersRequest};
+use actors::system::tree::TreeRequest;
+use backup::api::{BeginBackupRequest, EndBackupRequest, ReadBackupRequest, ResumeRequest};
 use cluster::member::Member;
+use cluster::meta::DesiredState::{Drain, Leave};
+use serde::Serialize;
+use serde_json::{Value, json};
 use std::sync::Arc;
-use wire::{Endpoint, Key, Kind};
+use wire::endpoint::{decode, encode};
+use wire::error::reasons;
+use wire::{Endpoint, Error, Key, Kind, Request};
 
-/// All endpoints of `_`, for the catalogue.
-pub fn endpoints() -> impl Iterator<Item = Endpoint> {
-    Router::system_endpoints()
-        .into_iter()
-        .chain(backup::api::endpoints())
-        .chain(admin::endpoints())
-        .chain(telemetry::endpoints())
-        .chain(settings::endpoints())
+/// A row is a list of request types and the code that answers them. A function in brackets puts calls in the audit log.
+macro_rules! table {
+    (|$node:ident, $call:ident| $($($request:ident $([$audit:ident])?),+ => $answer:expr;)*) => {
+        /// All endpoints of `_`, for the catalogue.
+        pub fn endpoints() -> impl Iterator<Item = Endpoint> {
+            [$($(Endpoint::of::<$request>(),)+)*].into_iter()
+        }
+
+        /// What the audit log keeps of a call, if it is a call of `_` that is audited.
+        pub fn audit_detail(call: &Call) -> Result<Option<Value>, Error> {
+            match (call.endpoint.service, call.endpoint.name) {
+                $($($((SERVICE, $request::ENDPOINT) => $audit(call),)?)+)*
+                _ => Ok(None),
+            }
+        }
+
+        async fn answer($node: Arc<SystemParts>, $call: Call) -> Result<Answer, Error> {
+            match $call.endpoint.name {
+                $($($request::ENDPOINT)|+ => $answer,)*
+                name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
+            }
+        }
+    };
 }
 
-/// Answers the calls of `_` that the node implements, and passes every other call to the router.
-pub struct SystemDispatch {
+table! { |node, call|
+    OutcomeRequest, JobsRequest, TimersRequest, OutboxRequest, TreeRequest,
+    StoredRequest, EraseRequest[whole], ExportRequest[first_export], ImportRequest[first_import],
+    ParkedRequest, RetryParkedRequest[whole], DropParkedRequest[whole],
+    LossesRequest, AcknowledgeLossesRequest[whole]
+        => node.router.call(call).await;
+    BeginBackupRequest[whole], ReadBackupRequest, EndBackupRequest, ResumeRequest[whole]
+        => node.backups.answer(&call).await.map(Answer::Reply);
+    TraceRequest, TracesRequest, LogsRequest, TopRequest, MetricsRequest
+        => node.observer.answer(&call).await.map(Answer::Reply);
+
+    NodesRequest => reply(nodes(&look_or_survey(&node.member, &call).await?));
+    GroupsRequest => reply(groups(&look_or_survey(&node.member, &call).await?));
+    MovesRequest => reply(moves(&look(&node.member, &call).await?));
+    DoctorRequest => reply(doctor(&node, &call).await?);
+    PlanRequest => reply(admin::preview(&node.member, &call, decode(&call.body)?).await?);
+    DrainRequest[whole] => {
+        let request: DrainRequest = decode(&call.body)?;
+        reply(set_state(&node.member, request.node, Some(Drain), request.force).await?)
+    };
+    UndrainRequest[whole] => {
+        let request: UndrainRequest = decode(&call.body)?;
+        reply(set_state(&node.member, request.node, None, false).await?)
+    };
+    RemoveRequest[whole] => {
+        let request: RemoveRequest = decode(&call.body)?;
+        reply(set_state(&node.member, request.node, Some(Leave), request.force).await?)
+    };
+    ForceRemoveRequest[unless_dry_run] => reply(force_remove(&node.member, decode(&call.body)?).await?);
+
+    SettingsRequest => reply(node.settings.list(decode(&call.body)?, &call).await?);
+    SetSettingRequest[key_only] => {
+        let SetSettingRequest { key, value } = decode(&call.body)?;
+        reply(node.settings.write(&key, Some(&value), &call).await?)
+    };
+    UnsetSettingRequest[key_only] => {
+        let UnsetSettingRequest { key } = decode(&call.body)?;
+        reply(node.settings.write(&key, None, &call).await?)
+    };
+    CheckProvidersRequest => reply(node.settings.check(decode(&call.body)?, &call).await?);
+}
+
+fn reply(response: impl Serialize) -> Result<Answer, Error> {
+    Ok(Answer::Reply(encode(&response)?.into()))
+}
+
+/// Collects the findings of all parts of the node, with errors first.
+async fn doctor(node: &SystemParts, call: &Call) -> Result<DoctorResponse, Error> {
+    let cluster = admin::examine(&node.member, &*node.router, &node.services, call);
+    let (response, certificates) = futures::join!(cluster, node.observer.certificate_findings());
+    let mut response = response?;
+    response.findings.extend(certificates.into_iter().chain(node.backups.finding()));
+    response.findings.sort_by_key(|finding| finding.severity != "error");
+    Ok(response)
+}
+
+fn whole(call: &Call) -> Result<Option<Value>, Error> {
+    (call.endpoint.request_to_json)(&call.body).map(Some)
+}
+
+fn unless_dry_run(call: &Call) -> Result<Option<Value>, Error> {
+    Ok(whole(call)?.filter(|request| request["dry_run"] != true))
+}
+
+/// The value of a setting may be a secret.
+fn key_only(call: &Call) -> Result<Option<Value>, Error> {
+    Ok(whole(call)?.map(|request| json!({ "key": printable_key(request["key"].as_str().unwrap_or_default()) })))
+}
+
+/// Only the first call for each service is kept, and never its rows or keys. The same holds for imports.
+fn first_export(call: &Call) -> Result<Option<Value>, Error> {
+    let ExportRequest { account, service, cursor } = decode(&call.body)?;
+    Ok(cursor.is_empty().then(|| json!({ "account": account, "service": service })))
+}
+
+fn first_import(call: &Call) -> Result<Option<Value>, Error> {
+    let ImportRequest { account, service, key, dry_run, .. } = decode(&call.body)?;
+    Ok((!key.0.is_empty() && !dry_run).then(|| json!({ "account": account, "service": service })))
+}
+
+/// The parts of a node that answer the calls of `_`.
+pub struct SystemParts {
     pub member: Member,
     pub router: Arc<dyn Dispatch>,
     pub observer: Arc<Observer>,
@@ -39,56 +149,47 @@ pub struct SystemDispatch {
     pub services: Arc<[&'static str]>,
 }
 
+/// Answers the calls of `_`, and passes every other call to the router.
+pub struct SystemDispatch(pub Arc<SystemParts>);
+
 impl Dispatch for SystemDispatch {
     fn clock_lead(&self) -> Option<ClockLead> {
-        self.router.clock_lead()
+        self.0.router.clock_lead()
     }
 
     fn call_with_key(&self, call: Call, key: Key) -> Pending {
         match call.endpoint.service != SERVICE && matches!(call.endpoint.kind, Kind::Command | Kind::Query) {
-            true => self.router.call_with_key(call, key),
+            true => self.0.router.call_with_key(call, key),
             false => self.call(call),
         }
     }
 
     fn call(&self, call: Call) -> Pending {
-        let is_among = |endpoints: &[Endpoint]| endpoints.iter().any(|endpoint| endpoint.name == call.endpoint.name);
-        let reads_settings =
-            call.endpoint.service != SERVICE && matches!(call.endpoint.kind, Kind::Handler | Kind::Stream);
-        if reads_settings && !self.settings.replica().is_loaded() {
-            let (replica, router) = (self.settings.replica().clone(), self.router.clone());
+        if call.endpoint.service == SERVICE {
+            return Box::pin(answer(self.0.clone(), call));
+        }
+        let reads_settings = matches!(call.endpoint.kind, Kind::Handler | Kind::Stream);
+        if reads_settings && !self.0.settings.replica().is_loaded() {
+            let node = self.0.clone();
             return Box::pin(async move {
-                replica.wait_until_loaded().await;
-                router.call(call).await
+                node.settings.replica().wait_until_loaded().await;
+                node.router.call(call).await
             });
         }
-        if call.endpoint.service != SERVICE || is_among(&Router::system_endpoints()) {
-            return self.router.call(call);
-        }
-        if is_among(&settings::endpoints()) {
-            let settings = self.settings.clone();
-            return Box::pin(async move { settings.answer(&call).await.map(Answer::Reply) });
-        }
-        if is_among(&telemetry::endpoints()) {
-            let observer = self.observer.clone();
-            return Box::pin(async move { observer.answer(&call).await.map(Answer::Reply) });
-        }
-        let backups = self.backups.clone();
-        if is_among(&backup::api::endpoints()) {
-            return Box::pin(async move { backups.answer(&call).await.map(Answer::Reply) });
-        }
-        let (member, router, services) = (self.member.clone(), self.router.clone(), self.services.clone());
-        let observer = self.observer.clone();
-        Box::pin(async move {
-            let reply = admin::answer(&member, &*router, &services, &call);
-            backups.add_findings(&call, observer.with_certificate_findings(&call, reply).await?).map(Answer::Reply)
-        })
+        self.0.router.call(call)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_table_has_every_endpoint_of_backups_and_telemetry() {
+        for declared in backup::api::endpoints().into_iter().chain(crate::telemetry::endpoints()) {
+            assert!(endpoints().any(|listed| listed.name == declared.name), "{} is missing", declared.name);
+        }
+    }
 
     /// The names of nested types are part of an endpoint's schema hash, which released clients send.
     #[test]

@@ -2,8 +2,9 @@
 //! break.
 
 use super::network::Arrival;
-use super::tasks::{Caller, ClientEvent, PeerResponse, TaskOutput};
+use super::tasks::{Caller, PeerResponse, TaskOutput};
 use super::world::{Event, MS, Step, World};
+use crate::traffic::ClientEvent;
 use actors::peers::PeerError;
 use cluster::contact::{Contact, CutOff};
 use cluster::group::Group;

@@ -4,9 +4,9 @@
 use super::mutants::Mutant;
 use super::network::Arrival;
 use super::world::{MS, Step, World};
+use cluster::exclusions::Exclusion;
 use cluster::group::Group;
 use cluster::meta::request::MetaRequest;
-use cluster::runtime::Exclusion;
 use cluster::skew::{Exchange, OFF_MS, Skew, SkewStatus};
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -4,8 +4,8 @@
 use super::mutants::RecoveryMutant;
 use super::world::World;
 use cluster::consensus::Input;
-use cluster::eviction::Rebuild;
 use cluster::meta::Meta;
+use cluster::meta::eviction::Rebuild;
 use cluster::runtime::{self, LoopRequest, Survivor};
 use std::sync::Arc;
 use storage::state::Engine;

@@ -1,8 +1,9 @@
 //! Temporary conditions that exclude a node from leadership: a full disk, a slow disk or a graceful shutdown.
 
 use super::world::{MS, Step, World};
+use cluster::exclusions::Exclusion;
 use cluster::group::Group;
-use cluster::runtime::{DiskLevel, Exclusion};
+use cluster::runtime::DiskLevel;
 use cluster::topology::ReplicaStage;
 use std::collections::BTreeSet;
 use wire::ids::{GroupId, NodeId};

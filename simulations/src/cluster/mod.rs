@@ -37,9 +37,9 @@ mod tasks;
 mod tests;
 mod world;
 
+pub use crate::traffic::{ClientCall, ClientEvent};
 pub use mutants::{Mutant, RecoveryMutant};
 pub use plan::Plan;
-pub use tasks::{ClientCall, ClientEvent};
 pub use world::{Counts, Services, World};
 
 use crate::consensus::{Trace, panic_text};
@@ -99,4 +99,4 @@ pub type Asked = ClientCall;
 
 /// The former name of [`ClientEvent`].
 #[deprecated(note = "renamed to `ClientEvent`")]
-pub use tasks::ClientEvent as Back;
+pub use crate::traffic::ClientEvent as Back;

@@ -32,8 +32,8 @@ pub enum Mutant {
     CutDamage,
     /// The log shrinks up to what is applied, not what is flushed (P18). Needs the feature `mutants`.
     PurgeToApplied,
-    /// The feature's, of services only: see [`actors::shard::Mutant`].
-    Shard(actors::shard::Mutant),
+    /// The feature's, of services only: see [`actors::mutants::Mutant`].
+    Shard(actors::mutants::Mutant),
 }
 
 /// A mutant of the rules for lost nodes. Scripted scenarios find these.
@@ -97,10 +97,10 @@ pub(super) fn drop_tail(job: &mut ApplyJob, moved_in: &mut BTreeSet<GroupId>) {
 }
 
 impl Mutant {
-    pub(super) fn of_shards(mutant: Option<Mutant>) -> actors::shard::Mutants {
+    pub(super) fn of_shards(mutant: Option<Mutant>) -> actors::mutants::Mutants {
         match mutant {
-            Some(Mutant::Shard(mutant)) => actors::shard::Mutants::default().with(mutant),
-            _ => actors::shard::Mutants::default(),
+            Some(Mutant::Shard(mutant)) => actors::mutants::Mutants::default().with(mutant),
+            _ => actors::mutants::Mutants::default(),
         }
     }
 

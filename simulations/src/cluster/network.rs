@@ -2,9 +2,9 @@
 //! be partitioned.
 
 use super::machine::Machine;
-use super::tasks::ClientCall;
 use super::world::{Event, World};
 use crate::consensus::network::Network;
+use crate::traffic::ClientCall;
 use actors::peers::PeerError;
 use bytes::Bytes;
 use cluster::consensus::Input;

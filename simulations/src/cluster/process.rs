@@ -13,8 +13,8 @@ use crate::invariants::EntryId;
 use crate::node::Queue;
 use actors::clock::SlewedClock;
 use cluster::consensus::{GroupView, Settings, SnapshotId};
-use cluster::eviction::NodeLease;
 use cluster::group::Settled;
+use cluster::meta::eviction::NodeLease;
 use cluster::runtime::{
     Applier, ApplyJob, GroupHandle, LogJob, LogWriter, LoopRequest, OpenError, Origin, ReadyLoop, Receiver,
     ReplicaCell, RuntimeParts, SendRequest, mark,

@@ -2,8 +2,8 @@
 
 use super::mutants::Mutant;
 use super::world::World;
-use cluster::eviction::rebuild_on;
 use cluster::meta::Meta;
+use cluster::meta::eviction::rebuild_on;
 use cluster::meta::reconciler::has_dropped;
 use cluster::runtime;
 use cluster::topology::ReplicaStage;

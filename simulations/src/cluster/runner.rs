@@ -2,10 +2,11 @@
 //! the simulated network.
 
 use super::network::Arrival;
-use super::tasks::{ClientEvent, drive, runtime};
+use super::tasks::{drive, runtime};
 use super::world::{MS, World};
 use crate::outside::MockOutbound;
 use crate::run::{PendingCall, Run, RunState};
+use crate::traffic::ClientEvent;
 use crate::workload::{INVARIANT, Workload};
 use std::collections::BTreeMap;
 use std::sync::Arc;

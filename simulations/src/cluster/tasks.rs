@@ -6,12 +6,13 @@ use super::process::NodeProcess;
 use crate::consensus::Rng;
 use crate::node::Queue;
 use crate::outside::MockOutbound;
+use crate::traffic::{ClientCall, ClientEvent};
 use actors::call::{Answer, Call, Dispatch};
 use actors::env::Env;
+use actors::mutants::Mutants;
 use actors::node_services::NodeConfig;
 use actors::peers::{PeerError, Peers};
 use actors::router::{GroupEntry, Router};
-use actors::shard::Mutants;
 use bytes::Bytes;
 use cluster::contact::CutOff;
 use cluster::meta::Meta;
@@ -26,10 +27,9 @@ use std::time::{Duration, Instant};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{oneshot, watch};
 use tokio::task::AbortHandle;
+use wire::Error;
 use wire::error::reasons;
 use wire::ids::{GroupId, Incarnation, NodeId};
-use wire::rpc::RequestId;
-use wire::{Endpoint, Error};
 
 /// The key data is sealed under, as the founder has it.
 pub const KEY: [u8; 32] = [3; 32];
@@ -50,26 +50,6 @@ pub enum TaskOutput {
     Back { visit: u64, what: ClientEvent },
     /// The router did not start.
     Failed(String),
-}
-
-/// A response or stream event that a client receives.
-#[derive(Clone, Debug)]
-pub enum ClientEvent {
-    Reply(Result<Bytes, Error>),
-    /// The stream is live.
-    Live,
-    Item(Result<Bytes, Error>),
-    End,
-}
-
-/// A call as a client sends it.
-#[derive(Clone)]
-pub struct ClientCall {
-    pub account: Arc<str>,
-    pub endpoint: Endpoint,
-    pub request_id: RequestId,
-    pub body: Bytes,
-    pub left: Duration,
 }
 
 pub struct Tasks {

@@ -12,12 +12,10 @@ mod one_history;
 mod one_leader;
 mod who_may_lead;
 
+pub use crate::oracle::Violation;
 pub use equal_replicas::EqualReplicas;
 pub use ids_once::Ids;
 pub use leftovers::leftovers;
 pub use one_history::{EntryId, History, Model};
 pub use one_leader::OneLeaderATerm;
 pub use who_may_lead::who_may_lead;
-
-/// The description of a violated invariant.
-pub type Violation = String;

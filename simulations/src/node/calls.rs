@@ -1,6 +1,6 @@
 //! The clients' record of each call: its request, its request id and the result of each attempt.
 
-use super::probe;
+use crate::probe;
 use bytes::Bytes;
 use services::{cache, wallet};
 use std::sync::Arc;

@@ -3,9 +3,9 @@
 
 use super::calls::{Kind, Reply};
 use super::clients::ACCOUNTS;
-use super::probe::{Alarms, RungRequest};
 use super::world::{Event, MS, World};
 use crate::invariants::leftovers;
+use crate::probe::{Alarms, RungRequest};
 use services::wallet::{BalanceRequest, BalanceResponse, TransactionsRequest, TransactionsResponse};
 use std::collections::BTreeSet;
 use std::sync::Arc;

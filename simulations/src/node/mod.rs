@@ -17,7 +17,6 @@ mod messages;
 mod mutants;
 mod parts;
 mod plan;
-pub(crate) mod probe;
 mod process;
 mod queries;
 mod report;

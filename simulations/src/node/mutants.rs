@@ -23,15 +23,15 @@ pub enum Mutant {
     PurgeToApplied,
     /// The group's clock is the machine's (P13).
     WallClock,
-    /// The feature's: see [`actors::shard::Mutant`].
-    Shard(actors::shard::Mutant),
+    /// The feature's: see [`actors::mutants::Mutant`].
+    Shard(actors::mutants::Mutant),
 }
 
 impl Mutant {
-    pub fn of_shards(mutant: Option<Mutant>) -> actors::shard::Mutants {
+    pub fn of_shards(mutant: Option<Mutant>) -> actors::mutants::Mutants {
         match mutant {
-            Some(Mutant::Shard(mutant)) => actors::shard::Mutants::default().with(mutant),
-            _ => actors::shard::Mutants::default(),
+            Some(Mutant::Shard(mutant)) => actors::mutants::Mutants::default().with(mutant),
+            _ => actors::mutants::Mutants::default(),
         }
     }
 

@@ -3,7 +3,7 @@
 use super::messages::{BatchesInFlight, MessageQueues, ShardInbox};
 use super::mutants::{EarlyReplyGroup, Mutant, Unfence};
 use super::plan::Plan;
-use super::probe;
+use crate::probe;
 use actors::clock::SlewedClock;
 use actors::driver::{EventCallback, ShardConfig, ShardDriver, ShardEvent};
 use cluster::consensus::Settings;

@@ -1,7 +1,7 @@
 //! Checks that a counter is linearizable. No read returns less than was known when it began, and the increments follow
 //! each other without a gap or an overlap.
 
-use crate::invariants::Violation;
+use super::Violation;
 use std::collections::BTreeMap;
 
 /// The replies that clients received about one counter.

@@ -1,7 +1,7 @@
 //! Checks that each entity of the probe service is linearizable. Its items form one history, all replies agree with it
 //! in real-time order, and no call appears in it twice.
 
-use crate::node::probe::{Seen, chain};
+use crate::probe::{Seen, chain};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The replies that clients received about one entity.

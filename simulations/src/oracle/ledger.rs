@@ -1,7 +1,7 @@
 //! Checks exactly-once execution. An acknowledged write took effect at one index, and a write reported as not run never
 //! takes effect.
 
-use crate::invariants::Violation;
+use super::Violation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use wire::ids::Index;

@@ -15,3 +15,6 @@ pub use reads::ReadsNeverGoBack;
 /// The former name of [`EntityHistory`].
 #[deprecated(note = "renamed to `EntityHistory`")]
 pub type Line = EntityHistory;
+
+/// The description of a violated invariant or guarantee.
+pub type Violation = String;

@@ -1,7 +1,7 @@
 //! Checks that reads are linearizable. A read is never older than anything that was acknowledged or read before it
 //! began.
 
-use crate::invariants::Violation;
+use super::Violation;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use wire::ids::{GroupId, Index};

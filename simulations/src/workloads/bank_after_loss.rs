@@ -4,7 +4,8 @@
 use super::bank::{ASTRAY, entries, name};
 use super::{broken, sure};
 use crate::run::{Client, Run};
-use actors::system::losses::{AcknowledgeLossesRequest, Loss, LossesRequest, RESULT_LOST};
+use actors::shard::RESULT_LOST;
+use actors::system::losses::{AcknowledgeLossesRequest, Loss, LossesRequest};
 use futures::future::try_join_all;
 use services::wallet::{
     AuthorizeRequest, CreateRequest, CreditRequest, DeleteRequest, HoldsRequest, ListRequest, TransferRequest,

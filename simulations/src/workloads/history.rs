@@ -2,8 +2,8 @@
 //! agree in real-time order, and every acknowledged item is in the history exactly once.
 
 use super::{broken, lock, sure};
-use crate::node::probe::{AppendRequest, LookRequest, PeekRequest, REFUSED, RefuseRequest, Seen};
 use crate::oracle::EntityHistory;
+use crate::probe::{AppendRequest, LookRequest, PeekRequest, REFUSED, RefuseRequest, Seen};
 use crate::run::{Client, Run};
 use futures::future::try_join_all;
 use std::collections::{BTreeMap, BTreeSet};

@@ -91,7 +91,7 @@ pub fn services() -> Services {
             services::search::service(),
             services::lists::service(),
             services::notes::service(),
-            crate::node::probe::service(),
+            crate::probe::service(),
             services::user::service(),
             services::wallet::service(),
         ]

@@ -5,10 +5,10 @@ use super::{all, bank, broken, chains, names, services, sure};
 use crate::cluster::{Mutant, Plan, run_with};
 use crate::consensus::Trace;
 use crate::hunt;
-use crate::node::probe::{AppendRequest, LookRequest};
+use crate::probe::{AppendRequest, LookRequest};
 use crate::run::Run;
 use crate::workload::Workload;
-use actors::shard::Mutant as OfShard;
+use actors::mutants::Mutant as OfShard;
 use std::time::Duration;
 
 fn found(mutant: OfShard, within: u64) {

@@ -2,7 +2,7 @@
 //! took effect once, and a `not_seen` call never runs, however late a copy arrives.
 
 use super::{broken, sure};
-use crate::node::probe::{AppendRequest, LookRequest};
+use crate::probe::{AppendRequest, LookRequest};
 use crate::run::{Client, Run};
 use actors::system::outcome::OutcomeRequest;
 use futures::future::join;

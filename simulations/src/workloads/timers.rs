@@ -1,7 +1,7 @@
 //! Checks that the timers of acknowledged calls fire once and never early, and that no other timer fires.
 
 use super::{broken, sure};
-use crate::node::probe::{AlarmRequest, RungRequest};
+use crate::probe::{AlarmRequest, RungRequest};
 use crate::run::Run;
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! The constraints on one part of a type, and the errors for values that break them.
 
 use super::{describe, keyword};
-use crate::coerce::{CoercionError, CoercionErrorKind};
+use crate::coercion_error::{CoercionError, CoercionErrorKind};
 use regex_lite::Regex;
 use serde_json::Value;
 

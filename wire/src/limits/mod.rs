@@ -37,7 +37,7 @@ mod walk;
 pub use bound::Bound;
 pub use describe::{describe, is_required, open_api};
 
-use crate::coerce::CoercionError;
+use crate::coercion_error::CoercionError;
 use compile::Node;
 use serde::Serialize;
 use serde_json::Value;

@@ -3,7 +3,7 @@
 mod naive;
 
 use super::{Bound, Limits, describe, is_required, open_api};
-use crate::coerce::{CoercionError, CoercionErrorKind};
+use crate::coercion_error::{CoercionError, CoercionErrorKind};
 use crate::value::{Bytes, Json, Rfc3339};
 use crate::{Error, Outcome, Reason, Source, error::reasons};
 use schemars::JsonSchema;

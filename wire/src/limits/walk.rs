@@ -2,7 +2,7 @@
 
 use super::compile::{Inside, Node};
 use super::constraints::Constraints;
-use crate::coerce::CoercionError;
+use crate::coercion_error::CoercionError;
 use serde::ser::{self, Serialize, Serializer};
 use std::fmt;
 

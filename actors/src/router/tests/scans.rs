@@ -1,7 +1,7 @@
 //! Tests that long reads leave the async threads to other calls.
 
 use super::cluster::Cluster;
-use crate::groups::read_pool::BUDGET_ROWS;
+use crate::blocking::reads::BUDGET_ROWS;
 use futures::future::{join, join_all};
 use sdk::prelude::*;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};

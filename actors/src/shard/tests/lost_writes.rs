@@ -3,8 +3,7 @@
 use super::Committed;
 use super::fixture::{caller, reply_of};
 use super::messaging::{World, fill, group_of};
-use crate::shard::{ABANDON_SAGA, Channels, SAGA, parse_saga_key};
-use crate::system::losses::RESULT_LOST;
+use crate::shard::{ABANDON_SAGA, Channels, RESULT_LOST, SAGA, parse_saga_key};
 use crate::test_service::{GiveRequest, PassRequest};
 use bytes::Bytes;
 use wire::ids::GroupId;

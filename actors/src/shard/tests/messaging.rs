@@ -2,9 +2,10 @@
 //! change. The results are checked once the faults have stopped.
 
 use super::fixture::{Answer, Proposed, TestShard, caller};
+use crate::env::LOCAL_MESSAGES_MAX;
 use crate::messaging::{Ack, IncomingBatch, MessageBatch};
 use crate::shard::outbox::BACKLOG_MAX;
-use crate::shard::{Command, LOCAL_MESSAGES_MAX, Step};
+use crate::shard::{Command, Step};
 use crate::test_service::{self, GiveRequest, PassRequest};
 use bytes::Bytes;
 use cluster::group::Settled;

@@ -24,8 +24,6 @@ use wire::error::reasons;
 use wire::limits::Bound;
 use wire::{Format, Reason, api_types};
 
-/// A call ran, but messages that it waited for were lost together with a group's last writes.
-pub const RESULT_LOST: Reason = Reason::internal("result_lost");
 /// The audit that follows a loss of writes has not finished.
 pub const AUDIT_PENDING: Reason = Reason::conflict("audit_pending");
 

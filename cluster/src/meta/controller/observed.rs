@@ -2,9 +2,9 @@
 
 use super::{PlacementController, reconcile};
 use crate::consensus::Conf;
-use crate::eviction::record_voters;
 use crate::meta::Meta;
 use crate::meta::absence::{self, Absence};
+use crate::meta::eviction::record_voters;
 use crate::meta::request::{GroupReport, Report};
 use crate::topology::{Placement, ReplicaStage};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,7 +1,8 @@
 //! Tests of argument parsing.
 
 use super::*;
-use clap::CommandFactory;
+use crate::command::{Cli, Command};
+use clap::{CommandFactory, Parser};
 
 #[test]
 fn sizes_have_units() {

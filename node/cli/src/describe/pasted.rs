@@ -1,7 +1,7 @@
 //! These tests pass every documented example through a real shell, and check that the resulting arguments give the
 //! example's request.
 
-use crate::args::{Cli, Command};
+use crate::command::{Cli, Command};
 use crate::{fields, testing};
 use clap::Parser;
 use sdk::describe::{DescribedExample, describe};

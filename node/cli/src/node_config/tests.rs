@@ -1,7 +1,8 @@
 //! Tests of the three sources of a node's configuration.
 
 use super::*;
-use crate::args::{self, Cli, Start};
+use crate::args::Start;
+use crate::command::{self, Cli};
 use clap::FromArgMatches;
 
 /// Parses `commons start FLAGS`. The file, if there is one, is named by its variable.
@@ -16,7 +17,7 @@ fn parse(flags: &str, variables: &[(&str, &str)], file: &str) -> Result<(Start, 
     let words = format!("commons start {flags}").split_whitespace().map(OsString::from).collect();
     let (command, words) = complete(crate::help::command(), words, &variables)?;
     let matches = command.try_get_matches_from(words).map_err(|error| error.to_string())?;
-    let Cli { command: args::Command::Start(start), target, .. } = Cli::from_arg_matches(&matches).unwrap() else {
+    let Cli { command: command::Command::Start(start), target, .. } = Cli::from_arg_matches(&matches).unwrap() else {
         panic!("another command was parsed")
     };
     let warning = check(&start, &target)?;

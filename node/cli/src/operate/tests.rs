@@ -26,8 +26,7 @@ async fn send(data: &Path, listen: &str, wallet: &str, n: u64) {
     let what = MessageKind::Letter { letter, undo: None };
     let message = Message { account: "local".into(), what, link: None, sent_ns: 1 };
     let from = ShardAddress { service: format!("of-{wallet}"), group: GroupId(1) };
-    let batch = actors::messaging::delivery::encode_batch(MessageBatch { from, to, first: n, messages: vec![message] })
-        .unwrap();
+    let batch = actors::delivery::encode_batch(MessageBatch { from, to, first: n, messages: vec![message] }).unwrap();
     let me = Me::asking(None, formats::known());
     transport::ask(listen, &keyring(data), me, kind::ROUTER, batch, Instant::now() + TIMEOUT).await.unwrap();
 }

@@ -11,7 +11,6 @@ use super::{Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, scope, secret
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::CallId;
-use actors::system::account_data::{ExportRequest, ImportRequest};
 use actors::system::outcome::OutcomeRequest;
 use sdk::end_user::UserEntry;
 use serde_json::json;
@@ -21,16 +20,14 @@ use std::sync::Arc;
 use std::time::Instant;
 use wire::error::reasons::BAD_REQUEST_ID;
 use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
-use wire::{Endpoint, Error, Format, Key, Outcome};
+use wire::{Endpoint, Error, Format, Key, Outcome, Request};
 
-/// Endpoints of `_` that go into the audit log.
-const AUDITED: &[&str] = &["BeginBackup", "Resume", "Drain", "Undrain", "Remove", "RetryParked", "DropParked", "Erase"];
 const DETAIL_CHARS_MAX: usize = 1024;
 
 /// What a call is to its account's quotas. They spare `_`, but `_.Outcome` is every tenant's and works in all groups: it counts
 /// as a call of one more service, and with a fence as one that stores.
 pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
-    if (call.endpoint.service, call.endpoint.name) != (actors::system::SERVICE, "Outcome") {
+    if (call.endpoint.service, call.endpoint.name) != (actors::system::SERVICE, OutcomeRequest::ENDPOINT) {
         return Ok(Cow::Borrowed(&call.endpoint));
     }
     let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
@@ -58,13 +55,21 @@ pub async fn dispatch(
         }
         return Box::pin(end_users::run(&**inside, &entry, caller.end_user(), call)).await;
     }
-    // Older nodes cannot store a client's address in the audit log.
-    let address = || caller.address().filter(|_| active >= Format::V4);
     match call.endpoint.service {
         // Data sets belong to the whole cluster, so their calls need no account.
-        SERVICE if call.endpoint.shared => Box::pin(to_runtime(inside, caller.actor(), address(), call)).await,
-        SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), address(), call)).await,
-        actors::system::SERVICE => Box::pin(to_runtime(inside, caller.actor(), address(), call)).await,
+        SERVICE if call.endpoint.shared => {
+            if matches!(call.endpoint.name, "CommitData" | "RemoveData") {
+                record(inside, caller, active, &call, &(call.endpoint.request_to_json)(&call.body)?);
+            }
+            inside.call(call).await
+        }
+        SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), address(caller, active), call)).await,
+        actors::system::SERVICE => {
+            if call.endpoint.name == OutcomeRequest::ENDPOINT {
+                check_outcome(caller, &call)?;
+            }
+            inside.call(call).await
+        }
         _ if guest::takes_context(&call.endpoint) => inside.call(guest::with_context(caller, call, active)?).await,
         _ => inside.call_with_key(call, key).await,
     }
@@ -122,50 +127,28 @@ pub(super) fn separate(caller: &str, id: &RequestId) -> RequestId {
     RequestId::Caller(sdk::hex(&secret::digest(&format!("{caller} {id}"))))
 }
 
-async fn to_runtime(
-    inside: &Arc<dyn Dispatch>,
-    by: Actor,
-    address: Option<IpAddr>,
-    call: Call,
-) -> Result<Answer, Error> {
-    let (service, name) = (call.endpoint.service, call.endpoint.name);
-    if name == "Outcome" {
-        // It reveals the replies, and can fence the calls, of every endpoint of the service.
-        let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
-        scope::need(&by.scopes, &format!("{}:*", if asked.service.is_empty() { "*" } else { &asked.service }))?;
-        // A fence writes it once for each service in each group.
-        if asked.id.len() > REQUEST_ID_BYTES_MAX {
-            return Err(BAD_REQUEST_ID.refuse(format!("id: a request id has at most {REQUEST_ID_BYTES_MAX} bytes")));
-        }
+fn check_outcome(caller: &Caller, call: &Call) -> Result<(), Error> {
+    // It reveals the replies, and can fence the calls, of every endpoint of the service.
+    let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
+    scope::need(&caller.actor().scopes, &format!("{}:*", if asked.service.is_empty() { "*" } else { &asked.service }))?;
+    // A fence writes it once for each service in each group.
+    if asked.id.len() > REQUEST_ID_BYTES_MAX {
+        return Err(BAD_REQUEST_ID.refuse(format!("id: a request id has at most {REQUEST_ID_BYTES_MAX} bytes")));
     }
-    if let Some(act) = audited(&call)? {
-        let detail = act.to_string().chars().take(DETAIL_CHARS_MAX).collect();
-        // The call does not wait for its audit entry, because these calls repair a cluster that cannot write.
-        tokio::spawn(log(inside.clone(), LogRequest::new(&by, service, name, detail), address));
-    }
-    inside.call(call).await
+    Ok(())
 }
 
-/// What the audit log keeps of a call, if anything. Of exports and imports a service's first call, and never rows or keys.
-fn audited(call: &Call) -> Result<Option<serde_json::Value>, Error> {
-    Ok(match call.endpoint.name {
-        "Export" => {
-            let ExportRequest { account, service, cursor } = wire::endpoint::decode(&call.body)?;
-            cursor.is_empty().then(|| json!({ "account": account, "service": service }))
-        }
-        "Import" => {
-            let ImportRequest { account, service, key, dry_run, .. } = wire::endpoint::decode(&call.body)?;
-            (!key.0.is_empty() && !dry_run).then(|| json!({ "account": account, "service": service }))
-        }
-        "SetSetting" | "UnsetSetting" => {
-            let request = (call.endpoint.request_to_json)(&call.body)?;
-            Some(json!({ "key": crate::settings::printable_key(request["key"].as_str().unwrap_or_default()) }))
-        }
-        "CommitData" | "RemoveData" | "AcknowledgeLosses" => Some((call.endpoint.request_to_json)(&call.body)?),
-        "ForceRemove" => Some((call.endpoint.request_to_json)(&call.body)?).filter(|asked| asked["dry_run"] != true),
-        name if AUDITED.contains(&name) => Some((call.endpoint.request_to_json)(&call.body)?),
-        _ => None,
-    })
+/// The caller's address for the audit log. Older nodes cannot store it.
+fn address(caller: &Caller, active: Format) -> Option<IpAddr> {
+    caller.address().filter(|_| active >= Format::V4)
+}
+
+/// Adds an operator's call to the audit log. The call does not wait for its entry, because these calls repair a cluster
+/// that cannot write.
+pub fn record(inside: &Arc<dyn Dispatch>, caller: &Caller, active: Format, call: &Call, detail: &serde_json::Value) {
+    let detail = detail.to_string().chars().take(DETAIL_CHARS_MAX).collect();
+    let line = LogRequest::new(&caller.actor(), call.endpoint.service, call.endpoint.name, detail);
+    tokio::spawn(log(inside.clone(), line, address(caller, active)));
 }
 
 async fn log(inside: Arc<dyn Dispatch>, line: LogRequest, address: Option<IpAddr>) {

@@ -19,6 +19,7 @@ pub(crate) mod quota;
 mod registry;
 pub(crate) mod scope;
 pub(crate) mod secret;
+pub(crate) mod settings;
 mod storage;
 mod sweep;
 pub(crate) mod tenant;
@@ -70,7 +71,7 @@ async fn ask_as<R: Request>(
 ) -> Result<R::Response, Error> {
     let call = Call {
         account,
-        endpoint: crate::request::callable(Endpoint::of::<R>()),
+        endpoint: callable(Endpoint::of::<R>()),
         request_id,
         deadline,
         trace: Default::default(),
@@ -86,4 +87,11 @@ async fn ask_as<R: Request>(
 /// Nothing here is left half changed by a panic.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Lets the node itself call an internal endpoint, which the router refuses to clients. No client can name the result,
+/// because the catalogue has no internal endpoints.
+pub(crate) fn callable(mut endpoint: Endpoint) -> Endpoint {
+    endpoint.internal = false;
+    endpoint
 }

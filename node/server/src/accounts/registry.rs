@@ -4,7 +4,7 @@
 use super::api::*;
 use super::audit::{self, Action};
 use super::private::*;
-use super::{LOCAL, SERVICE, scope, secret, sweep, usage};
+use super::{LOCAL, SERVICE, scope, secret, settings, sweep, usage};
 use sdk::prelude::*;
 use sdk::public::ANYBODY;
 use std::time::Duration;
@@ -50,7 +50,7 @@ pub fn service() -> Service {
         .query(snapshot)
         .query(snapshot_v2)
         .command(measured);
-    let service = crate::settings::store::declare(sweep::declare(usage::declare(audit::declare(service))));
+    let service = settings::declare(sweep::declare(usage::declare(audit::declare(service))));
     service_support_data::store::declare(service)
 }
 

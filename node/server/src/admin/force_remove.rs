@@ -1,8 +1,8 @@
 //! `_.ForceRemove`, which removes nodes that are down and rebuilds the groups that lost their quorum with them.
 
 use super::{NO_ANSWER, REFUSED};
-use cluster::eviction::Eviction;
 use cluster::member::{EvictError, Member};
+use cluster::meta::eviction::Eviction;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::ids::NodeId;
@@ -47,14 +47,14 @@ api_types! {
     }
 }
 
-pub(super) async fn force_remove(member: &Member, request: ForceRemoveRequest) -> Result<ForceRemoveResponse, Error> {
+pub(crate) async fn force_remove(member: &Member, request: ForceRemoveRequest) -> Result<ForceRemoveResponse, Error> {
     let meta = member.meta().borrow().clone();
     let named: BTreeSet<NodeId> = request.nodes.iter().copied().map(NodeId).collect();
     if named.is_empty() {
         return Err(REFUSED.refuse("nodes: name the nodes that are down, such as [4, 5]"));
     }
     if let Some(unknown) = named.iter().find(|node| meta.node(**node).is_none() && !meta.removed.contains(node)) {
-        let known = cluster::eviction::names(meta.nodes.iter().map(|row| &row.node), ", ");
+        let known = cluster::meta::eviction::names(meta.nodes.iter().map(|row| &row.node), ", ");
         return Err(REFUSED.refuse(format!("{unknown} is not a node of this cluster; its nodes are {known}")));
     }
     // Nodes of format 3 hold no leases, so nothing would stop them if they returned.

@@ -13,27 +13,19 @@ mod losses;
 pub mod moves;
 pub mod nodes;
 mod plan;
-pub mod removed;
 #[cfg(test)]
 mod tests;
 
 use actors::call::{Answer, Call, Dispatch};
 use actors::system::parked::{ParkedRequest, ParkedResponse};
-use api::{
-    DoctorRequest, DrainRequest, DutyResponse, GroupsRequest, MovesRequest, NodesRequest, PlanRequest, RemoveRequest,
-    UndrainRequest,
-};
-use bytes::Bytes;
+use api::{DoctorResponse, DutyResponse, PlanRequest, PlanResponse};
 use cluster::member::Member;
 use cluster::meta::request::{MetaRequest, MetaResponse, Overview};
 use cluster::meta::{DesiredState, Meta};
-use force_remove::ForceRemoveRequest;
-use serde::Serialize;
 use std::time::{Duration, Instant};
-use wire::error::reasons;
 use wire::ids::NodeId;
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error, Outcome, Reason, Request};
+use wire::{Endpoint, Error, Outcome, Reason};
 
 /// What is wanted cannot be, or not of this cluster: the detail says why and what to do.
 pub const REFUSED: Reason = Reason::bad_request("refused");
@@ -48,69 +40,30 @@ const LEADER_WITHIN: Duration = Duration::from_secs(3);
 /// The doctor waits no longer for what groups say.
 const PARKED_WITHIN: Duration = Duration::from_secs(1);
 
-/// The endpoints, for the catalogue.
-pub fn endpoints() -> [Endpoint; 9] {
-    [
-        Endpoint::of::<NodesRequest>(),
-        Endpoint::of::<GroupsRequest>(),
-        Endpoint::of::<PlanRequest>(),
-        Endpoint::of::<MovesRequest>(),
-        Endpoint::of::<DrainRequest>(),
-        Endpoint::of::<UndrainRequest>(),
-        Endpoint::of::<RemoveRequest>(),
-        Endpoint::of::<DoctorRequest>(),
-        Endpoint::of::<ForceRemoveRequest>(),
-    ]
-}
-
-/// Answers a call of one of [`endpoints`]. `services` names the services of this binary, for the doctor.
-pub async fn answer(
+/// Returns the doctor's findings about nodes, groups, messages and the clock. `services` names those of this binary.
+pub(crate) async fn examine(
     member: &Member,
     router: &dyn Dispatch,
     services: &[&'static str],
     call: &Call,
-) -> Result<Bytes, Error> {
-    match call.endpoint.name {
-        NodesRequest::ENDPOINT => encode(&nodes::nodes(&look_or_survey(member, call).await?)),
-        GroupsRequest::ENDPOINT => encode(&groups::groups(&look_or_survey(member, call).await?)),
-        MovesRequest::ENDPOINT => encode(&moves::moves(&look(member, call).await?)),
-        DoctorRequest::ENDPOINT => {
-            let (seen, parked, losses) =
-                futures::join!(look_or_survey(member, call), parked(router, call), losses::findings(router, call));
-            let mut response = doctor::doctor(&seen?, services, parked.as_ref());
-            response.findings.extend(losses);
-            response.findings.extend(router.clock_lead().map(clock::finding));
-            response.findings.sort_by_key(|finding| finding.severity != "error");
-            encode(&response)
-        }
-        PlanRequest::ENDPOINT => {
-            let asked: PlanRequest = wire::endpoint::decode(&call.body)?;
-            encode(&plan::plan(&look(member, call).await?.meta, &asked).map_err(|why| REFUSED.refuse(why))?)
-        }
-        DrainRequest::ENDPOINT => {
-            let asked: DrainRequest = wire::endpoint::decode(&call.body)?;
-            set(member, asked.node, Some(DesiredState::Drain), asked.force).await
-        }
-        UndrainRequest::ENDPOINT => {
-            let asked: UndrainRequest = wire::endpoint::decode(&call.body)?;
-            set(member, asked.node, None, false).await
-        }
-        RemoveRequest::ENDPOINT => {
-            let asked: RemoveRequest = wire::endpoint::decode(&call.body)?;
-            set(member, asked.node, Some(DesiredState::Leave), asked.force).await
-        }
-        ForceRemoveRequest::ENDPOINT => {
-            encode(&force_remove::force_remove(member, wire::endpoint::decode(&call.body)?).await?)
-        }
-        name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
-    }
+) -> Result<DoctorResponse, Error> {
+    let (seen, parked, losses) =
+        futures::join!(look_or_survey(member, call), parked(router, call), losses::findings(router, call));
+    let mut response = doctor::doctor(&seen?, services, parked.as_ref());
+    response.findings.extend(losses);
+    response.findings.extend(router.clock_lead().map(clock::finding));
+    Ok(response)
+}
+
+pub(crate) async fn preview(member: &Member, call: &Call, request: PlanRequest) -> Result<PlanResponse, Error> {
+    plan::plan(&look(member, call).await?.meta, &request).map_err(|why| REFUSED.refuse(why))
 }
 
 /// Messages that are parked, the first of them. None when that is not known: a group without a leader is a finding of its own.
 async fn parked(router: &dyn Dispatch, call: &Call) -> Option<ParkedResponse> {
     let asked = Call {
         endpoint: Endpoint::of::<ParkedRequest>(),
-        body: encode(&ParkedRequest::default()).ok()?,
+        body: wire::endpoint::encode(&ParkedRequest::default()).ok()?.into(),
         request_id: RequestId::None,
         deadline: call.deadline.min(Instant::now() + PARKED_WITHIN),
         ..call.clone()
@@ -121,11 +74,7 @@ async fn parked(router: &dyn Dispatch, call: &Call) -> Option<ParkedResponse> {
     }
 }
 
-fn encode<T: Serialize>(value: &T) -> Result<Bytes, Error> {
-    wire::endpoint::encode(value).map(Bytes::from)
-}
-
-async fn look(member: &Member, call: &Call) -> Result<Overview, Error> {
+pub(crate) async fn look(member: &Member, call: &Call) -> Result<Overview, Error> {
     let give_up = call.deadline.min(Instant::now() + KNOWN_WITHIN);
     loop {
         match member.ask_leader(&MetaRequest::Overview).await {
@@ -140,7 +89,7 @@ async fn look(member: &Member, call: &Call) -> Result<Overview, Error> {
     }
 }
 
-async fn look_or_survey(member: &Member, call: &Call) -> Result<Overview, Error> {
+pub(crate) async fn look_or_survey(member: &Member, call: &Call) -> Result<Overview, Error> {
     let error = match tokio::time::timeout(LEADER_WITHIN, look(member, call)).await {
         Ok(Ok(overview)) => return Ok(overview),
         Ok(Err(error)) => error,
@@ -149,13 +98,18 @@ async fn look_or_survey(member: &Member, call: &Call) -> Result<Overview, Error>
     member.overview_without_leader().await.ok_or(error)
 }
 
-async fn set(member: &Member, node: u64, duty: Option<DesiredState>, force: bool) -> Result<Bytes, Error> {
+pub(crate) async fn set_state(
+    member: &Member,
+    node: u64,
+    duty: Option<DesiredState>,
+    force: bool,
+) -> Result<DutyResponse, Error> {
     if node == 0 {
         return Err(REFUSED.refuse("node: a node's number is required, such as 3"));
     }
     let node = NodeId(node);
     match member.ask_leader(&MetaRequest::Duty { node, duty, force }).await {
-        Ok(MetaResponse::Meta(Some(meta))) => encode(&held(&meta, node)),
+        Ok(MetaResponse::Meta(Some(meta))) => Ok(held(&meta, node)),
         Ok(MetaResponse::Refused(why)) => Err(REFUSED.refuse(why)),
         Ok(MetaResponse::NotYet(why)) => Err(nobody(&why).with_outcome(Outcome::Unknown)),
         Ok(other) => Err(nobody(&format!("its answer was unexpected: {other:?}"))),

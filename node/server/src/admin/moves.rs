@@ -71,7 +71,8 @@ fn waits_for(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) 
     if placed.stage == ReplicaStage::Active && is_dead(seen, placed.node) {
         return format!("{}, which is down: start it, or remove it", placed.node);
     }
-    let full = heard(seen, placed.node).is_some_and(|h| h.report.yields.contains(&cluster::runtime::Exclusion::Full));
+    let full =
+        heard(seen, placed.node).is_some_and(|h| h.report.yields.contains(&cluster::exclusions::Exclusion::Full));
     if placed.stage == ReplicaStage::Active && full {
         return format!("free space on the disk of {}", placed.node);
     }

@@ -5,12 +5,14 @@ mod peers;
 mod read_damage;
 pub(crate) mod scrub;
 
+pub(crate) use read_damage::RESTORE;
+
 use crate::VERSION;
 use crate::backups::{self, Backups};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::{formats, removed_nodes};
 use crate::disk;
-use crate::settings::Replica;
+use crate::settings::{Replica, replacement};
 use crate::status::NodeStatus;
 use actors::node_services::NodeConfig;
 use actors::router::{GroupEntry, Router};
@@ -217,14 +219,15 @@ impl Opened {
         if alone {
             wait_alone(&running, &member).await;
         }
-        let (agent, groups) = backups::agent(&node_parts, key, seats(&running), &member, &network);
+        let NodeParts { node, cluster, token, keyring, incarnation, outbound, public_url, .. } = node_parts;
+        let identity = backups::Identity { node, cluster, token, keyring, data_key: key };
+        let (agent, groups) = backups::agent(identity, seats(&running), &member, &network);
         let _ = incoming.backup.set(agent.clone());
-        let NodeParts { node, incarnation, outbound, public_url, .. } = node_parts;
         let others = PeerClient { me: node, network: network.clone(), member: member.clone() };
         let resources = sdk::Resources::default();
         let settings = Replica::new(&resources);
         let backups = Backups::start(agent, &member, &running, node_parts.cluster, &resources);
-        crate::recovery::replacement::follow(&member, resources.get_or_default());
+        replacement::follow(&member, resources.get_or_default());
         let meta = member.meta();
         let outbound = node_egress::Client::for_node(
             outbound,

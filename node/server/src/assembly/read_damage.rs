@@ -1,7 +1,5 @@
 //! Stops the node when a read finds damaged rows, so that its next start replaces them from the other nodes (P17).
 
-use crate::recovery::damage::is_replicated;
-use crate::recovery::remedy::RESTORE;
 use cluster::meta::Meta;
 use cluster::runtime::Fatal;
 use cluster::runtime::threads::OnFatal;
@@ -11,6 +9,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use storage::state::Engine;
 use tokio::sync::watch;
+
+/// The remedy for a node that has the only copy of its data.
+pub(crate) const RESTORE: &str = "restore a backup with `commons restore`, or put back a copy of the whole data directory. \
+                                  Either loses the writes made since";
 
 /// For calls that met damage to be answered by others.
 const STOP_DELAY: Duration = Duration::from_millis(500);
@@ -33,7 +35,7 @@ pub fn without_stopping<T>(read: impl FnOnce() -> T) -> T {
 pub fn watch(engine: &dyn Engine, meta: watch::Receiver<Arc<Meta>>, on_fatal: OnFatal) {
     let (met, is_logged) = (AtomicBool::new(false), AtomicBool::new(false));
     engine.on_damage(Box::new(move |error| {
-        if !is_replicated(&meta.borrow()) {
+        if !meta.borrow().is_replicated() {
             if !is_logged.swap(true, Ordering::Relaxed) {
                 tracing::error!(%error, "this node has the only copy of the damaged rows; to get them back, {RESTORE}");
             }

@@ -1,32 +1,20 @@
 //! What `commons doctor` says about backups.
 
-use super::{Backups, age, schedule};
-use crate::admin::api::{DoctorRequest, DoctorResponse, Finding};
-use actors::call::Call;
-use bytes::Bytes;
+use super::{Backups, schedule};
+use crate::admin::api::Finding;
+use crate::status::backup_age;
 use std::time::Duration;
-use wire::endpoint::{decode, encode};
-use wire::{Error, Request};
 
 const HOUR: Duration = Duration::from_secs(3600);
 /// Without a schedule, a daily backup is expected.
 const AGE_MAX: Duration = Duration::from_secs(26 * 3600);
 
 impl Backups {
-    /// Adds the findings about backups to `reply`, if `call` is the doctor's.
-    pub(crate) fn add_findings(&self, call: &Call, reply: Bytes) -> Result<Bytes, Error> {
-        if call.endpoint.name != DoctorRequest::ENDPOINT {
-            return Ok(reply);
-        }
-        let (mut response, state): (DoctorResponse, _) = (decode(&reply)?, self.meta.borrow().backups.clone());
-        let (last, every) = (state.last.as_ref().map(age), schedule::interval(&self.settings));
-        let found = finding(state.paused, last, every, self.started.elapsed());
-        response.findings.extend(found.map(|(what, mend)| Finding {
-            severity: "warning".into(),
-            what,
-            mend: mend.into(),
-        }));
-        Ok(encode(&response)?.into())
+    pub(crate) fn finding(&self) -> Option<Finding> {
+        let state = self.meta.borrow().backups.clone();
+        let (last, every) = (state.last.as_ref().map(backup_age), schedule::interval(&self.settings));
+        let (what, mend) = finding(state.paused, last, every, self.started.elapsed())?;
+        Some(Finding { severity: "warning".into(), what, mend: mend.into() })
     }
 }
 

@@ -5,14 +5,13 @@ mod schedule;
 
 pub use schedule::SETTINGS;
 
-use crate::assembly::NodeParts;
 use actors::call::Call;
 use actors::env::{Env, SystemEnv};
 use actors::router::GroupEntry;
 use backup::cut::{Agent, Gate, Host, Parts, Snapshots};
 use bytes::Bytes;
 use cluster::member::{Member, kind};
-use cluster::meta::{LastBackup, Meta};
+use cluster::meta::Meta;
 use cluster::runtime::threads::Running;
 use cluster::transport::{CallError, Network};
 use cluster::trust::{Keyring, Secret};
@@ -20,12 +19,12 @@ use futures::future::BoxFuture;
 use sdk::settings::Settings;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
+use wire::Error;
 use wire::error::reasons;
 use wire::ids::{ClusterId, GroupId, NodeId};
-use wire::{Error, Rfc3339};
 
 /// A node's part in backups.
 pub struct Backups {
@@ -36,10 +35,18 @@ pub struct Backups {
     tasks: [AbortHandle; 2],
 }
 
+/// Who a node is in its cluster, and the secrets that a backup holds.
+pub(crate) struct Identity {
+    pub node: NodeId,
+    pub cluster: ClusterId,
+    pub token: String,
+    pub keyring: Keyring,
+    pub data_key: [u8; 32],
+}
+
 /// Creates the node's agent. It returns `groups` with a gate before each, and the router must use those.
 pub(crate) fn agent(
-    node: &NodeParts,
-    data_key: [u8; 32],
+    Identity { node, cluster, token, keyring, data_key }: Identity,
     mut groups: BTreeMap<GroupId, GroupEntry>,
     member: &Member,
     network: &Network,
@@ -50,13 +57,13 @@ pub(crate) fn agent(
         (*group, (gate, entry.rows.clone()))
     };
     let agent = Agent::new(Parts {
-        me: node.node,
-        cluster: node.cluster,
-        token: node.token.clone(),
+        me: node,
+        cluster,
+        token,
         data_key,
         groups: groups.iter_mut().map(gate).collect(),
         meta: member.meta(),
-        host: Arc::new(NodeHost { network: network.clone(), keyring: node.keyring.clone() }),
+        host: Arc::new(NodeHost { network: network.clone(), keyring }),
         snapshots: Snapshots::OnThreads,
         mutant: None,
     });
@@ -101,15 +108,6 @@ impl Backups {
         self.tasks.iter().for_each(AbortHandle::abort);
         self.agent.stop();
     }
-}
-
-/// Returns how long ago a backup was taken.
-pub(crate) fn age(backup: &LastBackup) -> Duration {
-    since(backup.taken_ns)
-}
-
-fn since(ns: i64) -> Duration {
-    Rfc3339(ns).until(Rfc3339(SystemEnv.wall_ns()))
 }
 
 struct NodeHost {

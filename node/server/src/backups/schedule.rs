@@ -1,6 +1,6 @@
 //! Scheduled backups. The node that leads the meta group makes them, and then prunes old ones.
 
-use super::since;
+use crate::status::since;
 use actors::env::{Env, SystemEnv};
 use backup::cut::Agent;
 use backup::store::S3Options;

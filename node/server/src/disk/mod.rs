@@ -7,7 +7,8 @@ mod ballast;
 mod limits;
 
 use ballast::Ballast;
-use cluster::runtime::{DiskLevel, DiskPressure, Exclusion, Exclusions};
+use cluster::exclusions::{Exclusion, Exclusions};
+use cluster::runtime::{DiskLevel, DiskPressure};
 use limits::Limits;
 use rustix::fs::statvfs;
 use std::io;

@@ -1,5 +1,7 @@
 //! The catalogue: every endpoint that clients can call, indexed by name, with its schemas compiled on first use.
 
+pub use crate::suggest::did_you_mean;
+
 use super::Operation;
 use bytes::Bytes;
 use sdk::Service;
@@ -154,18 +156,4 @@ fn entries(table: impl IntoIterator<Item = Endpoint>) -> BTreeMap<&'static str, 
         (released.name, Entry { released: released.clone(), extensions, compiled: OnceLock::new() })
     };
     released.map(entry).collect()
-}
-
-/// Returns `; did you mean "wallet"?`, or nothing when no name is near.
-pub fn did_you_mean<'a>(given: &str, names: impl Iterator<Item = &'a str>) -> String {
-    // A caller's name may be as long as a whole request, and computing the edit distance takes quadratic time.
-    if given.chars().count() > 64 {
-        return String::new();
-    }
-    let lower = given.to_lowercase();
-    let near = names.map(|name| (strsim::damerau_levenshtein(&lower, &name.to_lowercase()), name)).min();
-    match near {
-        Some((distance, name)) if distance <= 1 + lower.chars().count() / 3 => format!("; did you mean {name:?}?"),
-        _ => String::new(),
-    }
 }

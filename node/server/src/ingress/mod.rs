@@ -21,6 +21,7 @@ use crate::accounts::{Access, Caller, end_users, interceptor};
 use crate::limiter::{AdmissionLimiter, Counted, Permit};
 use crate::request::IngressRequest;
 use crate::status::Status;
+use crate::system;
 use actors::call::{Answer, Call, Dispatch};
 use bytes::Bytes;
 use futures::FutureExt;
@@ -146,6 +147,9 @@ impl IngressState {
             let named = |error: Error| error.at(&resolved.id);
             let (user_entry, key, mut permit) = admitted.map_err(named)?;
             let mut share = caller.admit(&call).await?;
+            if let Some(detail) = system::audit_detail(&call).map_err(named)? {
+                interceptor::record(&inside, &caller, active, &call, &detail);
+            }
             let pending = interceptor::dispatch(&inside, &meter, &caller, active, user_entry, call, key);
             let answer = AssertUnwindSafe(pending).catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
             meter.count(&caller, &resolved.endpoint, answer.is_err());

@@ -5,7 +5,6 @@ use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formats;
 use crate::error::StartError;
 use cluster::member::kind;
-use cluster::meta::Meta;
 use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::runtime::Fatal;
 use cluster::transport::{self, Me};
@@ -20,12 +19,6 @@ const NOTE: &str = "damaged";
 const EVERY: Duration = Duration::from_millis(300);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 const SAY_EVERY: Duration = Duration::from_secs(5);
-
-/// Returns whether other nodes hold copies of this node's data. Otherwise its files must stay, because most rows in
-/// them are intact.
-pub fn is_replicated(meta: &Meta) -> bool {
-    meta.nodes.len() > 1 && meta.topology.replication > 1
-}
 
 /// If damage has stopped the node, logs the remedy and records the damage for the next start, which might not read the
 /// damaged part.

@@ -4,8 +4,7 @@
 //! copy of the data directory can rescue a single node, but in a cluster it has forgotten votes and acknowledged
 //! entries, which can lose writes (P17).
 
-use super::damage::is_replicated;
-use crate::assembly::AssemblyError;
+use crate::assembly::{AssemblyError, RESTORE};
 use crate::bootstrap::cached_meta::{self, CachedMetaError};
 use crate::error::StartError;
 use cluster::trust::file as secrets;
@@ -16,9 +15,6 @@ use storage::replica::OwnerError;
 const CHECK_MOUNTS: &str = "If a disk is not mounted, mount it and start again";
 const REJOIN: &str = "start this node on an empty data directory, with --join and --secret-file. Never use an older copy of its files, \
                       because that can lose acknowledged writes";
-/// The remedy for a node that has the only copy of its data.
-pub(crate) const RESTORE: &str = "restore a backup with `commons restore`, or put back a copy of the whole data directory. \
-                                  Either loses the writes made since";
 
 /// Returns the message of `error`, followed by its remedy if it is about damaged or lost files in `data`.
 pub fn explain(error: &StartError, data: &Path) -> String {
@@ -73,5 +69,5 @@ fn choose(has_replicas: Option<bool>, for_only_copy: &str) -> String {
 /// Returns whether other nodes hold the data of this directory, or `None` if its cached metadata cannot be read.
 fn has_replicas(data: &Path) -> Option<bool> {
     let keyring = secrets::load(&data.join(secrets::FILE)).ok()?.keyring().ok()?;
-    Some(is_replicated(&cached_meta::load(data, &keyring).ok()??.meta))
+    Some(cached_meta::load(data, &keyring).ok()??.meta.is_replicated())
 }

@@ -1,7 +1,7 @@
 //! Runs the services' provider checks for `commons config check`.
 
 use super::api::{CheckProvidersRequest, CheckProvidersResponse, ProviderCheck};
-use crate::ingress::catalogue::did_you_mean;
+use crate::suggest::did_you_mean;
 use actors::call::{Answer, Call, Dispatch};
 use sdk::provider::{CheckRequest, CheckResponse};
 use sdk::settings::NOT_CONFIGURED;
@@ -45,7 +45,7 @@ pub async fn run(
 
 async fn check(router: &dyn Dispatch, endpoint: &Endpoint, call: &Call) -> Result<String, Error> {
     let check = Call {
-        endpoint: crate::request::callable(endpoint.clone()),
+        endpoint: crate::accounts::callable(endpoint.clone()),
         body: encode(&CheckRequest::default())?.into(),
         request_id: RequestId::None,
         deadline: call.deadline.checked_sub(REPLY_TIME).unwrap_or(call.deadline),

@@ -5,35 +5,31 @@
 
 pub mod api;
 mod check;
+pub(crate) mod replacement;
 mod replica;
-pub(crate) mod store;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use replica::Replica;
 
 use crate::accounts::end_users::limits;
+use crate::accounts::settings::{ReadSettingsRequest, StoredSetting, WriteSettingRequest};
 use crate::accounts::{ask, ask_for};
-use crate::ingress::catalogue::did_you_mean;
+use crate::suggest::did_you_mean;
 use actors::call::{Call, Dispatch};
-use api::{
-    CheckProvidersRequest, SetSettingRequest, SettingInfo, SettingsRequest, SettingsResponse, UnsetSettingRequest,
-};
-use bytes::Bytes;
+use api::{CheckProvidersRequest, CheckProvidersResponse, SettingInfo, SettingsRequest, SettingsResponse};
 use sdk::Service;
 use sdk::settings::{Setting, SettingKind};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use store::{ReadSettingsRequest, StoredSetting, WriteSettingRequest};
-use wire::endpoint::{decode, encode};
-use wire::{Endpoint, Error, Request};
+use wire::{Endpoint, Error};
 
 /// Returns the settings of the node itself, as opposed to those of its services.
 fn node_settings() -> Vec<&'static Setting> {
     let groups: Vec<Vec<&'static Setting>> = vec![
         // Scheduled backups.
         crate::backups::SETTINGS.into(),
-        vec![&crate::recovery::replacement::REPLACE_AFTER],
+        vec![&replacement::REPLACE_AFTER],
         vec![&limits::CALLS_PER_SECOND, &limits::SIGN_INS_PER_MINUTE],
         // The provider layer.
         vec![&sdk::provider::RATE_LIMITS],
@@ -41,16 +37,6 @@ fn node_settings() -> Vec<&'static Setting> {
         node_egress::settings(),
     ];
     groups.concat()
-}
-
-/// The endpoints, for the catalogue.
-pub(crate) fn endpoints() -> [Endpoint; 4] {
-    [
-        Endpoint::of::<SettingsRequest>(),
-        Endpoint::of::<SetSettingRequest>(),
-        Endpoint::of::<UnsetSettingRequest>(),
-        Endpoint::of::<CheckProvidersRequest>(),
-    ]
 }
 
 /// Returns the part of a typed key that may be shown or logged. An operator may have typed `KEY=VALUE`.
@@ -106,7 +92,7 @@ impl Declared {
     }
 }
 
-/// Answers the calls of [`endpoints`].
+/// Answers the calls of [`api`].
 pub(crate) struct SettingsAdmin {
     declared: BTreeMap<&'static str, Declared>,
     /// Each service's name, with its provider check if it has one.
@@ -125,20 +111,8 @@ impl SettingsAdmin {
         &self.replica
     }
 
-    pub async fn answer(&self, call: &Call) -> Result<Bytes, Error> {
-        let reply = match call.endpoint.name {
-            SettingsRequest::ENDPOINT => encode(&self.list(decode(&call.body)?, call).await?),
-            SetSettingRequest::ENDPOINT => {
-                let SetSettingRequest { key, value } = decode(&call.body)?;
-                encode(&self.write(&key, Some(&value), call).await?)
-            }
-            UnsetSettingRequest::ENDPOINT => {
-                let UnsetSettingRequest { key } = decode(&call.body)?;
-                encode(&self.write(&key, None, call).await?)
-            }
-            _ => encode(&check::run(&self.checks, &*self.router, decode(&call.body)?, call).await?),
-        };
-        reply.map(Bytes::from)
+    pub async fn check(&self, request: CheckProvidersRequest, call: &Call) -> Result<CheckProvidersResponse, Error> {
+        check::run(&self.checks, &*self.router, request, call).await
     }
 
     fn find(&self, typed: &str) -> Result<&Declared, Error> {
@@ -149,7 +123,7 @@ impl SettingsAdmin {
         })
     }
 
-    async fn list(&self, request: SettingsRequest, call: &Call) -> Result<SettingsResponse, Error> {
+    pub async fn list(&self, request: SettingsRequest, call: &Call) -> Result<SettingsResponse, Error> {
         let filter = request.filter.trim().to_ascii_lowercase();
         let is_wanted = |declared: &&Declared| {
             filter.is_empty()
@@ -166,7 +140,8 @@ impl SettingsAdmin {
         Ok(SettingsResponse { settings: wanted.into_iter().map(info).collect() })
     }
 
-    async fn write(&self, key: &str, typed: Option<&str>, call: &Call) -> Result<SettingInfo, Error> {
+    /// Sets a value, or with `None` removes it.
+    pub async fn write(&self, key: &str, typed: Option<&str>, call: &Call) -> Result<SettingInfo, Error> {
         let declared = self.find(key)?;
         let key = declared.setting.key;
         let value = typed.map(|typed| declared.setting.parse(typed)).transpose();

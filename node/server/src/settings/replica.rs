@@ -1,7 +1,7 @@
 //! Keeps a node's copy of the settings current. A node that cannot reach the cluster keeps the values that it has.
 
-use super::store::ReadSettingsRequest;
 use crate::accounts::ask;
+use crate::accounts::settings::ReadSettingsRequest;
 use actors::call::Dispatch;
 use cluster::meta::Meta;
 use sdk::Resources;

@@ -1,7 +1,7 @@
 //! Tests the stored form of settings, and keeps `docs/operations/settings.md` equal to the declarations.
 
-use super::store::{ReadSettingsRequest, WriteSettingRequest};
 use super::*;
+use crate::accounts::settings::{ReadSettingsRequest, WriteSettingRequest};
 use sdk::Sandbox;
 
 #[test]

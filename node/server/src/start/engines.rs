@@ -26,7 +26,7 @@ pub async fn open_or_replace(
     mut stop: shutdown::Stop,
 ) -> Result<Option<(DataDir, Opened)>, StartError> {
     if let Some(reason) = damage::noted(&config.data)
-        && let Some(cached) = cached.as_mut().filter(|cached| damage::is_replicated(&cached.meta))
+        && let Some(cached) = cached.as_mut().filter(|cached| cached.meta.is_replicated())
     {
         tracing::error!(%reason, "this node last stopped because its data is damaged");
         cached.lost = true;
@@ -54,7 +54,7 @@ pub async fn open_or_replace(
                 damage::forget(&config.data);
                 return Ok(Some((folder, opened)));
             }
-            (Err(error), Some(cached)) if error.is_damage() && damage::is_replicated(&cached.meta) => {
+            (Err(error), Some(cached)) if error.is_damage() && cached.meta.is_replicated() => {
                 tracing::error!(%error, "this node's data is damaged and will be copied from the other nodes");
                 cached.lost = true;
             }

@@ -18,6 +18,7 @@ mod memory;
 mod open_files;
 mod own_name;
 mod readiness;
+mod removed;
 #[cfg(test)]
 mod secrecy_tests;
 mod serve;
@@ -26,7 +27,6 @@ pub use budget::MEMORY_MIN;
 pub use config::{Config, Mode, Options};
 pub use readiness::SHUTDOWN_DELAY;
 
-use crate::admin::removed;
 use crate::assembly::{Assembled, Opened};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formation::List;
@@ -112,7 +112,7 @@ pub async fn run_with(
     let node = launch(opened, &services, &config, &identity, &keyring).await?;
     options.engine.iter().for_each(|engine| node.resources.insert(Arc::new(engine.clone())));
     budget.provide(&node.resources);
-    listeners.tls.iter().for_each(|tls| node.resources.insert(Arc::new(tls.certificate())));
+    listeners.tls.iter().for_each(|tls| node.resources.insert(Arc::new(tls.certificate_check())));
     let scrubber = serve::scrubber(&node, &options);
     let gauges = serve::gauges(budget, &listeners, scrubber.as_ref());
     let observer = Observer::start_with(&node, &config.observe, budget.admission(), gauges);

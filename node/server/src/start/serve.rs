@@ -9,7 +9,7 @@ use crate::ingress::{Catalogue, Identity, IngressState, http, rpc};
 use crate::settings::SettingsAdmin;
 use crate::shutdown;
 use crate::status::{NodeStatus, Status};
-use crate::system::SystemDispatch;
+use crate::system::{SystemDispatch, SystemParts};
 use crate::telemetry::{NodeGauge, Observer};
 use cluster::member::Member;
 use cluster::transport::Network;
@@ -67,14 +67,14 @@ pub fn ingress_state(
     };
     let access = access.with_trusted_proxies(options.trusted_proxies).with_settings(node.resources.get_or_default());
     let (gate, calls) = (observer.gate.clone(), observer.calls.clone());
-    let dispatch = Arc::new(SystemDispatch {
+    let dispatch = Arc::new(SystemDispatch(Arc::new(SystemParts {
         member: node.member.clone(),
         router: Arc::new(node.router.clone()),
         observer,
         settings: Arc::new(SettingsAdmin::new(services, Arc::new(node.router.clone()), node.settings.clone())),
         backups: node.backups.clone(),
         services: services.iter().map(Service::name).collect(),
-    });
+    })));
     let ingress = Arc::new(IngressState {
         identity: Identity { cluster: node.status.cluster, node: node.status.node },
         catalogue: Catalogue::new(services),

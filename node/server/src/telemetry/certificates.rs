@@ -1,31 +1,19 @@
 //! Collects the problems of all nodes' TLS certificates for `commons doctor`. Each node has a certificate of its own.
 
 use super::{Observer, Question};
-use crate::admin::api::{DoctorRequest, DoctorResponse, Finding};
-use actors::call::Call;
-use bytes::Bytes;
-use wire::endpoint::{decode, encode};
-use wire::{Error, Request};
+use crate::admin::api::Finding;
+use wire::ids::NodeId;
+
+/// Returns what is wrong with the certificate that this node serves, if anything is.
+pub(crate) struct CertificateCheck(pub Box<dyn Fn(NodeId) -> Option<Finding> + Send + Sync>);
 
 impl Observer {
-    /// Awaits `reply`. If `call` is the doctor's, it meanwhile asks the nodes, and adds their findings to the reply.
-    pub(crate) async fn with_certificate_findings(
-        &self,
-        call: &Call,
-        reply: impl Future<Output = Result<Bytes, Error>>,
-    ) -> Result<Bytes, Error> {
-        if call.endpoint.name != DoctorRequest::ENDPOINT {
-            return reply.await;
-        }
-        // A node that does not answer is already a finding.
-        let (reply, (found, _)) = futures::join!(reply, self.ask::<Finding>(self.nodes(), &Question::Certificate));
-        let mut response: DoctorResponse = decode(&reply?)?;
-        response.findings.extend(found);
-        response.findings.sort_by_key(|finding| finding.severity != "error");
-        Ok(encode(&response)?.into())
+    /// Asks every node. A node that does not answer is already a finding.
+    pub(crate) async fn certificate_findings(&self) -> Vec<Finding> {
+        self.ask(self.nodes(), &Question::Certificate).await.0
     }
 
     pub(super) fn own_certificate(&self) -> Option<Finding> {
-        self.certificate.as_ref()?.finding(self.status.node)
+        (self.certificate.as_ref()?.0)(self.status.node)
     }
 }

@@ -5,8 +5,8 @@
 
 use super::{Observer, process};
 use crate::limiter::Counted;
-use crate::status::Status;
-use crate::{VERSION, admin, backups};
+use crate::status::{Status, backup_age};
+use crate::{VERSION, admin};
 use actors::system::backlog::Backlog;
 use cluster::group::Group;
 use cluster::meta::request::{MetaRequest, MetaResponse, Overview};
@@ -180,7 +180,7 @@ impl Observer {
         let state = self.status.member.meta().borrow().backups.clone();
         sheet.gauge("paused", "1 from a restore until `commons resume`", state.paused.into());
         if let Some(last) = state.last {
-            sheet.gauge("backup_age_seconds", "The age of the last complete backup", backups::age(&last).as_secs());
+            sheet.gauge("backup_age_seconds", "The age of the last complete backup", backup_age(&last).as_secs());
         }
     }
 

@@ -15,11 +15,11 @@ mod providers;
 mod spans;
 
 pub use calls::Calls;
+pub(crate) use certificates::CertificateCheck;
 pub use logs::{LEVELS, Logs};
 pub(crate) use metrics::NodeGauge;
 
 use crate::assembly::Assembled;
-use crate::ingress::http::tls::Certificate;
 use crate::limiter::{AdmissionLimiter, Bounds};
 use crate::status::NodeStatus;
 use actors::call::Call;
@@ -85,7 +85,7 @@ pub struct Observer {
     logs: Logs,
     exported: otlp::Counters,
     providers: Arc<sdk::provider::Providers>,
-    certificate: Option<Arc<Certificate>>,
+    certificate: Option<Arc<CertificateCheck>>,
     router: Router,
     status: Arc<NodeStatus>,
     started: Instant,

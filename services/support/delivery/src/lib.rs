@@ -7,10 +7,12 @@
 
 mod job;
 pub mod outbox;
+mod record;
 mod requests;
 mod rows;
 
-pub use rows::{BY_TIME, RECORD, Receipt, Record, State};
+pub use record::{Receipt, Record, State};
+pub use rows::{BY_TIME, RECORD};
 
 use futures::future::select;
 use requests::{Enqueue, Lookup, Of, Reserve};

@@ -1,5 +1,6 @@
 //! The rows of a message, and the commands and queries that use them.
 
+use crate::record::{Receipt, Record, State};
 use crate::requests::{Abandon, Deliver, Enqueue, Load, Lookup, Of, Report, Reserve};
 use crate::{Channel, job};
 use sdk::prelude::*;
@@ -13,62 +14,6 @@ pub static BY_TIME: Index<Record, i64> = Index::new("by_time", |record| Some(rec
 pub static RECORD: Row<Record> = Row::new("record").expiring().index(&BY_TIME);
 /// The encrypted message. It exists only while the message is queued.
 static CONTENT: Row<Bytes> = Row::new("content").large().expiring();
-
-/// The state of a message. All but `Queued` are final.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum State {
-    #[default]
-    Queued,
-    /// The provider has accepted it.
-    Sent,
-    /// It is in the development outbox.
-    Stored,
-    /// The provider has certainly not accepted it.
-    Failed,
-    /// The provider may have accepted it.
-    Unknown,
-}
-
-impl State {
-    /// Returns the name that callers see.
-    pub fn name(self) -> &'static str {
-        match self {
-            State::Queued => "queued",
-            State::Sent => "sent",
-            State::Stored => "stored",
-            State::Failed => "failed",
-            State::Unknown => "unknown",
-        }
-    }
-}
-
-api_types! {
-    /// The log entry of a message. It has nothing of the content.
-    pub struct Record {
-        pub to: String,
-        pub state: State,
-        /// The reason why the last attempt failed.
-        pub detail: String,
-        /// The provider's id of the message.
-        pub provider_id: String,
-        pub created: Time,
-        pub updated: Time,
-    }
-
-    /// The result of one attempt.
-    pub struct Receipt {
-        pub state: State,
-        pub detail: String,
-        pub provider_id: String,
-    }
-}
-
-impl Receipt {
-    /// Says that the provider has accepted the message under this id, which may be empty.
-    pub fn sent(provider_id: &str) -> Receipt {
-        Receipt::default().state(State::Sent).provider_id(provider_id.chars().take(256).collect())
-    }
-}
 
 pub fn add<C: Channel>(service: Service) -> Service {
     service

@@ -1,7 +1,6 @@
 //! Code that the market services share: exact amounts, daily exchange rates, and calls to an Ethereum node.
 
 pub mod amount;
-mod ecb;
 pub mod ethereum;
 pub mod examples;
 pub mod rates;

@@ -1,7 +1,9 @@
 //! Daily exchange rates from Frankfurter, with the built-in rates of the ECB in its place when it cannot be reached.
 
+pub(crate) mod ecb;
+
 use crate::amount::{Decimal, Exact, ratio};
-use crate::{DAY, HOUR, bad_reply, ecb};
+use crate::{DAY, HOUR, bad_reply};
 use iso_currency::Currency;
 use sdk::provider::{PROVIDER_NOT_FOUND, Provider, ProviderRequest};
 use sdk::settings::Setting;

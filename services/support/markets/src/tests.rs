@@ -1,5 +1,6 @@
 use crate::amount::{self, Exact};
-use crate::{ecb, ethereum, uint256};
+use crate::rates::ecb;
+use crate::{ethereum, uint256};
 use service_support_common::day::Day;
 
 #[test]

@@ -3,7 +3,7 @@
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
 use crate::consensus::Trace;
-use crate::node::probe::{AlarmRequest, AppendRequest, LendRequest, LookRequest, RungRequest};
+use crate::probe::{AlarmRequest, AppendRequest, LendRequest, LookRequest, RungRequest};
 use crate::run::Run;
 use crate::workload::Workload;
 use std::time::Duration;

@@ -3,8 +3,8 @@
 use super::directed::{cut_off, settled, until};
 use crate::cluster::world::{Event, MS};
 use crate::cluster::{Plan, RecoveryMutant, World};
-use cluster::eviction::{self, Eviction, Holding, SILENCE, Survey};
 use cluster::meta::Meta;
+use cluster::meta::eviction::{self, Eviction, Holding, SILENCE, Survey};
 use cluster::meta::request::Report;
 use std::collections::BTreeSet;
 use std::time::Duration;

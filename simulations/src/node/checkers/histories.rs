@@ -3,8 +3,8 @@
 
 use super::{EntityKey, decoded};
 use crate::node::calls::{Call, Done, Kind, Reply};
-use crate::node::probe::{Position, Seen};
 use crate::oracle::EntityHistory;
+use crate::probe::{Position, Seen};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]

@@ -33,7 +33,7 @@ fn a_clock_that_follows_the_wall() {
 #[cfg(feature = "mutants")]
 mod of_production {
     use super::*;
-    use actors::shard::Mutant as OfShard;
+    use actors::mutants::Mutant as OfShard;
 
     #[test]
     fn a_staged_view_kept_over_a_lost_term() {

@@ -62,7 +62,7 @@ pub(super) async fn run(inside: &dyn Dispatch, entry: &UserEntry, user: EndUser,
         true => (entry.wrap)(user, &(newest.request_from_json)((called.request_to_json)(&call.body)?)?)?,
         false => (entry.wrap)(user, &call.body)?,
     };
-    let call = Call { endpoint: crate::request::callable(entry.internal.clone()), body: body.into(), ..call };
+    let call = Call { endpoint: super::callable(entry.internal.clone()), body: body.into(), ..call };
     match inside.call(call).await.map_err(|error| with_public_id(error, &called))? {
         Answer::Reply(reply) if is_older => {
             Ok(Answer::Reply((called.response_from_json)((newest.response_to_json)(&reply)?)?.into()))

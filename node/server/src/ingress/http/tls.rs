@@ -5,7 +5,7 @@
 //! and reported by `commons doctor`.
 
 use super::validity::Validity;
-use crate::admin::api::Finding;
+use crate::telemetry::CertificateCheck;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -13,7 +13,6 @@ use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use tokio_rustls::rustls::{ServerConfig, crypto::ring};
-use wire::ids::NodeId;
 use wire::text_file;
 
 const READ_EVERY: Duration = Duration::from_secs(1);
@@ -29,16 +28,6 @@ pub struct Files {
 
 /// The latest pair that was good.
 pub struct Tls(watch::Receiver<Loaded>);
-
-/// The certificate in use, for `commons doctor`.
-pub(crate) struct Certificate(watch::Receiver<Loaded>);
-
-impl Certificate {
-    /// Returns what is wrong with the certificate of this node, if anything is.
-    pub fn finding(&self, node: NodeId) -> Option<Finding> {
-        self.0.borrow().validity?.finding(node)
-    }
-}
 
 struct Loaded {
     acceptor: TlsAcceptor,
@@ -69,8 +58,10 @@ impl Tls {
         self.0.borrow().acceptor.clone()
     }
 
-    pub(crate) fn certificate(&self) -> Certificate {
-        Certificate(self.0.clone())
+    /// The check of the certificate in use, for `commons doctor`.
+    pub(crate) fn certificate_check(&self) -> CertificateCheck {
+        let loaded = self.0.clone();
+        CertificateCheck(Box::new(move |node| loaded.borrow().validity?.finding(node)))
     }
 
     /// Returns a function that tells when the certificate in use expires, in seconds since 1970.

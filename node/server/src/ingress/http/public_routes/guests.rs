@@ -72,7 +72,7 @@ pub(super) fn routes(services: &[Service]) -> Vec<Arc<GuestRoute>> {
         let service = services.iter().find(|service| service.name() == name)?;
         let endpoint = |name: &str| {
             let found = service.endpoints().find(|endpoint| endpoint.name == name && endpoint.internal)?;
-            Some(Arc::new(ResolvedEndpoint::of(crate::request::callable(found.clone()))))
+            Some(Arc::new(ResolvedEndpoint::of(crate::accounts::callable(found.clone()))))
         };
         let resolve = endpoint("Resolve").or_else(|| endpoint("Locate"))?;
         Some(Arc::new(GuestRoute { prefix, resolve, serve: endpoint("Serve")?, content: endpoint("ReadContent") }))

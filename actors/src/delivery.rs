@@ -1,10 +1,10 @@
 //! Delivers message batches to the receiving shard, on this node or on the node that leads its group (P7).
 
-use super::{Ack, AckCallback, IncomingBatch, MessageBatch};
 use crate::actor::mailbox::Pushed;
 use crate::clock::monotonic_now;
 use crate::groups::search::{NodeSearch, Requirement, Target};
 use crate::groups::view::{ClusterView, no_leader};
+use crate::messaging::{Ack, AckCallback, IncomingBatch, MessageBatch};
 use crate::protocol::{self, PeerRequest, PeerResponse};
 use crate::registry::{ServiceEntry, ServiceRegistry};
 use bytes::Bytes;

@@ -16,7 +16,7 @@ const THREADS_MAX: usize = 16;
 const TASKS_MAX: usize = 256;
 const TASKS_PER_ACCOUNT: usize = 64;
 
-pub(super) struct Pool {
+pub(crate) struct ComputePool {
     shared_threads: Arc<Semaphore>,
     threads_per_account: usize,
     queues: Arc<Mutex<Queues>>,
@@ -45,10 +45,10 @@ struct Permit {
     queues: Arc<Mutex<Queues>>,
 }
 
-impl Pool {
-    pub(super) fn new(cores: usize) -> Pool {
+impl ComputePool {
+    pub(crate) fn new(cores: usize) -> ComputePool {
         let threads = cores.clamp(2, THREADS_MAX);
-        Pool {
+        ComputePool {
             // With its own thread, a service that works alone can use every core.
             shared_threads: Arc::new(Semaphore::new(threads - 1)),
             threads_per_account: threads * 3 / 4,
@@ -57,7 +57,7 @@ impl Pool {
     }
 
     /// Returns when the work is done. If the future is dropped while it waits, the work never runs.
-    pub(super) async fn run(&self, service: &'static str, account: &Arc<str>, work: Work) -> Result<()> {
+    pub(crate) async fn run(&self, service: &'static str, account: &Arc<str>, work: Work) -> Result<()> {
         let permit = self.enter(service, account)?;
         // The account's own limit comes first, so that its long queue does not delay other accounts.
         let account_thread = permit.account_threads.clone().acquire_owned().await.expect("nobody closes it");
@@ -67,12 +67,7 @@ impl Pool {
             shared = self.shared_threads.clone().acquire_owned() => shared,
         };
         let thread = thread.expect("nobody closes it");
-        let running = tokio::task::spawn_blocking(move || {
-            // The work holds these and not its caller, because the thread stays busy when the caller disconnects.
-            let _held = (thread, account_thread, permit);
-            work();
-        });
-        running.await.map_err(|_| reasons::STOPPING.refuse("the node is stopping"))
+        super::spawn((thread, account_thread, permit), work).await
     }
 
     fn enter(&self, service: &'static str, account: &Arc<str>) -> Result<Permit> {
@@ -124,7 +119,7 @@ mod tests {
     use std::sync::mpsc;
 
     /// Submits work that does not end until the returned sender is dropped.
-    fn hold<'p>(pool: &'p Pool, account: &str) -> (mpsc::Sender<()>, BoxFuture<'p, Result<()>>) {
+    fn hold<'p>(pool: &'p ComputePool, account: &str) -> (mpsc::Sender<()>, BoxFuture<'p, Result<()>>) {
         let ((release, released), account) = (mpsc::channel(), account.into());
         let work = Box::new(move || assert!(released.recv().is_err()));
         let mut call = async move { pool.run("image", &account, work).await }.boxed();
@@ -132,13 +127,13 @@ mod tests {
         (release, call)
     }
 
-    async fn quick(pool: &Pool, account: &str) -> Result<()> {
+    async fn quick(pool: &ComputePool, account: &str) -> Result<()> {
         pool.run("image", &account.into(), Box::new(|| ())).await
     }
 
     #[tokio::test]
     async fn one_account_takes_neither_all_places_nor_all_threads() {
-        let pool = Pool::new(2);
+        let pool = ComputePool::new(2);
         let held: Vec<_> = (0..TASKS_PER_ACCOUNT).map(|_| hold(&pool, "greedy")).collect();
         let refused = quick(&pool, "greedy").await.unwrap_err();
         assert!(refused.is(&reasons::OVERLOADED) && refused.detail.contains("this account"), "{refused}");
@@ -152,7 +147,7 @@ mod tests {
 
     #[tokio::test]
     async fn hanging_up_frees_a_place_in_the_queue_but_no_thread() {
-        let pool = Pool::new(2);
+        let pool = ComputePool::new(2);
         let (releases, calls): (Vec<_>, Vec<_>) = (0..TASKS_MAX).map(|n| hold(&pool, &n.to_string())).unzip();
         assert!(quick(&pool, "late").await.unwrap_err().detail.contains("this node"));
         drop(calls);
@@ -163,7 +158,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_service_that_fills_the_pool_does_not_delay_another() {
-        let pool = Pool::new(2);
+        let pool = ComputePool::new(2);
         let account = |n: usize| (n / TASKS_PER_ACCOUNT).to_string();
         let _held: Vec<_> = (0..TASKS_MAX).map(|n| hold(&pool, &account(n))).collect();
         assert_eq!(pool.shared_threads.available_permits(), 0);

@@ -38,7 +38,7 @@ impl NodeFlags {
 }
 
 fn memory(text: &str) -> Result<u64, String> {
-    let bytes = super::args::size(text)?;
+    let bytes = super::size(text)?;
     if bytes < MEMORY_MIN / 2 {
         return Err(format!("must be at least {}MiB; a size looks like 2GiB", MEMORY_MIN >> 21));
     }

@@ -1,6 +1,6 @@
 //! The built-in reference rates of the European Central Bank.
 
-use crate::rates::{Rate, Table};
+use super::{Rate, Table};
 use crate::start_of;
 use service_support_common::day::Day;
 use service_support_common::embedded;
@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 
 /// A header with the codes, followed by a line for each working day in ascending order.
 static LINES: LazyLock<Vec<&str>> =
-    LazyLock::new(|| embedded::text(include_bytes!("../data/ecb.zst")).lines().collect());
+    LazyLock::new(|| embedded::text(include_bytes!("../../data/ecb.zst")).lines().collect());
 
 fn day_of(line: &str) -> Day {
     Day::parse("date", &line[..10]).expect("a line starts with its date")

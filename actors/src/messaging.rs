@@ -4,11 +4,8 @@
 //! 2, 3 and so on, and stay in the sender's outbox rows until the receiver acknowledges them. The receiver stores a
 //! *high-water mark*, the number of the last message that it took, in the same log entry as that message's effects.
 //!
-//! This module defines the types. [`delivery`] moves batches between nodes, and [`crate::shard`] stores and runs them.
-//! `pubsub` is separate: it carries in-memory publications that are never stored.
-
-pub mod delivery;
-pub(crate) mod pubsub;
+//! This module defines the types. [`crate::delivery`] moves batches between nodes, and [`crate::shard`] stores and runs
+//! them.
 
 use serde::{Deserialize, Serialize};
 use wire::ids::GroupId;

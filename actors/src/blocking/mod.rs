@@ -1,12 +1,21 @@
-//! Keeps work that has recently been slow off the async threads, where it would delay every other call.
+//! Keeps slow work off the async threads, where it would delay every other call.
+//!
+//! Work runs on another thread through [`spawn`], under the limits of its kind: [`reads`] for queries and gathers, and
+//! [`compute`] for `cx.compute`. The limits are separate so that a full CPU pool does not delay reads. Work that borrows
+//! its caller's state, such as a shard's batch, cannot move to another thread, and uses [`block_in_place`].
 //!
 //! Whether a row must come from the disk is not known in advance, and changing threads costs more than reading a cached
 //! row. Work therefore runs in place until it takes long once. The next few runs then leave the async thread.
+
+pub(crate) mod compute;
+pub(crate) mod reads;
 
 use crate::clock::monotonic_now;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 use tokio::runtime::{Handle, RuntimeFlavor};
+use wire::Error;
+use wire::error::reasons;
 
 /// Work that takes this long is slow. Changing threads costs about a thirtieth of it.
 const SLOW: Duration = Duration::from_micros(500);
@@ -38,6 +47,19 @@ impl SlowRuns {
             self.remaining.store(RUNS_AFTER_SLOW, Relaxed);
         }
     }
+}
+
+/// Runs `work` on a thread of its own. The work holds the `permits` and not its caller, because the thread stays busy when
+/// the caller gives up.
+async fn spawn<T: Send + 'static>(
+    permits: impl Send + 'static,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Error> {
+    let running = tokio::task::spawn_blocking(move || {
+        let _held = permits;
+        work()
+    });
+    running.await.map_err(|_| reasons::STOPPING.refuse("the node is stopping"))
 }
 
 /// Runs `work` on this thread, while another takes over its other tasks. The calling task itself is blocked. A runtime

@@ -3,7 +3,7 @@
 //! A read starts on its caller's async thread with a budget of rows and bytes. If it exceeds that, its result is
 //! discarded and it runs again, on a new snapshot, as a *scan* in the pool. Reads have no effects, so that is safe.
 
-use crate::blocking::SlowRuns;
+use super::SlowRuns;
 use bytes::Bytes;
 use sdk::Error;
 use sdk::runtime::{Order, Rows};
@@ -88,13 +88,10 @@ async fn run<T: Send + 'static>(
         for limit in limits {
             permits.push(Arc::clone(limit).acquire_owned().await.expect("the semaphore is never closed"));
         }
-        // The work holds the permits, because its thread stays busy when the caller gives up.
-        tokio::task::spawn_blocking(move || (work(), drop(permits)).0).await
+        super::spawn(permits, work).await
     };
-    match tokio::time::timeout_at(deadline.into(), running).await {
-        Ok(result) => result.map_err(|_| reasons::STOPPING.refuse("the node is stopping")),
-        Err(_) => Err(reasons::DEADLINE.refuse("the read did not end in time")),
-    }
+    let late = |_| reasons::DEADLINE.refuse("the read did not end in time");
+    tokio::time::timeout_at(deadline.into(), running).await.map_err(late)?
 }
 
 /// Rows that fail every read once the budget is spent.
