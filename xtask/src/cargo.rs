@@ -5,6 +5,7 @@
 //! selects, so `xtask dev`, the client example and `xtask test` share their artifacts.
 
 use crate::process::{output, run};
+// tidy: cycle because builds link RocksDB, whose version is read with `cargo metadata`
 use crate::{paths, rocksdb};
 use anyhow::{Context, Result};
 use serde_json::Value;

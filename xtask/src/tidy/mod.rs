@@ -4,9 +4,11 @@
 //! the one above: `// tidy: sleep because the kernel does not signal when the port is free`.
 
 mod citations;
+mod cycles;
 mod layers;
 mod links;
 mod manifest;
+mod paths;
 mod scan;
 mod text;
 mod workspace;
@@ -36,6 +38,7 @@ impl fmt::Display for Finding {
 const RULES: &[fn(&Workspace) -> Vec<Finding>] = &[
     layers::direction,
     layers::owners,
+    cycles::between_modules,
     manifest::reasons,
     manifest::one_table,
     manifest::lints,

@@ -1,0 +1,167 @@
+//! Finds the paths with which a Rust file names other parts of its crate. It reads tokens and does not expand macros.
+
+use super::scan::Line;
+use super::workspace::File;
+
+/// What one file contains, apart from its test code.
+pub struct Source<'a> {
+    pub file: &'a str,
+    /// The file's module, from the crate root.
+    pub module: Vec<String>,
+    /// The paths that start with `crate` or `super`, and all imports.
+    pub paths: Vec<Path>,
+    /// The modules that it declares under `#[cfg(test)]`, from the crate root.
+    pub test_modules: Vec<Vec<String>>,
+    pub public_items: Vec<String>,
+}
+
+pub struct Path {
+    /// The module in which the path is written.
+    pub within: Vec<String>,
+    /// The path from the crate root, without the `*` of a glob. Another crate looks like a child of `within`.
+    pub segments: Vec<String>,
+    /// The name that a `use` gives it, or `*`.
+    pub imported_as: Option<String>,
+    pub line: usize,
+    pub is_excused: bool,
+}
+
+const ITEM_KINDS: &[&str] = &["const", "enum", "fn", "mod", "static", "struct", "trait", "type"];
+
+pub fn read(file: &File, module: Vec<String>) -> Source<'_> {
+    let lines = file.lines();
+    let tokens = lines.iter().filter(|line| !line.test).flat_map(|line| split(&line.code).map(move |it| (it, line)));
+    let (words, lines) = tokens.unzip();
+    let source = Source { file: &file.path, module, paths: vec![], test_modules: vec![], public_items: vec![] };
+    let mut reader = Reader { words, lines, at: 0, sees_root: false, source };
+    reader.block(&reader.source.module.clone());
+    reader.source
+}
+
+/// Splits code into names, `::` and single characters.
+fn split(mut code: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        code = code.trim_start();
+        let first = code.chars().next()?;
+        let name = code.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(code.len());
+        let token;
+        (token, code) = code.split_at(if code.starts_with("::") { 2 } else { name.max(first.len_utf8()) });
+        Some(token)
+    })
+}
+
+struct Reader<'a, 'w> {
+    words: Vec<&'w str>,
+    /// The line of each word.
+    lines: Vec<&'w Line<'w>>,
+    at: usize,
+    /// Whether the file has imported everything in the crate root, so that any path may start there.
+    sees_root: bool,
+    source: Source<'a>,
+}
+
+impl<'w> Reader<'_, 'w> {
+    fn next(&mut self) -> Option<&'w str> {
+        let word = *self.words.get(self.at)?;
+        self.at += 1;
+        Some(word)
+    }
+
+    /// Consumes the next word if it is `word`.
+    fn take(&mut self, word: &str) -> bool {
+        let is_next = self.words.get(self.at) == Some(&word);
+        self.at += usize::from(is_next);
+        is_next
+    }
+
+    /// Reads up to and including the brace that closes the current block.
+    fn block(&mut self, within: &[String]) {
+        loop {
+            match self.words[self.at..] {
+                [] | ["}", ..] => return self.at = self.words.len().min(self.at + 1),
+                ["{", ..] => {
+                    self.at += 1;
+                    self.block(within);
+                }
+                ["mod", name, "{", ..] => {
+                    self.at += 3;
+                    self.block(&child(within, name));
+                }
+                ["#", "[", "cfg", "(", "test", ..] | ["#", "[", "cfg", "(", "all", "(", "test", ..] => {
+                    self.skip_test_item(within);
+                }
+                // The paths in an exported macro are used where it is called.
+                ["$", "crate", ..] => self.at += 2,
+                ["use", "$", "crate", ..] => self.at += 3,
+                ["use", ..] => {
+                    self.at += 1;
+                    self.tree(within, within.to_vec(), true);
+                }
+                ["crate" | "super", "::", ..] => self.tree(within, within.to_vec(), false),
+                [_, "::", ..] if self.sees_root => self.tree(within, vec![], false),
+                ["pub", "const" | "async", "fn", name, ..] => self.public_item(name),
+                ["pub", kind, name, ..] if ITEM_KINDS.contains(&kind) => self.public_item(name),
+                _ => self.at += 1,
+            }
+        }
+    }
+
+    fn public_item(&mut self, name: &str) {
+        self.source.public_items.push(name.into());
+        self.at += 1;
+    }
+
+    /// Skips an item with its attributes. A field or a variant takes the rest of its block with it.
+    fn skip_test_item(&mut self, within: &[String]) {
+        let mut depth = 0;
+        while let Some(word) = self.next() {
+            match word {
+                "(" | "[" | "{" => depth += 1,
+                ")" | "]" | "}" if depth == 0 => return self.at -= 1,
+                ")" | "]" | "}" => depth -= 1,
+                "mod" if depth == 0 => {
+                    self.source.test_modules.extend(self.words.get(self.at).map(|name| child(within, name)));
+                }
+                _ => {}
+            }
+            if depth == 0 && matches!(word, ";" | "}") {
+                return;
+            }
+        }
+    }
+
+    /// Reads a path that continues `segments`, or in an import a tree of them such as `a::{b, c::D as E}`.
+    fn tree(&mut self, within: &[String], mut segments: Vec<String>, is_import: bool) {
+        let Some(&line) = self.lines.get(self.at) else { return };
+        let mut is_glob = false;
+        self.take("::");
+        while let Some(word) = self.next() {
+            match word {
+                "{" => {
+                    while self.at < self.words.len() && !self.take("}") {
+                        self.tree(within, segments.clone(), is_import);
+                        self.take(",");
+                    }
+                    return;
+                }
+                "crate" => segments.clear(),
+                "super" => drop(segments.pop()),
+                "self" => {}
+                "*" => is_glob = true,
+                name => segments.push(name.into()),
+            }
+            if !self.take("::") {
+                break;
+            }
+        }
+        self.sees_root |= is_glob && segments.is_empty();
+        let alias = if self.take("as") { self.next() } else { is_glob.then_some("*") };
+        let imported_as = alias.map(String::from).or_else(|| segments.last().cloned()).filter(|_| is_import);
+        let (within, is_excused) = (within.to_vec(), line.excused("cycle"));
+        self.source.paths.push(Path { within, segments, imported_as, line: line.number, is_excused });
+    }
+}
+
+fn child(module: &[String], name: &str) -> Vec<String> {
+    [module, &[name.into()]].concat()
+}
