@@ -6,7 +6,7 @@ import threading
 
 from harness import ROOT, PeerTest, until
 
-RECEIPT = json.loads((ROOT / "services/carbon/recordings/examples.json").read_text())["exchanges"][0]["json"]
+RECEIPT = json.loads((ROOT / "services/carbon/fixtures/examples.json").read_text())["exchanges"][0]["json"]
 
 
 class Carbon(PeerTest):

@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import ROOT, PeerTest, fetch, until
 
 KEY = "k3y-that-must-stay-private"
-QUOTE = json.loads((ROOT / "services/stock/recordings/examples.json").read_text())["exchanges"][0]
+QUOTE = json.loads((ROOT / "services/stock/fixtures/examples.json").read_text())["exchanges"][0]
 
 
 class Providers(PeerTest):

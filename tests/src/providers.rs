@@ -1,4 +1,4 @@
-//! A loopback server that stands in for providers, by replaying `services/NAME/recordings/examples.json`.
+//! A loopback server that stands in for providers, by replaying `services/NAME/fixtures/examples.json`.
 
 use crate::http::Http;
 use anyhow::{Context, Result};
@@ -25,7 +25,7 @@ impl RecordedProvider {
     /// Starts the provider of a service, if the service has a recording.
     pub async fn start(service: &Service) -> Result<Option<RecordedProvider>> {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../services").join(service.name());
-        let Ok(text) = std::fs::read_to_string(folder.join("recordings/examples.json")) else { return Ok(None) };
+        let Ok(text) = std::fs::read_to_string(folder.join("fixtures/examples.json")) else { return Ok(None) };
         let recording: Arc<Recording> = Arc::new(serde_json::from_str(&text)?);
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let mut settings = recording.settings.clone();

@@ -2,16 +2,8 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod import;
-#[cfg(feature = "implementation")]
-mod lookup;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]
-pub use import::DATA;
-#[cfg(feature = "implementation")]
-pub use service::service;
+pub use service::{DATA, service};

@@ -6,17 +6,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod chat;
-#[cfg(feature = "implementation")]
-mod provider;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(feature = "implementation")]
-mod stream;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod tools;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -5,17 +5,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod buckets;
-#[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod top;
-#[cfg(feature = "implementation")]
-mod uniques;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -2,17 +2,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod calculate;
-#[cfg(feature = "implementation")]
-mod duckduckgo;
-#[cfg(feature = "implementation")]
-mod question;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod units;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

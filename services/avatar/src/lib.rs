@@ -7,17 +7,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod drawing;
-#[cfg(feature = "implementation")]
-mod face;
-#[cfg(feature = "implementation")]
-mod patterns;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

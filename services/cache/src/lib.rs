@@ -6,13 +6,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod many;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

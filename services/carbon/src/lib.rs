@@ -2,15 +2,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod ecologi;
-#[cfg(feature = "implementation")]
-mod ledger;
-#[cfg(feature = "implementation")]
-mod offset;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -8,21 +8,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod content;
-#[cfg(feature = "implementation")]
-mod deliver;
-#[cfg(feature = "implementation")]
-mod rows;
-#[cfg(feature = "implementation")]
-mod runs;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(feature = "implementation")]
-mod signing;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -13,6 +13,18 @@
 //! query (`watch`) tests each change (`feed`) against the record that it replaced (`history`). Full-text `search`
 //! scores the `text` of the records that the `postings` lead to.
 //!
+//! These modules lie in the folders of `service`:
+//!
+//! | Folder | Job |
+//! |---|---|
+//! | `handlers` | The public endpoints that read, write and search. |
+//! | `table` | The entities that store a table, and the commit of a write. |
+//! | `record` | The document, fields and words of one record. |
+//! | `query` | The query language, its planner and its execution. |
+//! | `index` | Secondary indexes and the search index. |
+//! | `access` | The rules for end users. |
+//! | `live` | Live queries. |
+//!
 //! Not supported: indexes of several fields or of the items of an array, a unique index on a table that has several
 //! parts, and rules that look at other records.
 
@@ -21,57 +33,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod arrays;
-#[cfg(feature = "implementation")]
-mod calls;
-#[cfg(feature = "implementation")]
-mod checked;
-#[cfg(feature = "implementation")]
-mod commit;
-#[cfg(feature = "implementation")]
-mod directory;
-#[cfg(feature = "implementation")]
-mod document;
-#[cfg(feature = "implementation")]
-mod examples;
-#[cfg(feature = "implementation")]
-mod feed;
-#[cfg(feature = "implementation")]
-mod field;
-#[cfg(feature = "implementation")]
-mod head;
-#[cfg(feature = "implementation")]
-mod history;
-#[cfg(feature = "implementation")]
-mod index;
-#[cfg(feature = "implementation")]
-mod merge;
-#[cfg(feature = "implementation")]
-mod part;
-#[cfg(feature = "implementation")]
-mod plan;
-#[cfg(feature = "implementation")]
-mod postings;
-#[cfg(feature = "implementation")]
-mod query;
-#[cfg(feature = "implementation")]
-mod reads;
-#[cfg(feature = "implementation")]
-mod rules;
-#[cfg(feature = "implementation")]
-mod search;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(feature = "implementation")]
-mod step;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod text;
-#[cfg(feature = "implementation")]
-mod watch;
-#[cfg(feature = "implementation")]
-mod writes;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

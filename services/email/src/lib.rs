@@ -6,28 +6,10 @@
 //! Templates, scheduled mail, DKIM signing and bounces that arrive after the provider has accepted a mail are not
 //! supported.
 
-#[cfg(feature = "implementation")]
-mod address;
 mod api;
 #[cfg(feature = "implementation")]
-mod log;
-#[cfg(feature = "implementation")]
-mod mime;
-#[cfg(feature = "implementation")]
-mod provider;
-#[cfg(feature = "implementation")]
-mod send;
-#[cfg(feature = "implementation")]
-mod sendgrid;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(feature = "implementation")]
-mod suppression;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]
-pub use provider::{Fallback, Route, route};
-#[cfg(feature = "implementation")]
-pub use service::{service, with_fallback};
+pub use service::{Fallback, Route, route, service, with_fallback};

@@ -3,15 +3,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod names;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod text;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

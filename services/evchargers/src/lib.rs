@@ -2,18 +2,10 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod import;
-#[cfg(feature = "implementation")]
-mod search;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 mod types;
 
 pub use api::*;
 #[cfg(feature = "implementation")]
-pub use import::DATA;
-#[cfg(feature = "implementation")]
-pub use service::service;
+pub use service::{DATA, service};
 pub use types::*;

@@ -8,33 +8,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod consume;
-#[cfg(feature = "implementation")]
-mod dead;
-#[cfg(feature = "implementation")]
-mod delayed;
-#[cfg(feature = "implementation")]
-mod examples;
-#[cfg(feature = "implementation")]
-mod groups;
-#[cfg(feature = "implementation")]
-mod log;
-#[cfg(feature = "implementation")]
-mod offers;
-#[cfg(feature = "implementation")]
-mod queue;
-#[cfg(feature = "implementation")]
-mod retry;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(feature = "implementation")]
-mod share;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod watch;
-#[cfg(feature = "implementation")]
-mod webhook;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

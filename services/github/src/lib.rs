@@ -5,17 +5,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod client;
-#[cfg(feature = "implementation")]
-mod installation;
-#[cfg(feature = "implementation")]
-mod links;
-#[cfg(feature = "implementation")]
-mod repos;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -3,11 +3,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod search;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -5,17 +5,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod calendar;
-#[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod icalendar;
-#[cfg(feature = "implementation")]
-mod place;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

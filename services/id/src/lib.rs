@@ -12,19 +12,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod formats;
-#[cfg(feature = "implementation")]
-mod kind;
-#[cfg(feature = "implementation")]
-mod mint;
-#[cfg(feature = "implementation")]
-mod parse;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

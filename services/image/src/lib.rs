@@ -10,21 +10,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod detect;
-#[cfg(feature = "implementation")]
-mod edit;
-#[cfg(feature = "implementation")]
-mod end_users;
-#[cfg(feature = "implementation")]
-mod handlers;
-#[cfg(feature = "implementation")]
-mod public;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

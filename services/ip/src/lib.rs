@@ -2,18 +2,8 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod countries;
-#[cfg(feature = "implementation")]
-mod databases;
-#[cfg(feature = "implementation")]
-mod lookup;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]
-pub use databases::{ASN_DATA, CITY_DATA};
-#[cfg(feature = "implementation")]
-pub use service::service;
+pub use service::{ASN_DATA, CITY_DATA, service};

@@ -5,17 +5,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod fences;
-#[cfg(feature = "implementation")]
-mod globe;
-#[cfg(feature = "implementation")]
-mod search;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

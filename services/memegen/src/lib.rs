@@ -2,19 +2,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod caption;
-#[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod fonts;
-#[cfg(feature = "implementation")]
-mod options;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(feature = "implementation")]
-mod templates;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

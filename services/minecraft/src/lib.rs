@@ -2,15 +2,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod ping;
-#[cfg(feature = "implementation")]
-mod protocol;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(feature = "implementation")]
-mod status;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -2,15 +2,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod search;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod tmdb;
-#[cfg(feature = "implementation")]
-mod wikidata;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -8,23 +8,11 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-#[doc(hidden)] // Shared with `user`.
-pub mod apps;
-#[cfg(feature = "implementation")]
-mod codes;
-#[cfg(feature = "implementation")]
-#[doc(hidden)] // Shared with `user`.
-pub mod draw;
-#[cfg(feature = "implementation")]
-mod send;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-#[doc(hidden)] // Shared with `user`.
-pub mod totp;
 
 pub use api::*;
 #[cfg(feature = "implementation")]
 pub use service::service;
+#[cfg(feature = "implementation")]
+#[doc(hidden)] // Shared with `user`.
+pub use service::{apps, draw, totp};

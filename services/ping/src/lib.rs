@@ -2,11 +2,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod checks;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -2,15 +2,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod handlers;
-#[cfg(feature = "implementation")]
-mod hours;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod types;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -7,17 +7,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod content;
-#[cfg(feature = "implementation")]
-mod draw;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(feature = "implementation")]
-mod symbol;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -5,19 +5,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod crawl;
-#[cfg(feature = "implementation")]
-mod entries;
-#[cfg(feature = "implementation")]
-mod feeds;
-#[cfg(feature = "implementation")]
-mod rows;
-#[cfg(feature = "implementation")]
-mod schedule;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -8,31 +8,9 @@
 //!
 //! Not supported: indexes of more than 100,000 records or 256 MiB, and synonyms.
 
-#[cfg(feature = "implementation")]
-mod analyzer;
-#[cfg(feature = "implementation")]
-mod any_item;
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod highlight;
-#[cfg(feature = "implementation")]
-mod matcher;
-#[cfg(feature = "implementation")]
-mod page;
-#[cfg(feature = "implementation")]
-mod query;
-#[cfg(feature = "implementation")]
-mod reindex;
-#[cfg(feature = "implementation")]
-mod rules;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(feature = "implementation")]
-mod terms;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -7,17 +7,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod limits;
-#[cfg(feature = "implementation")]
-mod provider;
-#[cfg(feature = "implementation")]
-mod send;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod text;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -5,21 +5,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod end_users;
-#[cfg(feature = "implementation")]
-mod handlers;
-#[cfg(feature = "implementation")]
-mod links;
-#[cfg(feature = "implementation")]
-mod queries;
-#[cfg(feature = "implementation")]
-mod rows;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

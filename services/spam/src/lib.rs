@@ -6,25 +6,11 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod bayes;
-#[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod handlers;
-#[cfg(feature = "implementation")]
-mod mail;
-#[cfg(feature = "implementation")]
-mod markup;
-#[cfg(feature = "implementation")]
-mod rules;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]
 #[doc(hidden)]
-pub use bayes::model;
+pub use service::model;
 #[cfg(feature = "implementation")]
 pub use service::service;

@@ -40,7 +40,7 @@ fn every_line_of_a_table_has_its_function() {
         let is_sdks = |endpoint: &Endpoint| endpoint.name.contains('~') || endpoint.id() == "user.authenticate";
         let built: Vec<_> = service.endpoints().filter(|endpoint| !is_sdks(endpoint)).map(of).collect();
         let told: Vec<_> = table.iter().map(of).collect();
-        assert_eq!(built, told, "service.rs of {} against the table in its api.rs, in order", service.name());
+        assert_eq!(built, told, "service/mod.rs of {} against the table in its api.rs, in order", service.name());
     }
 }
 
@@ -57,7 +57,8 @@ fn examples_are_true() {
     for service in services::all() {
         // A service that needs a node's resource or another service runs its examples in its own tests.
         let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(service.name());
-        let own_tests = ["src/tests.rs", "src/tests/mod.rs"].map(|file| std::fs::read_to_string(folder.join(file)));
+        let own_tests =
+            ["src/service/tests.rs", "src/service/tests/mod.rs"].map(|file| std::fs::read_to_string(folder.join(file)));
         if own_tests.iter().flatten().any(|tests| tests.contains(".run_examples()")) {
             continue;
         }
@@ -70,7 +71,7 @@ fn every_endpoint_that_answers_shows_how() {
     for service in services::all() {
         for endpoint in service.endpoints().filter(|e| !e.internal && is_built(&service, e.name)) {
             let shown = service.examples().iter().any(|example| example.endpoint == endpoint.name);
-            assert!(shown, "{} has no example: add .example() in its service.rs", endpoint.id());
+            assert!(shown, "{} has no example: add .example() in its service/mod.rs", endpoint.id());
         }
     }
 }

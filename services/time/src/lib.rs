@@ -7,23 +7,9 @@
 //! UK postcodes and IP addresses are looked up by the `postcode` and `ip` services. Holidays are not reported.
 //! Airports are found only by the codes that GeoNames gives to cities: LAX is found, but LHR is not.
 
-#[cfg(feature = "implementation")]
-mod abbreviations;
-#[cfg(feature = "implementation")]
-mod aliases;
 mod api;
 #[cfg(feature = "implementation")]
-mod commands;
-#[cfg(feature = "implementation")]
-mod locate;
-#[cfg(feature = "implementation")]
-mod lookups;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod zone;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

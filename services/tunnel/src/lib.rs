@@ -2,13 +2,7 @@
 
 mod api;
 #[cfg(feature = "implementation")]
-mod policy;
-#[cfg(feature = "implementation")]
-mod send;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

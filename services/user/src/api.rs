@@ -2,6 +2,7 @@
 
 mod access;
 mod accounts;
+pub(super) mod entity_keys;
 pub(super) mod internal;
 pub(super) mod internal_oidc;
 mod mails;
@@ -18,7 +19,7 @@ pub use service_support_common::changes::{BAD_POSITION, POSITION_EXPIRED};
 pub use sessions::*;
 pub use templates::*;
 
-use super::keys::{of_id, of_token};
+use entity_keys::{of_id, of_token};
 use internal::*;
 use internal_oidc::*;
 use sdk::public::Served;

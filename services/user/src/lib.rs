@@ -10,50 +10,13 @@
 
 // `endpoints!` recurses once for each word of its table, and this table is long.
 #![recursion_limit = "1024"]
-// The API needs only a part of `keys` and of the internal requests.
+// The API needs only a part of the internal requests.
 #![cfg_attr(not(feature = "implementation"), allow(dead_code))]
 
-#[cfg(feature = "implementation")]
-mod access;
-#[cfg(feature = "implementation")]
-mod accounts;
 mod api;
 #[cfg(feature = "implementation")]
-mod email;
-#[cfg(feature = "implementation")]
-mod end_users;
-#[cfg(feature = "implementation")]
-mod examples;
-#[cfg(feature = "implementation")]
-mod hashes;
-mod keys;
-#[cfg(feature = "implementation")]
-mod limits;
-#[cfg(feature = "implementation")]
-mod mails;
-#[cfg(feature = "implementation")]
-mod oidc;
-#[cfg(feature = "implementation")]
-mod passwords;
-#[cfg(feature = "implementation")]
-mod provider;
-#[cfg(feature = "implementation")]
-mod second_factor;
-#[cfg(feature = "implementation")]
 mod service;
-#[cfg(feature = "implementation")]
-mod sessions;
-#[cfg(feature = "implementation")]
-mod signatures;
-#[cfg(feature = "implementation")]
-mod templates;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod tokens;
 
 pub use api::*;
 #[cfg(feature = "implementation")]
-pub use provider::MailProvider;
-#[cfg(feature = "implementation")]
-pub use service::{service, with_mail};
+pub use service::{MailProvider, service, with_mail};

@@ -130,8 +130,8 @@ async fn wallet(http: &Http, id: &Value) -> Result<()> {
 /// Loads a data set with one site, as `commons data add` does.
 async fn add_chargers(http: &Http) -> Result<()> {
     let files: [(&str, &[u8]); 2] = [
-        ("evchargers.json", include_bytes!("../../../services/evchargers/recordings/evchargers.json")),
-        ("referencedata.json", include_bytes!("../../../services/evchargers/recordings/referencedata.json")),
+        ("evchargers.json", include_bytes!("../../../services/evchargers/fixtures/evchargers.json")),
+        ("referencedata.json", include_bytes!("../../../services/evchargers/fixtures/referencedata.json")),
     ];
     let pack = (services::evchargers::DATA.import)(&mut service_support_data::MemoryFiles(&files));
     let blocks = pack.and_then(|pack| pack.into_blocks()).map_err(anyhow::Error::msg)?;

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-pub const PICTURE: &[u8] = include_bytes!("../../../services/support/picture/src/tests/files/square.png");
+pub const PICTURE: &[u8] = include_bytes!("../../../services/support/picture/src/processing/tests/files/square.png");
 pub const PAGE: &[u8] = b"<!doctype html><h1>A page</h1>";
 pub const FEED: &[u8] = br#"<rss version="2.0"><channel><title>News</title><item><guid>one</guid><title>Hello</title>
     <link>http://localhost/hello</link><description>The first post.</description></item></channel></rss>"#;

@@ -6,7 +6,7 @@ use serde_json::json;
 use tests::http::Http;
 use tests::{Setup, Verb};
 
-const PICTURE: &[u8] = include_bytes!("../../../services/support/picture/src/tests/files/sideways.jpeg");
+const PICTURE: &[u8] = include_bytes!("../../../services/support/picture/src/processing/tests/files/sideways.jpeg");
 
 #[tokio::test]
 async fn an_upload_survives_a_kill_and_is_public_until_deleted() -> Result<()> {

@@ -1,7 +1,7 @@
 """The tables of the service `holidays`, from the rules of the Python package of that name: days.py OUT.
 
 holidays.zst is zstd frames of JSON: the countries, then a calendar for each, so that a node decodes only those it is asked for.
-services/holidays/src/calendar.rs says what the fields mean.
+services/holidays/src/service/calendar.rs says what the fields mean.
 """
 
 import json

@@ -10,9 +10,9 @@ const FILES: &[(&str, &str)] = &[
     ("Cargo.toml", include_str!("template/Cargo.toml.txt")),
     ("src/lib.rs", include_str!("template/lib.rs.txt")),
     ("src/api.rs", include_str!("template/api.rs.txt")),
-    ("src/commands.rs", include_str!("template/commands.rs.txt")),
-    ("src/service.rs", include_str!("template/service.rs.txt")),
-    ("src/tests.rs", include_str!("template/tests.rs.txt")),
+    ("src/service/commands.rs", include_str!("template/commands.rs.txt")),
+    ("src/service/mod.rs", include_str!("template/service.rs.txt")),
+    ("src/service/tests.rs", include_str!("template/tests.rs.txt")),
 ];
 
 /// The files that list the services, each with the lines that it has for every service.
@@ -56,7 +56,7 @@ fn create(root: &Path, name: &str) -> Result<()> {
         }
         lists.push((file, text));
     }
-    fs::create_dir_all(folder.join("src"))?;
+    fs::create_dir_all(folder.join("src/service"))?;
     for (file, text) in FILES {
         fs::write(folder.join(file), text.replace("NAME", name))?;
     }

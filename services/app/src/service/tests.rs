@@ -82,7 +82,7 @@ fn stored(sandbox: &Sandbox) -> usize {
 #[test]
 fn the_examples_are_true() {
     let sandbox = sandbox();
-    sandbox.replay(include_str!("../../recordings/examples.json"));
+    sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();
 }
 

@@ -5,46 +5,10 @@
 //! Calling them any other way would compile all of them again in this crate.
 
 #[cfg(feature = "implementation")]
-mod color;
-#[cfg(feature = "implementation")]
-mod decode;
-#[cfg(feature = "implementation")]
-mod encode;
-#[cfg(feature = "implementation")]
-mod filter;
-#[cfg(feature = "implementation")]
-mod footprint;
-#[cfg(feature = "implementation")]
-mod header;
-#[cfg(feature = "implementation")]
-mod metadata;
-#[cfg(feature = "implementation")]
-mod pixels;
-#[cfg(feature = "implementation")]
-mod profile;
-#[cfg(all(test, feature = "implementation"))]
-mod tests;
-#[cfg(feature = "implementation")]
-mod tiff;
+mod processing;
 
 #[cfg(feature = "implementation")]
-pub use color::Color;
-#[cfg(feature = "implementation")]
-pub use decode::{Decoded, oriented};
-#[cfg(feature = "implementation")]
-pub use encode::{Format, QUALITY, data_url};
-#[cfg(feature = "implementation")]
-pub use footprint::Footprint;
-#[cfg(feature = "implementation")]
-pub use image::metadata::Orientation;
-#[cfg(feature = "implementation")]
-pub use metadata::strip_metadata;
-#[cfg(feature = "implementation")]
-pub use pixels::*;
-#[cfg(feature = "implementation")]
-pub use profile::Profile;
-#[cfg(feature = "implementation")]
-pub use service_support_memory::WorkMemory;
+pub use processing::*;
 
 use sdk::Reason;
 

@@ -72,7 +72,7 @@ fn agreed(results: &[bool]) -> bool {
 /// Returns a sandbox that has just fetched the reply, with the request and that reply.
 fn fetched(service: &str, endpoint: &str) -> (Sandbox, Value, Value) {
     let on = if service == "weather" { sandbox(service).beside(&sandbox("time")) } else { sandbox(service) };
-    on.replay(&read(&format!("services/{service}/recordings/examples.json")));
+    on.replay(&read(&format!("services/{service}/fixtures/examples.json")));
     let body = &API["paths"][format!("/v1/{service}/{endpoint}")]["post"]["requestBody"];
     let request = body["content"]["application/json"]["examples"]["example1"]["value"].clone();
     let reply = call(&on, endpoint, request.clone());

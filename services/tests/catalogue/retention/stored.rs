@@ -121,7 +121,7 @@ pub const PROBES: &[Probe] = &[
         shows(on, age, "Reports", json!({}), MARK)
     }),
     ("rss", "An entry, after it was first seen", |on, age| {
-        on.replay(&read("services/rss/recordings/examples.json"));
+        on.replay(&read("services/rss/fixtures/examples.json"));
         call(on, "Add", json!({"name": "blog", "url": "https://example.com/feed.xml"}));
         on.advance(Duration::ZERO);
         shows(on, age, "Feed", json!({"name": "blog"}), "title")

@@ -1,4 +1,4 @@
-//! The internal requests of the audit that follows a loss of writes. See `audit/mod.rs`.
+//! The internal requests of the audit that follows a loss of writes. See `service/audit/mod.rs`.
 
 use super::{ID, TRANSFER_ID};
 use schemars::JsonSchema;

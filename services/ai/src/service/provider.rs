@@ -1,0 +1,145 @@
+//! The settings of the model server, the reading of its errors, and the count of an account's tokens.
+
+use crate::api::*;
+use sdk::Fetched;
+use sdk::prelude::*;
+use sdk::provider::{Allowance, Auth, PROVIDER_REFUSED, Provider, ProviderRequest, Reply, from_json};
+use sdk::settings::{NOT_CONFIGURED, Setting};
+use serde::de::{DeserializeOwned, IgnoredAny};
+use std::time::Duration;
+
+pub const NAME: &str = "openai-compatible";
+const OPENAI: &str = "https://api.openai.com/v1";
+/// The statuses that [`fault`] explains.
+pub const EXPLAINED: &[u16] = &[400, 404, 501];
+pub const CACHED_FOR: Duration = Duration::from_secs(600);
+/// Few texts have more bytes per token, so the estimate that is counted before a call is rarely too high.
+const BYTES_PER_TOKEN: usize = 6;
+
+static API: Setting = Setting::url(
+    "ai.api",
+    "The base URL of a server with OpenAI's API, such as `http://localhost:11434/v1` for Ollama. The default needs `ai.api_key`.",
+)
+.default(OPENAI);
+static KEY: Setting = Setting::text("ai.api_key", "The key for `ai.api`, if the server requires one.").secret();
+static EMBEDDING_API: Setting =
+    Setting::url("ai.embedding_api", "The base URL of a separate server for `Embed`. The default is `ai.api`.");
+static EMBEDDING_KEY: Setting =
+    Setting::text("ai.embedding_api_key", "The key for `ai.embedding_api`, if the server requires one.").secret();
+pub static MODEL: Setting = Setting::text("ai.model", "The default model for chat.").default("gpt-4.1-mini");
+pub static EMBEDDING_MODEL: Setting =
+    Setting::text("ai.embedding_model", "The default model for `Embed`.").default("text-embedding-3-small");
+pub static MODERATION_MODEL: Setting =
+    Setting::text("ai.moderation_model", "The model for `Moderate`.").default("omni-moderation-latest");
+pub static IMAGE_MODEL: Setting = Setting::text("ai.image_model", "The model for `Generate`.").default("gpt-image-1");
+pub static ALLOWED_MODELS: Setting = Setting::text(
+    "ai.allowed_models",
+    "The models that callers may name besides the defaults, separated by commas. If it is not set, they may name any.",
+);
+pub static MAX_TOKENS: Setting = Setting::number("ai.max_tokens", "The most tokens of one reply.")
+    .default("1000")
+    .validated(|most| (most != "0").then_some(()).ok_or_else(|| "expected 1 or more".into()));
+static TOKENS_PER_DAY: Setting =
+    Setting::number("ai.tokens_per_day", "The most tokens of input and output that one account may use in a UTC day.")
+        .default("200000");
+static IMAGES_PER_DAY: Setting =
+    Setting::number("ai.images_per_day", "The most pictures that one account may generate in a UTC day.").default("20");
+
+pub static SERVER: Provider =
+    Provider::new(NAME, &API).optional_auth(Auth::Bearer(&KEY)).timeout(Duration::from_secs(120));
+pub static EMBEDDING_SERVER: Provider =
+    Provider::new(NAME, &EMBEDDING_API).optional_auth(Auth::Bearer(&EMBEDDING_KEY)).timeout(Duration::from_secs(60));
+pub static TOKENS: Allowance = Allowance::daily("ai", &TOKENS_PER_DAY);
+pub static IMAGES: Allowance = Allowance::daily("ai", &IMAGES_PER_DAY);
+
+/// Returns the server, unless it is OpenAI's and there is no key. A prompt must not leave the cluster by default.
+pub fn server(cx: &Cx) -> Result<&'static Provider> {
+    if is_openai(cx)? && cx.settings().get(&KEY)?.is_none() {
+        return Err(NOT_CONFIGURED.refuse(
+            "ai provider not configured: an operator can name a server with `commons config set ai.api`, or add an \
+             OpenAI key as ai.api_key",
+        ));
+    }
+    Ok(&SERVER)
+}
+
+pub fn is_openai(cx: &Cx) -> Result<bool> {
+    Ok(cx.settings().require(&API)? == OPENAI)
+}
+
+/// Returns the model that the caller has named, or else the default.
+pub fn model(cx: &Cx, named: &str, default: &Setting) -> Result<String> {
+    let (named, default) = (named.trim(), cx.settings().require(default)?);
+    if named.is_empty() || named == default {
+        return Ok(default);
+    }
+    match cx.settings().get(&ALLOWED_MODELS)? {
+        Some(allowed) if allowed.split([',', '\n']).all(|model| model.trim() != named) => {
+            Err(UNKNOWN_MODEL.because(format!("model: must be {default} or one of {allowed}")))
+        }
+        _ => Ok(named.into()),
+    }
+}
+
+/// Fails for the statuses in [`EXPLAINED`]. `feature` names what was asked for. The server's text is never repeated.
+pub fn fault(feature: &str, response: &Fetched) -> Result<()> {
+    if response.is_success() {
+        return Ok(());
+    }
+    let body = String::from_utf8_lossy(&response.body).to_lowercase();
+    let says = |signs: &[&str]| signs.iter().any(|sign| body.contains(sign));
+    let is_unknown_model = says(&["model_not_found"]) || says(&["model"]) && says(&["not found", "does not exist"]);
+    Err(match response.status {
+        400 if says(&["context_length", "context length", "context_size"]) => {
+            TOO_LONG.because("the text does not fit into the model's context")
+        }
+        _ if is_unknown_model => {
+            UNKNOWN_MODEL.because(format!("model: the server does not have this model for {feature}"))
+        }
+        400 => PROVIDER_REFUSED.refuse("the model server rejected the request with status 400"),
+        _ => NOT_OFFERED.refuse(format!("the model server does not offer {feature}: an operator can check ai.api")),
+    })
+}
+
+/// Sends a request and converts its JSON reply.
+pub async fn call<J: DeserializeOwned, T>(
+    cx: &Cx,
+    feature: &str,
+    request: ProviderRequest,
+    convert: impl Fn(J) -> Result<T>,
+) -> Result<Reply<T>> {
+    let decode = |response: &Fetched| fault(feature, response).and_then(|()| convert(from_json(NAME, &response.body)?));
+    request.accept(EXPLAINED).decode(cx, decode).await
+}
+
+/// Estimates the tokens of a text. The estimate is counted before a call, and [`settle`] adds the rest afterwards.
+pub fn estimate(bytes: usize) -> u64 {
+    bytes.div_ceil(BYTES_PER_TOKEN) as u64
+}
+
+/// Counts the tokens beyond `estimated`. `reply_tokens` applies if the server has reported no usage.
+pub async fn settle(cx: &Cx, estimated: u64, usage: Option<&Usage>, reply_tokens: u64) {
+    let used = usage.map(|usage| u64::from(usage.prompt_tokens) + u64::from(usage.completion_tokens));
+    let rest = used.map_or(reply_tokens, |used| used.saturating_sub(estimated));
+    if rest > 0 {
+        // The reply has been paid for, so the caller gets it even if it cannot be counted.
+        let _ = TOKENS.add(cx, rest).await;
+    }
+}
+
+pub async fn check(cx: Cx) -> Result<String> {
+    let mut detail = format!("the server answered (models: {})", count_models(&cx, server(&cx)?).await?);
+    if EMBEDDING_SERVER.is_configured(&cx)? {
+        detail +=
+            &format!(", and so did the embedding server (models: {})", count_models(&cx, &EMBEDDING_SERVER).await?);
+    }
+    Ok(detail)
+}
+
+async fn count_models(cx: &Cx, server: &'static Provider) -> Result<usize> {
+    #[derive(Deserialize)]
+    struct Models {
+        data: Vec<IgnoredAny>,
+    }
+    Ok(call(cx, "a list of models", server.get("/models"), |models: Models| Ok(models.data.len())).await?.value)
+}

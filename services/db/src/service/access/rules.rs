@@ -1,0 +1,128 @@
+//! The rules that say what end users may do with a table's records. The head stores them.
+//!
+//! A rule is a query with `$user`. It is parsed on its own and joined to the caller's query as a tree, so that no query
+//! can escape it. For a caller who is not signed in, every comparison with `$user` is unknown.
+//! [`checked`](super::checked) applies the rules to writes.
+
+use crate::api::{inner::*, *};
+use crate::service::handlers::calls::{find, open};
+use crate::service::query::{self, ALWAYS, Query};
+use crate::service::record::field;
+use crate::service::table::head::TableState;
+use sdk::Format;
+use sdk::end_user::NOT_ALLOWED;
+use sdk::prelude::*;
+use service_support_common::inner::call;
+use service_support_query::lint;
+use service_support_query::syntax::{Expr, Params};
+
+pub static RULES: Row<StoredRules> = Row::new("rules");
+
+/// The entry in the change log for a new read rule. It takes up a version, so that a watcher's position tells under
+/// which rule it has read. It is never sent to watchers.
+pub const RULE_CHANGE: &str = "rules";
+
+#[derive(Default, Serialize, Deserialize)]
+pub struct StoredRules {
+    pub rules: Rules,
+    /// The version from which the read rule applies.
+    pub read_since: i64,
+}
+
+/// The one refusal of end users. It is the same whether the table, a rule or a record is missing, or a rule says no.
+pub fn not_allowed() -> Error {
+    NOT_ALLOWED.because("no rule of the table allows this, or the table or the record does not exist")
+}
+
+/// Turns the error for a table that does not exist into that for a table without rules.
+pub fn hide_table(error: Error) -> Error {
+    if error.is(&NO_TABLE) { not_allowed() } else { error }
+}
+
+/// Parses a rule for one user. An empty rule matches nothing.
+pub fn parse(rule: &str, user: &str) -> Result<Query> {
+    if rule.is_empty() { Ok(query::NEVER) } else { query::parse_as(user, rule, &Params::new()) }
+}
+
+/// Parses the condition of a request, without the rule and unsimplified. `user` is absent for an ordinary token.
+fn parse_asked(id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<Query> {
+    match user {
+        Some(user) if id.is_empty() && !query.trim().is_empty() => query::parse_unsimplified(user, query, params),
+        _ => query::parse(id, query, params),
+    }
+}
+
+/// Refuses the condition of a request if it is invalid, or if some node of the cluster could not parse it.
+pub fn check_asked(cx: &Cx, id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<()> {
+    parse_asked(id, query, params, user)?.check_supported(cx.is_active(Format::V5))
+}
+
+/// Returns the condition for the records that a request asks for and that its caller may read.
+pub fn condition(id: &str, query: &str, bindings: &Bindings) -> Result<Query> {
+    let asked = parse_asked(id, query, &bindings.params.0, bindings.reader.as_ref().map(|reader| &*reader.user))?;
+    match &bindings.reader {
+        Some(Reader { user, rule }) => Ok(query::simplify(Expr::All(vec![parse(rule, user)?, asked]))),
+        None => Ok(asked),
+    }
+}
+
+/// Returns whether the caller may read every record. An absent reader has an ordinary token.
+pub fn reads_all(reader: Option<&Reader>) -> Result<bool> {
+    reader.map_or(Ok(true), |reader| Ok(parse(&reader.rule, &reader.user)? == ALWAYS))
+}
+
+/// Returns an end user as a reader of a table with these rules, or `None` for an ordinary token.
+pub fn reader(user: Option<&str>, rules: Rules) -> Result<Option<Reader>> {
+    match user {
+        Some(_) if rules.read.is_empty() => Err(not_allowed()),
+        user => Ok(user.map(|user| Reader { user: user.into(), rule: rules.read })),
+    }
+}
+
+/// Fails if the read rule has changed since the handler looked it up, and otherwise returns the version from which it
+/// applies. Only a head has rules, so the check passes in other parts.
+pub fn check_current(view: &View, reader: Option<&Reader>) -> Result<i64> {
+    let Some(reader) = reader else { return Ok(0) };
+    match view.get(&RULES)? {
+        Some(stored) if stored.rules.read != reader.rule => {
+            Err(RULES_CHANGED.because("the table's read rule changed while the query ran: try again"))
+        }
+        stored => Ok(stored.map_or(0, |stored| stored.read_since)),
+    }
+}
+
+pub async fn set_rules(cx: Cx, req: SetRulesRequest) -> Result<SetRulesResponse> {
+    let mut warnings = vec![];
+    let mut checked = |name: &str, rule: &str| {
+        let rule = rule.trim();
+        if !rule.is_empty() {
+            let parsed = query::parse_unsimplified("", rule, &Params::new())
+                .map_err(|error| BAD_RULE.because(error.detail.replacen("query", name, 1)))?;
+            parsed.check_supported(cx.is_active(Format::V5))?;
+            warnings.extend(lint::warnings(name, &parsed, |is| field::instant_path(&is.field).unwrap_or(&is.field)));
+        }
+        Ok::<_, Error>(rule.to_string())
+    };
+    let rules = Rules {
+        read: checked("read", &req.read)?,
+        create: checked("create", &req.create)?,
+        update: checked("update", &req.update)?,
+        delete: checked("delete", &req.delete)?,
+    };
+    call(&cx, StoreRulesRequest { table: open(&cx, req.table).await?, rules }).await?;
+    Ok(SetRulesResponse { warnings })
+}
+
+pub async fn read_rules(cx: Cx, req: ReadRulesRequest) -> Result<Rules> {
+    Ok(call(&cx, InspectRequest { table: find(&cx, req.table).await? }).await?.rules)
+}
+
+pub fn store_rules(tx: &mut Tx, req: StoreRulesRequest) -> Result<Done> {
+    let (mut state, mut stored) = (TableState::load(tx)?, tx.get_or_default(&RULES)?);
+    // Nobody can have read anything from a table that was never written.
+    if stored.rules.read != req.rules.read && state.head.version > 0 {
+        stored.read_since = state.log_change(tx, RULE_CHANGE, "")?;
+    }
+    tx.put(&RULES, &StoredRules { rules: req.rules, ..stored })?;
+    state.save(tx)
+}

@@ -1,0 +1,155 @@
+//! The examples of `db`. They follow one table from creation to deletion, and run in this order as a test.
+
+use crate::api::*;
+use sdk::{Json, JsonObject, Service};
+
+fn table() -> String {
+    "users".into()
+}
+
+fn user(id: &str, name: &str, age: u8) -> JsonObject {
+    [("id".into(), Json(id.into())), ("name".into(), Json(name.into())), ("age".into(), Json(age.into()))].into()
+}
+
+fn params(name: &str, value: impl Into<serde_json::Value>) -> JsonObject {
+    [(name.into(), Json(value.into()))].into()
+}
+
+pub fn of_records(service: Service) -> Service {
+    let new = |record| Write { record, ..Default::default() };
+    let item = |op: &str| ChangeV2::default().op(op.into()).table_id("f6b0565d596e0512".into());
+    service
+        .example(
+            "Store a record",
+            CreateRequest { table: table(), record: user("1", "Jane", 42), ..Default::default() },
+            CreateResponse { id: "1".into(), version: 1 },
+        )
+        .example(
+            "Change one field of a record",
+            UpdateRequest {
+                table: table(),
+                id: "1".into(),
+                record: [("age".into(), Json(43.into()))].into(),
+                ..Default::default()
+            },
+            UpdateResponse { version: 2 },
+        )
+        .example(
+            "Store two records at once",
+            BatchRequest { table: table(), writes: vec![new(user("2", "Joe", 17)), new(user("3", "Ann", 30))] },
+            BatchResponse { ids: vec!["2".into(), "3".into()], versions: vec![3, 4] },
+        )
+        .example(
+            "Read the adults, sorted by name",
+            ReadRequest { table: table(), query: "age >= 18".into(), order_by: "name".into(), ..Default::default() },
+            ReadResponse {
+                records: vec![user("3", "Ann", 30), user("1", "Jane", 43)],
+                versions: vec![4, 2],
+                cursor: String::new(),
+            },
+        )
+        .example("Count all records", CountRequest { table: table(), ..Default::default() }, CountResponse { count: 3 })
+        .example(
+            "Summarise a numeric field",
+            AggregateRequest { table: table(), field: "age".into(), ..Default::default() },
+            AggregateResponse { count: 3, sum: 90.0, avg: 30.0, min: 17.0, max: 43.0 },
+        )
+        .example(
+            "Find a record by a value that a user typed",
+            ReadV2Request::default().table(table()).query("name == $name".into()).params(params("name", "Ann")),
+            ReadResponse { records: vec![user("3", "Ann", 30)], versions: vec![4], cursor: String::new() },
+        )
+        .example(
+            "Count the records that match a list of values",
+            CountV2Request::default().table(table()).query("age in $ages".into()).params(params("ages", [17, 30])),
+            CountResponse { count: 2 },
+        )
+        .example(
+            "Summarise the ages from a given minimum",
+            AggregateV2Request {
+                table: table(),
+                query: "age >= $min".into(),
+                field: "age".into(),
+                params: params("min", 18),
+            },
+            AggregateResponse { count: 2, sum: 73.0, avg: 36.5, min: 30.0, max: 43.0 },
+        )
+        .example("Delete a record", DeleteRequest { table: table(), id: "2".into(), if_version: 0 }, DeleteResponse {})
+        .stream_example(
+            "Follow the changes after a version",
+            WatchRequest { table: table(), after: 4 },
+            vec![Change { version: 5, op: "delete".into(), id: "2".into() }],
+        )
+        .stream_example(
+            "Get the records that match a query, and then their changes",
+            WatchV2Request::default().table(table()).query("age > 40".into()).existing(true),
+            vec![
+                item("truncate"),
+                item("create").id("1".into()).record(user("1", "Jane", 43)).record_version(2),
+                item("sync").version(5),
+            ],
+        )
+}
+
+pub fn of_tables(service: Service) -> Service {
+    let indexes = vec![IndexState { field: "age".into(), ready: true, ..Default::default() }];
+    service
+        .example(
+            "Index a field",
+            CreateIndexRequest { table: table(), field: "age".into(), unique: false },
+            CreateIndexResponse { ready: true },
+        )
+        .example(
+            "See that a query uses the index",
+            ExplainRequest { table: table(), query: "age == 43".into(), ..Default::default() },
+            ExplainResponse { index: "age".into(), sorts: false, examined: 1, returned: 1, parts: 1 },
+        )
+        .example(
+            "Explain a query that has a parameter",
+            ExplainV2Request::default().table(table()).query("age == $age".into()).params(params("age", 43)),
+            ExplainResponse { index: "age".into(), sorts: false, examined: 1, returned: 1, parts: 1 },
+        )
+        .example(
+            "Limit the rows that a query may read",
+            ConfigureTableRequest { table: table(), scan_rows: 50_000, ..Default::default() },
+            ConfigureTableResponse {},
+        )
+        .example(
+            "Describe the table",
+            DescribeTableRequest { table: table() },
+            DescribeTableResponse {
+                count: 2,
+                version: 5,
+                parts: 1,
+                indexes,
+                split_rows: 1_000_000,
+                max_rows: ROWS_MAX,
+                scan_rows: 50_000,
+            },
+        )
+        .example("Drop the index", DropIndexRequest { table: table(), field: "age".into() }, DropIndexResponse {})
+        .example(
+            "Choose the fields to search",
+            ConfigureSearchRequest::default().table(table()).fields(vec!["name".into()]),
+            ConfigureSearchResponse {},
+        )
+        .example(
+            "Find records by the start of a word",
+            SearchRequest::default().table(table()).text("jan*".into()),
+            SearchResponse::default().records(vec![user("1", "Jane", 43)]).versions(vec![2]).total(1),
+        )
+        .example(
+            "Let users read every record, and change the one that has their id",
+            SetRulesRequest::default().table(table()).read("$user != ''".into()).update("id == $user".into()),
+            SetRulesResponse::default(),
+        )
+        .example(
+            "Show the rules",
+            ReadRulesRequest::default().table(table()),
+            Rules::default().read("$user != ''".into()).update("id == $user".into()),
+        )
+        .example("Empty the table", TruncateRequest { table: table() }, TruncateResponse {})
+        .example("Rename the table", RenameTableRequest { from: table(), to: "people".into() }, RenameTableResponse {})
+        .example("List your tables", ListTablesRequest {}, ListTablesResponse { tables: vec!["people".into()] })
+        .example("Drop the table", DropTableRequest { table: "people".into() }, DropTableResponse {})
+}

@@ -1,0 +1,7 @@
+//! The handlers of the public endpoints that read, write and search records. They store nothing themselves, and call
+//! the entities of a table.
+
+pub mod calls;
+pub mod reads;
+pub mod search;
+pub mod writes;

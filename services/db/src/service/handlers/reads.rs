@@ -1,0 +1,203 @@
+//! The handlers that read. A request is validated even if its table does not exist.
+//!
+//! A `user` is the id of the end user who reads, which is empty if they are not signed in. It is absent for an ordinary
+//! token.
+
+use super::calls::{check_supported, find, if_there};
+use crate::api::{inner::*, *};
+use crate::service::access::rules::{self, hide_table};
+use crate::service::query::merge::{self, Merged};
+use crate::service::record::field;
+use crate::service::table::part;
+use sdk::EndUser;
+use sdk::prelude::*;
+use service_support_common::inner::{as_own, call};
+use service_support_query::sort_key::{Direction, SortKey};
+use std::collections::BTreeSet;
+
+const LIMIT_DEFAULT: i32 = 25;
+const LIMIT_MAX: i32 = 1000;
+const REACH_MAX: i32 = 100_000;
+
+/// Returns the id of a table, and the bindings with which `user` may query it.
+async fn bind(cx: &Cx, user: Option<&str>, table: String, params: JsonObject) -> Result<(String, Bindings)> {
+    let bindings = Bindings::default().params(params);
+    if user.is_none() {
+        return Ok((find(cx, table).await?, bindings));
+    }
+    let table = find(cx, table).await.map_err(hide_table)?;
+    let inspected = call(cx, InspectRequest { table: table.clone() }).await.map_err(hide_table)?;
+    Ok((table, bindings.reader(rules::reader(user, inspected.rules)?)))
+}
+
+pub async fn read(cx: Cx, req: ReadRequest) -> Result<ReadResponse> {
+    let ReadRequest { table, id, query, offset, limit, order_by, order, cursor, fields } = req;
+    let params = JsonObject::default();
+    read_v2(cx, ReadV2Request { table, id, query, offset, limit, order_by, order, cursor, fields, params }).await
+}
+
+pub async fn read_v2(cx: Cx, req: ReadV2Request) -> Result<ReadResponse> {
+    read_as(&cx, None, req).await
+}
+
+pub async fn user_read(cx: Cx, user: EndUser, req: ReadV2Request) -> Result<ReadResponse> {
+    read_as(&cx, Some(&user.id), req).await
+}
+
+async fn read_as(cx: &Cx, user: Option<&str>, req: ReadV2Request) -> Result<ReadResponse> {
+    let (order_by, direction) = (req.order_by.clone(), Direction::named(&req.order)?);
+    shown(&if_there(page(cx, user, req).await)?.unwrap_or_default(), &order_by, direction)
+}
+
+/// Returns a page as callers see it. Its cursor is valid only for this order.
+pub fn shown(found: &Merged, order_by: &str, direction: Direction) -> Result<ReadResponse> {
+    let mut reply = ReadResponse::default();
+    if let (Some((last, _)), Some(_)) = (found.hits.last_key_value(), &found.beyond) {
+        reply.cursor = SortKey(last.0.clone()).cursor(order_by, direction);
+    }
+    // A record that moved between two steps was met twice.
+    let mut seen = BTreeSet::new();
+    for hit in found.hits.values().filter(|hit| seen.insert(&hit.id)) {
+        reply.records.push(JsonObject(part::object(&hit.json)?));
+        reply.versions.push(hit.version);
+    }
+    Ok(reply)
+}
+
+pub async fn explain(cx: Cx, req: ExplainRequest) -> Result<ExplainResponse> {
+    let ExplainRequest { table, query, limit, order_by, order } = req;
+    explain_v2(cx, ExplainV2Request { table, query, limit, order_by, order, ..Default::default() }).await
+}
+
+pub async fn explain_v2(cx: Cx, req: ExplainV2Request) -> Result<ExplainResponse> {
+    let ExplainV2Request { table, query, limit, order_by, order, params } = req;
+    let found =
+        page(&cx, None, ReadV2Request { table, query, limit, order_by, order, params, ..Default::default() }).await?;
+    Ok(ExplainResponse { returned: found.hits.len() as i32, ..found.plan })
+}
+
+async fn page(cx: &Cx, user: Option<&str>, req: ReadV2Request) -> Result<Merged> {
+    let ReadV2Request { table, id, query, offset, limit, order_by: written, order, cursor, fields, params } = req;
+    let limit = page_size(offset, limit)?;
+    rules::check_asked(cx, &id, &query, &params.0, user)?;
+    let order_by = match written.as_str() {
+        "" => String::new(),
+        _ => field::canonical(&written).map_err(|_| BAD_ORDER.because(format!("invalid ordering: {written}")))?,
+    };
+    let fields = field::outermost_paths(&fields)?;
+    fields.iter().chain([&order_by]).try_for_each(|field| check_supported(cx, field))?;
+    let after = Bytes(SortKey::from_cursor(&cursor, &written, Direction::named(&order)?)?.0);
+    let (part, bindings) = bind(cx, user, table, params).await?;
+    let mut first = StepRequest { part, id, query, order_by, order, fields, after, ..Default::default() };
+    if offset > 0 {
+        // What is left out may be gigabytes: only where it ends is asked for.
+        let mut skipped = merge::run(cx, StepRequest { keys_only: true, ..first.clone() }, &bindings, offset).await?;
+        let Some((last, _)) = skipped.beyond.and(skipped.hits.pop_last()) else { return Ok(Merged::default()) };
+        first.after = last;
+    }
+    merge::run(cx, first, &bindings, limit).await
+}
+
+pub fn page_size(offset: i32, limit: i32) -> Result<i32> {
+    let limit = if limit == 0 { LIMIT_DEFAULT } else { limit };
+    if limit > LIMIT_MAX {
+        return Err(BAD_PAGE.because(format!("limit over {LIMIT_MAX} is invalid, you specified {limit}")));
+    }
+    if offset > REACH_MAX - limit {
+        return Err(
+            BAD_PAGE.because(format!("offset and limit are over {REACH_MAX} together: continue with the cursor"))
+        );
+    }
+    Ok(limit)
+}
+
+pub async fn count(cx: Cx, req: CountRequest) -> Result<CountResponse> {
+    count_v2(cx, CountV2Request { table: req.table, query: req.query, ..Default::default() }).await
+}
+
+pub async fn count_v2(cx: Cx, req: CountV2Request) -> Result<CountResponse> {
+    count_as(&cx, None, req).await
+}
+
+pub async fn user_count(cx: Cx, user: EndUser, req: CountV2Request) -> Result<CountResponse> {
+    count_as(&cx, Some(&user.id), req).await
+}
+
+async fn count_as(cx: &Cx, user: Option<&str>, req: CountV2Request) -> Result<CountResponse> {
+    let totals = totals(cx, user, req.table, req.query, req.params, String::new()).await;
+    Ok(CountResponse { count: if_there(totals)?.unwrap_or_default().count })
+}
+
+pub async fn aggregate(cx: Cx, req: AggregateRequest) -> Result<AggregateResponse> {
+    let AggregateRequest { table, query, field } = req;
+    aggregate_v2(cx, AggregateV2Request { table, query, field, ..Default::default() }).await
+}
+
+pub async fn aggregate_v2(cx: Cx, req: AggregateV2Request) -> Result<AggregateResponse> {
+    aggregate_as(&cx, None, req).await
+}
+
+pub async fn user_aggregate(cx: Cx, user: EndUser, req: AggregateV2Request) -> Result<AggregateResponse> {
+    aggregate_as(&cx, Some(&user.id), req).await
+}
+
+async fn aggregate_as(cx: &Cx, user: Option<&str>, req: AggregateV2Request) -> Result<AggregateResponse> {
+    let field = field::canonical_path(&req.field)?;
+    check_supported(cx, &field)?;
+    let totals = if_there(totals(cx, user, req.table, req.query, req.params, field).await)?.unwrap_or_default();
+    if totals.sum.is_finite() {
+        Ok(totals)
+    } else {
+        Err(OVERFLOW.because("field: its sum is more than a double holds"))
+    }
+}
+
+async fn totals(
+    cx: &Cx,
+    user: Option<&str>,
+    table: String,
+    query: String,
+    params: JsonObject,
+    total_of: String,
+) -> Result<AggregateResponse> {
+    rules::check_asked(cx, "", &query, &params.0, user)?;
+    let (part, bindings) = bind(cx, user, table, params).await?;
+    if total_of.is_empty() && query.trim().is_empty() && rules::reads_all(bindings.reader.as_ref())? {
+        let count = call(cx, LookRequest { part }).await?.table.count;
+        return Ok(AggregateResponse { count, ..Default::default() });
+    }
+    let first = StepRequest { part, query, total_of, ..Default::default() };
+    Ok(merge::run(cx, first, &bindings, 0).await?.totals)
+}
+
+pub async fn describe_table(cx: Cx, req: DescribeTableRequest) -> Result<DescribeTableResponse> {
+    let Looked { mut table, others } = call(&cx, LookRequest { part: find(&cx, req.table).await? }).await?;
+    let looks: Vec<_> = others.into_iter().map(|other| LookRequest { part: other.part }).collect();
+    for other in cx.call_all(&looks).await {
+        let theirs = other.map_err(as_own)?.table.indexes;
+        table.indexes.iter_mut().for_each(|index| index.ready &= theirs.contains(index));
+    }
+    Ok(table)
+}
+
+pub async fn watch(cx: Cx, req: WatchRequest, mut out: Sink<Change>) -> Result<()> {
+    let table = find(&cx, req.table).await?;
+    let mut after = match req.after {
+        0 => call(&cx, LookRequest { part: table.clone() }).await?.table.version,
+        after => after,
+    };
+    // Before it is live, so that a version that is gone is the answer of the call.
+    let mut news = Some(call(&cx, ChangesRequest { table: table.clone(), after }).await?);
+    out.live();
+    let nothing = Changes::default();
+    while let Some(Changes { changes }) = news {
+        for change in changes {
+            after = change.version;
+            let Ok(()) = out.send(change).await else { return Ok(()) };
+        }
+        let next = cx.follow(ChangesRequest { table: table.clone(), after }, &nothing);
+        let Ok(next) = out.unless_closed(next).await else { return Ok(()) };
+        news = if_there(next).map_err(as_own)?;
+    }
+    Ok(())
+}

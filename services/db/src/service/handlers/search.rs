@@ -1,0 +1,57 @@
+//! The handlers of full-text search. A search is a query whose steps also score each record's
+//! [text](crate::service::record::text), and whose planner may use the table's
+//! [search index](crate::service::index::postings).
+
+use super::calls::{find, if_there, open, pin};
+use super::reads;
+use crate::api::{inner::*, *};
+use crate::service::access::rules::{self, hide_table};
+use crate::service::index::postings;
+use crate::service::query::merge;
+use crate::service::record::field;
+use crate::service::record::text::Wanted;
+use sdk::EndUser;
+use sdk::prelude::*;
+use service_support_common::inner::call;
+use service_support_query::sort_key::{Direction, SortKey};
+
+pub async fn configure_search(cx: Cx, req: ConfigureSearchRequest) -> Result<ConfigureSearchResponse> {
+    let fields = req.fields.iter().map(|field| field::canonical_path(field)).collect::<Result<Vec<_>>>()?;
+    let (index, table) = match fields.is_empty() {
+        true => (String::new(), if_there(pin(&cx, req.table).await)?),
+        false => (postings::name(&fields)?, Some(open(&cx, req.table).await?)),
+    };
+    if let Some(table) = table {
+        call(&cx, SetSearchRequest { table, index }).await?;
+    }
+    Ok(ConfigureSearchResponse {})
+}
+
+pub async fn search(cx: Cx, req: SearchRequest) -> Result<SearchResponse> {
+    search_as(&cx, None, req).await
+}
+
+pub async fn user_search(cx: Cx, user: EndUser, req: SearchRequest) -> Result<SearchResponse> {
+    search_as(&cx, Some(&user.id), req).await.map_err(hide_table)
+}
+
+async fn search_as(cx: &Cx, user: Option<&str>, req: SearchRequest) -> Result<SearchResponse> {
+    let SearchRequest { table, text, query, params, limit, cursor, fields } = req;
+    let (limit, fields) = (reads::page_size(0, limit)?, field::outermost_paths(&fields)?);
+    rules::check_asked(cx, "", &query, &params.0, user)?;
+    let after = Bytes(SortKey::from_cursor(&cursor, &text, Direction::Descending)?.0);
+    let part = find(cx, table).await?;
+    let Inspected { rules, search, .. } = call(cx, InspectRequest { table: part.clone() }).await?;
+    let bindings = Bindings { params, reader: rules::reader(user, rules)?, text };
+    if search.is_empty() {
+        return Err(NO_SEARCH.because("the table has no search index: choose its fields with ConfigureSearch"));
+    }
+    if Wanted::parse(&bindings.text).terms().next().is_none() {
+        return Ok(SearchResponse::default());
+    }
+    let order = "desc".into();
+    let first = StepRequest { part, query, order_by: search, order, fields, after, ..Default::default() };
+    let found = merge::run(cx, first, &bindings, limit).await?;
+    let ReadResponse { records, versions, cursor } = reads::shown(&found, &bindings.text, Direction::Descending)?;
+    Ok(SearchResponse { records, versions, total: found.totals.count, cursor })
+}

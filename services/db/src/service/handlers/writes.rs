@@ -1,0 +1,154 @@
+//! The handlers that write. Each validates its request, looks the table up in the directory, and sends a command to the
+//! table's head.
+//!
+//! All their calls are commands, whose replies are stored. A retried handler therefore makes the same calls as before
+//! (P12), even if the table has been renamed, or dropped and created again, in the meantime.
+
+use super::calls::{check_supported, if_there, need_format_4, open, pin};
+use crate::api::{inner::*, *};
+use crate::service::record::field;
+use crate::service::table::commit::{not_found, of_write};
+use sdk::prelude::*;
+use serde_json::Value;
+use service_support_common::inner::call;
+use service_support_common::versions;
+use std::collections::BTreeSet;
+use wire::exact;
+
+const DEPTH_MAX: usize = 32;
+
+pub fn of_create(CreateRequest { table, record, id }: CreateRequest) -> BatchRequest {
+    BatchRequest { table, writes: vec![Write { op: Op::Create, id, record, ..Default::default() }] }
+}
+
+pub fn of_update(UpdateRequest { table, id, record, unset, upsert, if_version }: UpdateRequest) -> BatchRequest {
+    let op = if upsert { Op::Upsert } else { Op::Update };
+    BatchRequest { table, writes: vec![Write { op, id, record, unset, if_version }] }
+}
+
+pub async fn create(cx: Cx, req: CreateRequest) -> Result<CreateResponse> {
+    let mut done = batch(cx, of_create(req)).await?;
+    Ok(CreateResponse { id: done.ids.remove(0), version: done.versions[0] })
+}
+
+pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
+    Ok(UpdateResponse { version: batch(cx, of_update(req)).await?.versions[0] })
+}
+
+pub async fn delete(cx: Cx, DeleteRequest { table, id, if_version }: DeleteRequest) -> Result<DeleteResponse> {
+    let erase = async { call(&cx, EraseRequest { table: pin(&cx, table).await?, id, if_version }).await };
+    if if_there(erase.await)?.is_none() {
+        versions::check(None, false, if_version)?;
+    }
+    Ok(DeleteResponse {})
+}
+
+/// Validates the writes of a batch, and completes their ids.
+pub fn check_all(cx: &Cx, writes: &mut [Write]) -> Result<()> {
+    let (mut ids, count) = (BTreeSet::new(), writes.len());
+    for (at, write) in writes.iter_mut().enumerate() {
+        check(write).map_err(|error| of_write(error, at, count))?;
+        // An older node would index a big integer as an object.
+        if write.record.0.values().any(has_big_integer) {
+            need_format_4(cx, "an integer beyond 64 bits")?;
+        }
+        if !write.id.is_empty() && !ids.insert(write.id.clone()) {
+            return Err(of_write(BAD_ID.because(format!("id {} is there twice", write.id)), at, count));
+        }
+    }
+    Ok(())
+}
+
+pub async fn batch(cx: Cx, BatchRequest { table, mut writes }: BatchRequest) -> Result<BatchResponse> {
+    check_all(&cx, &mut writes)?;
+    // A second round only if the table is dropped between the two calls.
+    loop {
+        let table = match without_table(&writes) {
+            None => open(&cx, table.clone()).await?,
+            Some(answer) => match if_there(pin(&cx, table.clone()).await)? {
+                Some(table) => table,
+                None => return answer,
+            },
+        };
+        if let Some(done) = if_there(call(&cx, CommitRequest { table, writes: writes.clone() }).await)? {
+            return Ok(done);
+        }
+    }
+}
+
+/// The result of these writes if the table does not exist, or `None` if they create it.
+fn without_table(writes: &[Write]) -> Option<Result<BatchResponse>> {
+    for (at, write) in writes.iter().enumerate() {
+        let held =
+            if write.op == Op::Update { Err(not_found()) } else { versions::check(None, false, write.if_version) };
+        if let Err(error) = held {
+            return Some(Err(of_write(error, at, writes.len())));
+        }
+    }
+    let deleted = writes.iter().map(|write| (write.op == Op::Delete).then(|| write.id.clone()));
+    Some(Ok(BatchResponse { ids: deleted.collect::<Option<_>>()?, versions: vec![0; writes.len()] }))
+}
+
+/// Makes the checks that need no stored rows, and takes the id from the record if the write has none.
+fn check(write: &mut Write) -> Result<()> {
+    let record = &write.record.0;
+    let needs_none = write.op == Op::Delete || (write.op == Op::Update && !write.unset.is_empty());
+    if record.is_empty() && !needs_none {
+        return Err(BAD_RECORD.because("missing record"));
+    }
+    if record.values().any(|value| depth(value) >= DEPTH_MAX) {
+        return Err(BAD_RECORD.because(format!("record: nested deeper than {DEPTH_MAX}")));
+    }
+    if let Some(id) = record.get("id").filter(|_| write.id.is_empty()) {
+        write.id = id.as_str().ok_or_else(|| BAD_ID.because("id must be a string"))?.into();
+    }
+    match (write.id.len(), write.op) {
+        (0, Op::Update | Op::Upsert) => Err(BAD_ID.because("update failed: missing id")),
+        (0, Op::Delete) => Err(BAD_ID.because("missing id")),
+        (0..=ID_BYTES_MAX, _) => Ok(()),
+        _ => Err(BAD_ID.because(format!("id: must be at most {ID_BYTES_MAX} bytes"))),
+    }
+}
+
+fn depth(value: &Value) -> usize {
+    match value {
+        _ if exact::digits(value).is_some() => 0,
+        Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
+        Value::Object(fields) => 1 + fields.values().map(depth).max().unwrap_or(0),
+        _ => 0,
+    }
+}
+
+fn has_big_integer(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(has_big_integer),
+        Value::Object(fields) => exact::digits(value).is_some() || fields.values().any(has_big_integer),
+        _ => false,
+    }
+}
+
+pub async fn truncate(cx: Cx, req: TruncateRequest) -> Result<TruncateResponse> {
+    call(&cx, ClearRequest { table: pin(&cx, req.table).await? }).await.map(|_| TruncateResponse {})
+}
+
+pub async fn create_index(cx: Cx, req: CreateIndexRequest) -> Result<CreateIndexResponse> {
+    let CreateIndexRequest { table, field, unique } = req;
+    let field = field::canonical(&field)?;
+    check_supported(&cx, &field)?;
+    if field == "id" {
+        return Err(ALREADY_EXISTS.because("field id has an index in every table"));
+    }
+    call(&cx, AddIndexRequest { table: open(&cx, table).await?, field, unique }).await
+}
+
+pub async fn drop_index(cx: Cx, DropIndexRequest { table, field }: DropIndexRequest) -> Result<DropIndexResponse> {
+    // An invalid field has no index, which the head reports.
+    let field = field::canonical(&field).unwrap_or(field);
+    call(&cx, EndIndexRequest { table: pin(&cx, table).await?, field }).await.map(|_| DropIndexResponse {})
+}
+
+pub async fn configure_table(cx: Cx, req: ConfigureTableRequest) -> Result<ConfigureTableResponse> {
+    let ConfigureTableRequest { table, split_rows, max_rows, scan_rows } = req;
+    call(&cx, LimitRequest { table: open(&cx, table).await?, split_rows, max_rows, scan_rows }).await?;
+    Ok(ConfigureTableResponse {})
+}

@@ -1,0 +1,107 @@
+//! Tracks the records in which the path of an index passes through an array.
+//!
+//! An index has one value per record, and files such a record under "missing". A query that uses the index must still
+//! test the record, because any item of the array may match. In format 4 the index therefore lists these records
+//! separately. An index that was made earlier gets its list from a background scan, which the first write to the part,
+//! or the first query that needs it, starts. Until the list is complete, queries test every record filed under
+//! "missing".
+//!
+//! These *extra* records are read by a second series of steps, so the plan for the index's values keeps its order and
+//! its cost. They do not count towards the table's `scan_rows`, so they never cause a query to be refused. In format 3
+//! they are not read, because an older node could not continue those steps.
+
+use super::{BUILD_BYTES, BUILD_PAUSE, BUILD_ROWS, ENTRIES, FieldIndex};
+use crate::api::inner::BuildRequest;
+use crate::service::record::document::Document;
+use crate::service::record::field;
+use crate::service::table::part::{RECORDS, place};
+use sdk::Format;
+use sdk::prelude::*;
+use service_support_query::sort_key::{SortKey, Span};
+
+/// By index number: the `created` of the last record that the scan has checked. Writes maintain the list of an index
+/// from the moment this row exists.
+pub static SCANNED: Table<i64, i64> = Table::new("arrays_scanned");
+const COMPLETE: i64 = i64::MAX;
+
+/// The records that a plan must test besides those that the values of its index lead to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Extra {
+    Nothing = 0,
+    /// Those in the index's list.
+    Listed = 1,
+    /// Those filed under "missing", because the list is not complete.
+    Missing = 2,
+}
+
+pub fn extra(view: &View, index: &FieldIndex) -> Result<Extra> {
+    if !field::is_nested(&index.field) {
+        return Ok(Extra::Nothing);
+    }
+    let (extra, prefix) = match view.get_at(&SCANNED, &index.number)? {
+        Some(COMPLETE) => (Extra::Listed, index.through_arrays()),
+        None if !view.is_active(Format::V4) => return Ok(Extra::Nothing),
+        _ => (Extra::Missing, index.by_value().then(&SortKey::of(None))),
+    };
+    let Span { from, to } = Span::under(prefix);
+    Ok(if view.scan(&ENTRIES).from(&from).before(&to).first()?.is_some() { extra } else { Extra::Nothing })
+}
+
+/// Whether writes must maintain the list of `index`. Starts the scan if it is due.
+pub fn is_tracked(tx: &mut Tx, index: &FieldIndex) -> Result<bool> {
+    if !field::is_nested(&index.field) || index.has_failed() {
+        return Ok(false);
+    }
+    if tx.get_at(&SCANNED, &index.number)?.is_none() {
+        if !tx.is_active(Format::V4) {
+            return Ok(false);
+        }
+        tx.put_at(&SCANNED, &index.number, &0)?;
+        scan_later(tx)?;
+    }
+    Ok(true)
+}
+
+/// Marks the list of a new index as complete: its build visits every record, so it needs no scan.
+pub fn track_new(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
+    if field::is_nested(&index.field) && tx.is_active(Format::V4) {
+        tx.put_at(&SCANNED, &index.number, &COMPLETE)?;
+    }
+    Ok(())
+}
+
+/// Lists the record if the path of `index` passes through an array in it.
+pub fn add(tx: &mut Tx, index: &FieldIndex, document: &Document, created: i64) -> Result<()> {
+    if document.passes_through_array(&index.field) {
+        tx.put_at(&ENTRIES, &index.through_arrays().then(&place(created)), &created)?;
+    }
+    Ok(())
+}
+
+pub fn remove(tx: &mut Tx, index: &FieldIndex, document: &Document, created: i64) -> Result<()> {
+    if document.passes_through_array(&index.field) {
+        tx.delete_at(&ENTRIES, &index.through_arrays().then(&place(created)))?;
+    }
+    Ok(())
+}
+
+/// Checks the next batch of records for the first index whose list is not complete.
+pub fn scan(tx: &mut Tx, indexes: &[FieldIndex]) -> Result<()> {
+    for index in indexes {
+        if !is_tracked(tx, index)? {
+            continue;
+        }
+        let Some(last) = tx.get_at(&SCANNED, &index.number)?.filter(|last| *last != COMPLETE) else { continue };
+        let records = tx.scan(&RECORDS).after(&place(last)).within(BUILD_BYTES).take(BUILD_ROWS)?;
+        for (_, record) in &records {
+            add(tx, index, &record.document()?, record.created)?;
+        }
+        tx.put_at(&SCANNED, &index.number, &records.last().map_or(COMPLETE, |(_, record)| record.created))?;
+        return scan_later(tx);
+    }
+    Ok(())
+}
+
+fn scan_later(tx: &mut Tx) -> Result<()> {
+    tx.set_timer("arrays", tx.now().plus(BUILD_PAUSE), BuildRequest { part: tx.key().into() })
+}

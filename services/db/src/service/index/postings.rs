@@ -1,0 +1,149 @@
+//! The search index of a table. It is one of the table's [indexes](super), and its name lists its fields, as in
+//! `search["title","tags"]`.
+//!
+//! | key | used for |
+//! |---|---|
+//! | index, `0`, place | the *pending* records, which have changed since their words were indexed |
+//! | index, `1`, word, `0`, place | the *postings*: the records that have a word |
+//!
+//! A batch can change more words than one command may write, so a write only marks its records as pending, and a timer
+//! indexes them. A search reads the pending records as well as the postings, and therefore sees every write at once.
+
+use super::{BUILD_PAUSE, ENTRIES, FieldIndex};
+use crate::api::{inner::*, *};
+use crate::service::record::document::Document;
+use crate::service::record::text::{Term, Text};
+use crate::service::table::part::{Part, RECORDS, Record, place};
+use sdk::prelude::*;
+use service_support_query::sort_key::{SortKey, Span};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// By `created`: the words under which a record has postings. A table has at most one search index.
+pub static INDEXED: Table<i64, BTreeSet<String>> = Table::new("indexed_words").large();
+
+/// The timer waits this long after a write, so that it indexes the writes of that time together.
+pub const INDEX_DELAY: Duration = Duration::from_millis(100);
+const TIMER: &str = "words";
+const NAME_START: &str = "search[";
+/// The length of a field in the head's messages to other parts.
+const NAME_BYTES_MAX: usize = 256;
+/// Postings have only the start of a long word. That is enough, because every record that is found is tested.
+const WORD_BYTES_MAX: usize = 32;
+/// One command stops at this many records, changed postings or bytes of records.
+const BATCH_ROWS: usize = if cfg!(test) { 5 } else { 500 };
+const BATCH_POSTINGS: usize = 4000;
+const BATCH_BYTES: usize = 256 << 10;
+
+/// Returns the name of the search index of these canonical fields.
+pub fn name(fields: &[String]) -> Result<String> {
+    let name = format!("search{}", serde_json::Value::from(fields));
+    if name.len() > NAME_BYTES_MAX {
+        return Err(BAD_PATH.because(format!("fields: the index's name, {name}, is over {NAME_BYTES_MAX} bytes")));
+    }
+    Ok(name)
+}
+
+/// Returns whether an index of this name is a search index. No canonical field starts like one.
+pub fn is_search(name: &str) -> bool {
+    name.starts_with(NAME_START)
+}
+
+/// Reverses [`name`].
+pub fn fields(name: &str) -> Vec<String> {
+    name.strip_prefix("search").and_then(|list| serde_json::from_str(list).ok()).unwrap_or_default()
+}
+
+fn pending(index: &FieldIndex) -> SortKey {
+    index.by_value()
+}
+
+fn shortened(word: &str) -> &str {
+    &word[..word.floor_char_boundary(WORD_BYTES_MAX)]
+}
+
+/// The common prefix of the postings of the words that start with `start`.
+fn starting(index: &FieldIndex, start: &str) -> SortKey {
+    index.by_creation().then(&SortKey(shortened(start).into()))
+}
+
+/// The common prefix of a word's postings. No word has a zero byte, so one ends it.
+fn of_word(index: &FieldIndex, word: &str) -> SortKey {
+    starting(index, word).then(&SortKey(vec![0]))
+}
+
+/// The entries that lead to every record that has `term`.
+pub fn spans(index: &FieldIndex, term: &Term) -> Vec<Span> {
+    let postings = if term.is_prefix { starting(index, &term.token) } else { of_word(index, &term.token) };
+    vec![Span::under(pending(index)), Span::under(postings)]
+}
+
+/// Returns the record that an entry of [`spans`] leads to, unless it is gone or another entry leads to it too.
+pub fn record(view: &View, index: &FieldIndex, term: &Term, entry: &SortKey, created: i64) -> Result<Option<Record>> {
+    let mark = pending(index).then(&place(created));
+    if *entry != mark && view.get_at(&ENTRIES, &mark)?.is_some() {
+        return Ok(None);
+    }
+    if *entry != mark && term.is_prefix {
+        let words = view.get_at(&INDEXED, &created)?.unwrap_or_default();
+        let first = words.iter().find(|word| word.starts_with(shortened(&term.token)));
+        if first.is_none_or(|word| of_word(index, word).then(&place(created)) != *entry) {
+            return Ok(None);
+        }
+    }
+    view.get_at(&RECORDS, &place(created))
+}
+
+/// Marks a record as pending, unless a write has left its searched fields as they were.
+pub fn update(tx: &mut Tx, index: &FieldIndex, created: i64, old_and_new: &[Option<Document>; 2]) -> Result<()> {
+    match old_and_new {
+        [Some(old), Some(new)] if fields(&index.field).iter().all(|field| old.values(field) == new.values(field)) => {
+            Ok(())
+        }
+        _ => mark(tx, index, created),
+    }
+}
+
+/// Marks a record as pending.
+pub fn mark(tx: &mut Tx, index: &FieldIndex, created: i64) -> Result<()> {
+    tx.put_at(&ENTRIES, &pending(index).then(&place(created)), &created)?;
+    if tx.timer(TIMER)?.is_some() { Ok(()) } else { index_after(tx, INDEX_DELAY) }
+}
+
+fn index_after(tx: &mut Tx, delay: Duration) -> Result<()> {
+    tx.set_timer(TIMER, tx.now().plus(delay), IndexWordsRequest { part: tx.key().into() })
+}
+
+/// Brings the postings of the next batch of pending records up to date.
+pub fn index_words(tx: &mut Tx, _: IndexWordsRequest) -> Result<Done> {
+    let part = Part::load(tx)?;
+    let Some(index) = part.search_index() else { return Ok(Done {}) };
+    let (fields, Span { from, to }) = (fields(&index.field), Span::under(pending(index)));
+    let (mut postings, mut bytes) = (0, 0);
+    for (done, (mark, created)) in tx.scan(&ENTRIES).from(&from).before(&to).take(BATCH_ROWS + 1)?.iter().enumerate() {
+        if done == BATCH_ROWS || postings >= BATCH_POSTINGS || bytes >= BATCH_BYTES {
+            return index_after(tx, BUILD_PAUSE).map(|()| Done {});
+        }
+        let mut words = BTreeSet::new();
+        if let Some(record) = tx.get_at(&RECORDS, &place(*created))? {
+            bytes += record.json.len();
+            words.extend(Text::of(&record.document()?, &fields).tokens().map(|token| shortened(token).to_string()));
+        }
+        postings += replace_words(tx, index, *created, &words)?;
+        tx.delete_at(&ENTRIES, mark)?;
+    }
+    Ok(Done {})
+}
+
+/// Returns the number of postings that have changed.
+fn replace_words(tx: &mut Tx, index: &FieldIndex, created: i64, words: &BTreeSet<String>) -> Result<usize> {
+    let old = tx.get_at(&INDEXED, &created)?.unwrap_or_default();
+    if old == *words {
+        return Ok(0);
+    }
+    let posting = |word: &String| of_word(index, word).then(&place(created));
+    old.difference(words).try_for_each(|word| tx.delete_at(&ENTRIES, &posting(word)))?;
+    words.difference(&old).try_for_each(|word| tx.put_at(&ENTRIES, &posting(word), &created))?;
+    if words.is_empty() { tx.delete_at(&INDEXED, &created) } else { tx.put_at(&INDEXED, &created, words) }?;
+    Ok(old.symmetric_difference(words).count())
+}

@@ -1,0 +1,120 @@
+//! The queries behind a live query: they read the change log, and test each changed record against a watcher's filter
+//! as it was before and after the change. Earlier states come from the [history](super::history).
+
+use super::history::{self, PAST};
+use crate::api::{inner::*, *};
+use crate::service::access::rules;
+use crate::service::query::{self, ALWAYS, Query};
+use crate::service::table::head::{self, TableState};
+use crate::service::table::part::{self, Part, Record};
+use sdk::prelude::*;
+use std::cell::Cell;
+
+/// One query stops after about this much work, measured as in [`query::cost`].
+const WORK_BYTES: usize = 1 << 20;
+
+pub fn feed(view: &View, FeedRequest { after, filter, .. }: FeedRequest) -> Result<Feed> {
+    let state = TableState::load(view)?;
+    if after < rules::check_current(view, filter.bindings.reader.as_ref())? {
+        return Err(CHANGES_GONE.because("after: the table's read rule has changed since this version"));
+    }
+    let mut changes = head::logged(view, state.head.version, after)?;
+    if changes.is_empty() || !needs_records(&filter)? {
+        return Ok(Feed { changes, ..Default::default() });
+    }
+    let effects = examine(view, &filter, &changes)?;
+    changes.truncate(effects.len());
+    // A part that is empty now may still have a history.
+    Ok(Feed { changes, effects, others: state.parts().into_iter().map(|part| state.other(part)).collect() })
+}
+
+pub fn effects(view: &View, req: EffectsRequest) -> Result<Effects> {
+    if Part::load(view)?.mark < req.mark {
+        return Ok(Effects::default());
+    }
+    Ok(Effects { effects: examine(view, &req.filter, &req.changes)? })
+}
+
+/// Returns whether the change log alone is not enough for this filter.
+pub fn needs_records(filter: &Filter) -> Result<bool> {
+    Ok(filter.records || rules::condition("", &filter.query, &filter.bindings)? != ALWAYS)
+}
+
+/// Returns the effects of the first changes, and at least of one.
+fn examine(view: &View, filter: &Filter, changes: &[Logged]) -> Result<Vec<Effect>> {
+    let (query, rule) =
+        (rules::condition("", &filter.query, &filter.bindings)?, rules::condition("", "", &filter.bindings)?);
+    let (examiner, mut effects) = (Examiner { view, filter, query, rule, work: Cell::new(0) }, vec![]);
+    for change in changes {
+        effects.push(examiner.effect(change)?);
+        if examiner.work.get() >= WORK_BYTES {
+            break;
+        }
+    }
+    Ok(effects)
+}
+
+struct Examiner<'a> {
+    view: &'a View<'a>,
+    filter: &'a Filter,
+    /// The watcher's query together with the rule.
+    query: Query,
+    rule: Query,
+    work: Cell<usize>,
+}
+
+impl Examiner<'_> {
+    /// Whether an end user asks for a change from before their stream was opened. They must not learn content that has
+    /// been edited, hidden or deleted since, so earlier records are neither sent nor tested against their query.
+    fn is_replay(&self, change: &Logged) -> bool {
+        self.filter.bindings.reader.is_some() && change.version <= self.filter.opened
+    }
+
+    fn effect(&self, change: &Logged) -> Result<Effect> {
+        let condition = if self.is_replay(change) { &self.rule } else { &self.query };
+        let before = match change.op.as_str() {
+            "update" | "delete" => history::before(self.view, change.version)?.map(|old| self.test(condition, &old)),
+            _ => Some(Ok(false)),
+        };
+        let effect = match change.op.as_str() {
+            "create" | "update" => self.after(change)?,
+            _ => Effect::default().after(Some(false)),
+        };
+        Ok(effect.before(before.transpose()?))
+    }
+
+    fn after(&self, change: &Logged) -> Result<Effect> {
+        let mut record = part::record(self.view, &change.id)?;
+        if record.as_ref().is_none_or(|current| current.version != change.version) {
+            self.charge(record.as_ref().map_or(0, |current| current.json.len()));
+            let Some(past) = self.view.get_at(&PAST, &change.version)? else { return Ok(Effect::default()) };
+            if !self.is_replay(change) {
+                record = Some(past);
+            } else if !self.test(&self.rule, &past)? {
+                record = None;
+            }
+        }
+        match record {
+            Some(record) if self.test(&self.query, &record)? => self.matching(&record),
+            _ => Ok(Effect::default().after(Some(false))),
+        }
+    }
+
+    fn matching(&self, record: &Record) -> Result<Effect> {
+        let effect = Effect::default().after(Some(true));
+        if !self.filter.records {
+            return Ok(effect);
+        }
+        Ok(effect.json(record.document()?.shown(&[]).to_string()).record_version(record.version))
+    }
+
+    fn test(&self, condition: &Query, record: &Record) -> Result<bool> {
+        let document = record.document()?;
+        self.charge(query::cost(condition, &document, record.json.len()));
+        Ok(query::matches(condition, &document))
+    }
+
+    fn charge(&self, bytes: usize) {
+        self.work.set(self.work.get() + bytes);
+    }
+}

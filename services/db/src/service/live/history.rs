@@ -1,0 +1,123 @@
+//! The records that recent writes have replaced or deleted. A watcher needs them to tell whether a record has left its
+//! query or its rule.
+//!
+//! A table keeps a history only while it has a read rule, or for a day after a watcher asked for it. Each part keeps
+//! its own. The history is bounded in age and size, so readers must cope with a record that is not in it.
+
+use crate::api::inner::*;
+use crate::service::access::rules::RULES;
+use crate::service::table::part::{self, Part, Record};
+use sdk::prelude::*;
+use std::time::Duration;
+
+/// It exists while a table without a read rule keeps a history.
+pub static WATCHED: Row<()> = Row::new("watched").expiring();
+pub static TALLY: Row<Tally> = Row::new("history");
+/// By the record's own version.
+pub static PAST: Table<i64, Record> = Table::new("past").large().expiring();
+/// By the version of the change that replaced the record.
+pub static REPLACED: Table<i64, Replaced> = Table::new("replaced").expiring();
+
+pub const KEPT_FOR: Duration = Duration::from_secs(86_400);
+/// How often a watcher asks again for the history to be kept.
+pub const RENEW_AFTER: Duration = Duration::from_secs(3600);
+/// The size of one part's history. Tests keep little, so that old records are pruned.
+pub const HISTORY_BYTES: u64 = if cfg!(test) { 1 << 20 } else { 16 << 20 };
+/// Each record counts as this much more than its size, which bounds their number.
+const ROW_BYTES: u64 = 1 << 10;
+/// One command stops adding records at this size, to stay within what a command may change.
+const COMMAND_BYTES: u64 = 512 << 10;
+
+#[derive(Default, Serialize, Deserialize)]
+pub struct Tally {
+    /// The size of all records that were ever added.
+    bytes: u64,
+    /// No row of [`REPLACED`] has a smaller key.
+    oldest: i64,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Replaced {
+    /// The key of the record in [`PAST`].
+    version: i64,
+    /// [`Tally::bytes`] before the record was added.
+    offset: u64,
+}
+
+/// Adds the records that one command replaces.
+pub struct Recorder {
+    tally: Tally,
+    /// [`Tally::bytes`] before the command.
+    start: u64,
+}
+
+impl Recorder {
+    /// Returns a recorder for the head, if the table keeps a history.
+    pub fn if_wanted(tx: &Tx) -> Result<Option<Recorder>> {
+        let is_wanted = !tx.get_or_default(&RULES)?.rules.read.is_empty() || tx.get(&WATCHED)?.is_some();
+        is_wanted.then(|| Recorder::load(tx)).transpose()
+    }
+
+    fn load(tx: &Tx) -> Result<Recorder> {
+        let tally = tx.get_or_default(&TALLY)?;
+        Ok(Recorder { start: tally.bytes, tally })
+    }
+
+    /// Keeps the record that the change with this version replaces.
+    pub fn add(&mut self, tx: &mut Tx, change: i64, old: &Record) -> Result<()> {
+        let (offset, due) = (self.tally.bytes, tx.now().plus(KEPT_FOR));
+        let end = offset + old.json.len() as u64 + ROW_BYTES;
+        if end - self.start > COMMAND_BYTES {
+            return Ok(());
+        }
+        self.tally.bytes = end;
+        tx.put_at_until(&REPLACED, &change, &Replaced { version: old.version, offset }, due)?;
+        tx.put_at_until(&PAST, &old.version, old, due)
+    }
+
+    /// Deletes the oldest records until the history fits its size.
+    pub fn finish(mut self, tx: &mut Tx) -> Result<()> {
+        if self.tally.bytes == self.start {
+            return Ok(());
+        }
+        while let Some((change, replaced)) = tx.scan(&REPLACED).from(&self.tally.oldest).first()? {
+            self.tally.oldest = change;
+            if self.tally.bytes - replaced.offset <= HISTORY_BYTES {
+                break;
+            }
+            tx.delete_at(&REPLACED, &change)?;
+            tx.delete_at(&PAST, &replaced.version)?;
+        }
+        tx.put(&TALLY, &self.tally)
+    }
+}
+
+/// Returns the record that the change with this version replaced, if this part still has it.
+pub fn before(view: &View, change: i64) -> Result<Option<Record>> {
+    view.get_at(&REPLACED, &change)?.map_or(Ok(None), |replaced| view.get_at(&PAST, &replaced.version))
+}
+
+pub fn clear(tx: &mut Tx) {
+    tx.delete_table(&PAST);
+    tx.delete_table(&REPLACED);
+}
+
+pub fn retain(tx: &mut Tx, _: RetainRequest) -> Result<Done> {
+    Part::load(tx)?;
+    let due = tx.now().plus(KEPT_FOR);
+    if tx.due(&WATCHED)?.is_none_or(|held| held.plus(RENEW_AFTER) <= due) {
+        tx.put_until(&WATCHED, &(), due)?;
+    }
+    Ok(Done {})
+}
+
+pub fn keep(tx: &mut Tx, req: KeepRequest) -> Result<Done> {
+    Part::load(tx)?;
+    let mut recorder = Recorder::load(tx)?;
+    for change in req.changes {
+        if let Some(old) = part::record(tx, &change.id)? {
+            recorder.add(tx, change.version, &old)?;
+        }
+    }
+    recorder.finish(tx).map(|()| Done {})
+}

@@ -1,0 +1,265 @@
+//! Live queries: the stream that turns a table's [feed](super::feed) into the changes of a query's result.
+//!
+//! A client that applies the items to a map ends with the query's result, although a watcher remembers nothing about
+//! the records that it has sent:
+//!
+//! - The existing records are read after the version from which the changes are then replayed. A record may be newer
+//!   than that version, but its next change finds that it matched before.
+//! - A change whose result is no longer known is skipped. The record has a later change, and what that replaced is
+//!   then unknown too.
+//! - If it is unknown whether a record matched before it stopped matching, a watcher that may read every id gets a
+//!   `delete`. Any other watcher has to start again.
+
+use super::feed;
+use super::history::RENEW_AFTER;
+use crate::api::{inner::*, *};
+use crate::service::access::rules::{self, RULE_CHANGE, hide_table};
+use crate::service::handlers::calls::find;
+use crate::service::query::merge;
+use crate::service::table::part;
+use sdk::prelude::*;
+use sdk::{Closed, EndUser};
+use service_support_common::inner::{as_own, call};
+use std::time::Duration;
+
+/// The existing records are read in pages of this size. Tests use small pages, so that they have several.
+const PAGE_ROWS: i32 = if cfg!(test) { 3 } else { 1000 };
+/// A watcher gets a `sync` once this many changes have passed without an item, so that its position stays recent.
+pub const SYNC_AFTER: i64 = 100;
+/// How long one wait for changes lasts.
+const WAIT: Duration = Duration::from_secs(10);
+
+/// Why a watcher stops following.
+enum Stop {
+    Closed,
+    Failed(Error),
+}
+
+impl From<Closed> for Stop {
+    fn from(_: Closed) -> Stop {
+        Stop::Closed
+    }
+}
+
+impl From<Error> for Stop {
+    fn from(error: Error) -> Stop {
+        Stop::Failed(as_own(error))
+    }
+}
+
+struct Watcher {
+    cx: Cx,
+    out: Sink<ChangeV2>,
+    req: WatchV2Request,
+    /// It is absent for an ordinary token.
+    user: Option<String>,
+    /// The id of the table, once it exists.
+    table: String,
+    /// The last change that has been dealt with. It is absent until the starting point is known.
+    position: Option<i64>,
+    /// The version from which the client would resume.
+    sent: i64,
+    /// When the table is next asked to keep its history.
+    renew_at: Time,
+}
+
+pub async fn watch(cx: Cx, req: WatchV2Request, out: Sink<ChangeV2>) -> Result<()> {
+    watch_as(cx, None, req, out).await
+}
+
+pub async fn user_watch(cx: Cx, user: EndUser, req: WatchV2Request, out: Sink<ChangeV2>) -> Result<()> {
+    watch_as(cx, Some(user.id), req, out).await
+}
+
+async fn watch_as(cx: Cx, user: Option<String>, req: WatchV2Request, out: Sink<ChangeV2>) -> Result<()> {
+    rules::check_asked(&cx, "", &req.query, &req.params.0, user.as_deref())?;
+    let (position, sent, renew_at) = ((req.after > 0).then_some(req.after), req.after, cx.node_context().now());
+    match (Watcher { cx, out, req, user, table: String::new(), position, sent, renew_at }).run().await {
+        Err(Stop::Failed(error)) => Err(error),
+        Ok(()) | Err(Stop::Closed) => Ok(()),
+    }
+}
+
+impl Watcher {
+    async fn run(&mut self) -> Result<(), Stop> {
+        self.find_table().await?;
+        loop {
+            match self.follow().await {
+                Err(Stop::Failed(error)) if error.is(&RULES_CHANGED) || error.is(&INDEX_DROPPED) => {}
+                Err(Stop::Failed(error)) if error.is(&CHANGES_GONE) && self.req.existing => self.position = None,
+                Err(Stop::Failed(error)) if error.is(&NO_TABLE) && self.is_plain() => return Ok(()),
+                Err(Stop::Failed(error)) if error.is(&NO_TABLE) => return self.mark(0, "truncate").await,
+                other => return other,
+            }
+        }
+    }
+
+    /// Whether the request is one of the released endpoint, whose callers know no other items than its changes.
+    fn is_plain(&self) -> bool {
+        self.user.is_none() && self.req.query.is_empty() && !self.req.records && !self.req.existing
+    }
+
+    async fn find_table(&mut self) -> Result<(), Stop> {
+        let lookup = AwaitRequest { table: self.req.table.clone() };
+        self.table = match self.user {
+            Some(_) => find(&self.cx, lookup.table.clone()).await.map_err(hide_table)?,
+            None => call(&self.cx, lookup.clone()).await?.table,
+        };
+        let is_other_table = self.table.is_empty() || !["", self.table.as_str()].contains(&self.req.table_id.as_str());
+        if is_other_table && self.position.take().is_some() && !self.req.existing {
+            // A closed table must look like one that does not exist.
+            self.filter().await?;
+            return Err(CHANGES_GONE.because("after: this version is of a table that no longer has this name").into());
+        }
+        if !self.table.is_empty() {
+            return Ok(());
+        }
+        if self.req.existing {
+            self.mark(0, "truncate").await?;
+            self.mark(0, "sync").await?;
+        }
+        self.out.live();
+        self.table = self.out.unless_closed(self.cx.follow(lookup, &Found::default())).await??.table;
+        self.position = Some(0);
+        Ok(())
+    }
+
+    /// Returns the filter under the table's current read rule.
+    async fn filter(&mut self) -> Result<Filter> {
+        let inspected = match self.table.as_str() {
+            "" => Inspected::default(),
+            table => call(&self.cx, InspectRequest { table: table.into() }).await?,
+        };
+        let reader = rules::reader(self.user.as_deref(), inspected.rules)?;
+        let bindings = Bindings { params: self.req.params.clone(), reader, text: String::new() };
+        let records = self.req.records || self.req.existing;
+        Ok(Filter { query: self.req.query.clone(), bindings, records, opened: inspected.version })
+    }
+
+    /// Follows the table for as long as its read rule stays the same.
+    async fn follow(&mut self) -> Result<(), Stop> {
+        let filter = self.filter().await?;
+        let needs_history = self.user.is_none() && feed::needs_records(&filter)?;
+        let reads_all = rules::reads_all(filter.bindings.reader.as_ref())?;
+        self.retain_if(needs_history).await;
+        if self.position.is_none() {
+            self.start(&filter).await?;
+        }
+        let after = *self.position.get_or_insert(filter.opened);
+        let mut request = FeedRequest { table: self.table.clone(), after, filter };
+        // This comes before the stream is live, so that a version that is gone is the answer of the call.
+        let mut feed = call(&self.cx, request.clone()).await?;
+        self.out.live();
+        let nothing = Feed::default();
+        loop {
+            self.ask_other_parts(&mut feed, &request.filter).await?;
+            let mut effects = feed.effects.into_iter();
+            for change in feed.changes {
+                request.after = change.version;
+                if let Some(item) = item(change, effects.next(), reads_all)? {
+                    self.send(item).await?;
+                }
+                self.position = Some(request.after);
+            }
+            if request.after - self.sent >= SYNC_AFTER && !self.is_plain() {
+                self.mark(request.after, "sync").await?;
+            }
+            self.retain_if(needs_history).await;
+            let next = self.cx.follow_for(request.clone(), &nothing, WAIT);
+            feed = self.out.unless_closed(next).await??.unwrap_or_default();
+        }
+    }
+
+    async fn retain_if(&mut self, needs_history: bool) {
+        let now = self.cx.node_context().now();
+        if needs_history && now >= self.renew_at {
+            // Without a history the stream is still right, though it may delete records that the client does not have.
+            let _ = self.cx.call(RetainRequest { table: self.table.clone() }).await;
+            self.renew_at = now.plus(RENEW_AFTER);
+        }
+    }
+
+    /// Sends the existing records if they are wanted, and the version from which the changes follow.
+    async fn start(&mut self, filter: &Filter) -> Result<(), Stop> {
+        if self.req.existing {
+            self.send_existing(filter).await?;
+        }
+        if self.req.existing || (filter.opened > 0 && !self.is_plain()) {
+            self.mark(filter.opened, "sync").await?;
+        }
+        Ok(())
+    }
+
+    async fn send_existing(&mut self, filter: &Filter) -> Result<(), Stop> {
+        let mut step = StepRequest { part: self.table.clone(), query: filter.query.clone(), ..Default::default() };
+        loop {
+            let page = merge::run(&self.cx, step.clone(), &filter.bindings, PAGE_ROWS).await?;
+            // The first page is read first, so that a query that is refused is the answer of the call.
+            if step.after.0.is_empty() {
+                self.mark(0, "truncate").await?;
+            }
+            for (key, Hit { id, version, json, .. }) in page.hits {
+                let item = ChangeV2::default().op("create".into()).id(id).record_version(version);
+                self.send(item.record(JsonObject(part::object(&json)?))).await?;
+                step.after = key;
+            }
+            if page.beyond.is_none() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Completes the effects that the head does not know. The feed is cut to the changes that every part has examined.
+    async fn ask_other_parts(&mut self, feed: &mut Feed, filter: &Filter) -> Result<(), Stop> {
+        if feed.effects.iter().all(|effect| effect.before.is_some() && effect.after.is_some()) {
+            return Ok(());
+        }
+        let request =
+            |Other { part, mark }| EffectsRequest { part, mark, filter: filter.clone(), changes: feed.changes.clone() };
+        let requests: Vec<_> = std::mem::take(&mut feed.others).into_iter().map(request).collect();
+        for (answer, request) in self.cx.call_all(&requests).await.into_iter().zip(requests) {
+            let mut answer = answer?;
+            if answer.effects.is_empty() {
+                answer = self.out.unless_closed(self.cx.follow(request, &answer)).await??;
+            }
+            feed.changes.truncate(answer.effects.len());
+            for (known, more) in feed.effects.iter_mut().zip(answer.effects) {
+                let before = known.before.or(more.before);
+                if known.after.is_none() {
+                    *known = more;
+                }
+                known.before = before;
+            }
+        }
+        Ok(())
+    }
+
+    async fn mark(&mut self, version: i64, op: &str) -> Result<(), Stop> {
+        self.send(ChangeV2::default().version(version).op(op.into())).await
+    }
+
+    async fn send(&mut self, item: ChangeV2) -> Result<(), Stop> {
+        self.sent = item.version;
+        Ok(self.out.send(item.table_id(self.table.clone())).await?)
+    }
+}
+
+/// Returns what a change is for the watcher, if it is anything. There is no effect if the watcher sees every change.
+fn item(Logged { version, op, id }: Logged, effect: Option<Effect>, reads_all: bool) -> Result<Option<ChangeV2>> {
+    if op == RULE_CHANGE {
+        return Ok(None);
+    }
+    let item = ChangeV2::default().version(version).id(id);
+    let Some(effect) = effect.filter(|_| op != "truncate") else { return Ok(Some(item.op(op))) };
+    let op = match (effect.before, effect.after) {
+        (_, None) | (Some(false), Some(false)) => return Ok(None),
+        (None, Some(false)) if !reads_all => {
+            return Err(CHANGES_GONE.because(format!("after: the record that change {version} replaced is not kept")));
+        }
+        (_, Some(false)) => "delete",
+        (Some(false), Some(true)) => "create",
+        (_, Some(true)) => "update",
+    };
+    let record = if effect.json.is_empty() { JsonObject::default() } else { JsonObject(part::object(&effect.json)?) };
+    Ok(Some(item.op(op.into()).record(record).record_version(effect.record_version)))
+}

@@ -1,0 +1,192 @@
+//! The definition of the `db` service: its rows, endpoints, errors and examples.
+
+mod access;
+mod examples;
+mod handlers;
+mod index;
+mod live;
+mod query;
+mod record;
+mod table;
+#[cfg(test)]
+mod tests;
+
+use crate::api::*;
+use access::{checked, rules};
+use handlers::{reads, search, writes};
+use index::{arrays, postings};
+use live::{feed, history, watch};
+use query::step;
+use sdk::end_user::NOT_ALLOWED;
+use sdk::{Audience, Reason, Service};
+use table::{commit, directory, head, part};
+
+const READ_ERRORS: &[Reason] = &[
+    BAD_ORDER,
+    BAD_PAGE,
+    BAD_QUERY,
+    BAD_PATH,
+    BAD_CURSOR,
+    BAD_TABLE,
+    NEEDS_INDEX,
+    INDEX_DROPPED,
+    NOT_ALLOWED,
+    RULES_CHANGED,
+];
+const COUNT_ERRORS: &[Reason] = &[BAD_QUERY, BAD_TABLE, NEEDS_INDEX, INDEX_DROPPED, NOT_ALLOWED, RULES_CHANGED];
+const AGGREGATE_ERRORS: &[Reason] =
+    &[BAD_PATH, BAD_QUERY, BAD_TABLE, NEEDS_INDEX, INDEX_DROPPED, OVERFLOW, NOT_ALLOWED, RULES_CHANGED];
+const SEARCH_ERRORS: &[Reason] = &[
+    BAD_PAGE,
+    BAD_QUERY,
+    BAD_PATH,
+    BAD_CURSOR,
+    BAD_TABLE,
+    NO_TABLE,
+    NO_SEARCH,
+    NEEDS_INDEX,
+    INDEX_DROPPED,
+    NOT_ALLOWED,
+    RULES_CHANGED,
+];
+const EXPLAIN_ERRORS: &[Reason] = &[BAD_PAGE, BAD_QUERY, BAD_ORDER, BAD_TABLE, NO_TABLE, NEEDS_INDEX, INDEX_DROPPED];
+
+/// What `commons services` lists as `db`.
+pub fn service() -> Service {
+    let service = Service::new("db", "Tables of JSON records with queries, no schema needed")
+        .category("storage")
+        .display_name("DB")
+        .hints(HINTS)
+        .table(&directory::NAMES)
+        .row(&head::HEAD)
+        .table(&head::STUBS)
+        .table(&head::CHANGES)
+        .row(&part::PART)
+        .row(&part::DROPPED)
+        .table(&part::RECORDS)
+        .table(&index::ENTRIES)
+        .table(&arrays::SCANNED)
+        .row(&rules::RULES)
+        .row(&history::WATCHED)
+        .row(&history::TALLY)
+        .table(&history::PAST)
+        .table(&history::REPLACED)
+        .table(&postings::INDEXED)
+        .handler(writes::create)
+        .handler(reads::read)
+        .handler(writes::update)
+        .handler(writes::delete)
+        .handler(writes::truncate)
+        .handler(reads::count)
+        .command(directory::rename_table)
+        .query(directory::list_tables)
+        .command(directory::drop_table)
+        .handler(writes::batch)
+        .handler(reads::aggregate)
+        .handler(reads::explain)
+        .handler(writes::create_index)
+        .handler(writes::drop_index)
+        .handler(writes::configure_table)
+        .handler(reads::describe_table)
+        .stream(reads::watch)
+        .handler(rules::set_rules)
+        .handler(rules::read_rules)
+        .handler(search::configure_search)
+        .handler(search::search)
+        .handler(reads::read_v2)
+        .handler(reads::count_v2)
+        .handler(reads::aggregate_v2)
+        .handler(reads::explain_v2)
+        .stream(watch::watch)
+        .command(directory::open)
+        .command(directory::pin)
+        .query(directory::find)
+        .command(commit::commit)
+        .command(commit::erase)
+        .command(head::clear)
+        .command(head::add_index)
+        .command(head::end_index)
+        .command(head::limit)
+        .query(head::changes)
+        .command(part::store)
+        .command(part::remove)
+        .command(head::end)
+        .command(index::build)
+        .query(head::look)
+        .query(step::step)
+        .query(directory::await_table)
+        .query(head::inspect)
+        .query(feed::feed)
+        .command(history::retain)
+        .query(step::bound_step)
+        .query(feed::effects)
+        .command(checked::judge)
+        .command(history::keep)
+        .command(postings::index_words)
+        .command(rules::store_rules)
+        .command(head::set_search)
+        .command(checked::user_commit)
+        .command(checked::user_erase)
+        .refuses::<CreateRequest>(&[BAD_RECORD, BAD_ID, BAD_TABLE, ALREADY_EXISTS, FULL, NOT_UNIQUE, NOT_ALLOWED])
+        .refuses::<ReadRequest>(READ_ERRORS)
+        .refuses::<ReadV2Request>(READ_ERRORS)
+        .refuses::<UpdateRequest>(&[
+            BAD_RECORD,
+            BAD_ID,
+            BAD_TABLE,
+            NOT_FOUND,
+            OTHER_VERSION,
+            FULL,
+            NOT_UNIQUE,
+            NOT_ALLOWED,
+            CONTENDED,
+        ])
+        .refuses::<DeleteRequest>(&[BAD_ID, BAD_TABLE, OTHER_VERSION, NOT_ALLOWED, CONTENDED])
+        .refuses::<TruncateRequest>(&[BAD_TABLE, NO_TABLE])
+        .refuses::<CountRequest>(COUNT_ERRORS)
+        .refuses::<CountV2Request>(COUNT_ERRORS)
+        .refuses::<RenameTableRequest>(&[BAD_TABLE, NO_TABLE, ALREADY_EXISTS])
+        .refuses::<DropTableRequest>(&[BAD_TABLE, NO_TABLE])
+        .refuses::<BatchRequest>(&[
+            BAD_RECORD,
+            BAD_ID,
+            BAD_TABLE,
+            ALREADY_EXISTS,
+            NOT_FOUND,
+            OTHER_VERSION,
+            FULL,
+            NOT_UNIQUE,
+            BATCH_TOO_LARGE,
+            NOT_ALLOWED,
+            CONTENDED,
+        ])
+        .refuses::<AggregateRequest>(AGGREGATE_ERRORS)
+        .refuses::<AggregateV2Request>(AGGREGATE_ERRORS)
+        .refuses::<ExplainRequest>(EXPLAIN_ERRORS)
+        .refuses::<ExplainV2Request>(EXPLAIN_ERRORS)
+        .refuses::<CreateIndexRequest>(&[BAD_PATH, BAD_TABLE, NO_TABLE, ALREADY_EXISTS, FULL, SPREAD, NOT_UNIQUE])
+        .refuses::<DropIndexRequest>(&[BAD_TABLE, NO_TABLE, NOT_FOUND])
+        .refuses::<ConfigureTableRequest>(&[BAD_TABLE, FULL, NO_TABLE])
+        .refuses::<DescribeTableRequest>(&[BAD_TABLE, NO_TABLE])
+        .refuses::<WatchRequest>(&[BAD_TABLE, NO_TABLE, CHANGES_GONE])
+        .refuses::<WatchV2Request>(&[BAD_TABLE, BAD_QUERY, NEEDS_INDEX, CHANGES_GONE, NOT_ALLOWED])
+        .refuses::<SetRulesRequest>(&[BAD_RULE, BAD_TABLE, NO_TABLE, FULL])
+        .refuses::<ReadRulesRequest>(&[BAD_TABLE, NO_TABLE])
+        .refuses::<ConfigureSearchRequest>(&[BAD_PATH, BAD_TABLE, NO_TABLE, FULL])
+        .refuses::<SearchRequest>(SEARCH_ERRORS);
+    examples::of_tables(examples::of_records(open_to_end_users(service)))
+}
+
+/// A table's rules decide who may do what, so these endpoints admit callers who are not signed in.
+fn open_to_end_users(service: Service) -> Service {
+    service
+        .user_handler(Audience::Anybody, checked::create)
+        .user_handler(Audience::Anybody, checked::update)
+        .user_handler(Audience::Anybody, checked::delete)
+        .user_handler(Audience::Anybody, checked::batch)
+        .user_handler(Audience::Anybody, reads::user_read)
+        .user_handler(Audience::Anybody, reads::user_count)
+        .user_handler(Audience::Anybody, reads::user_aggregate)
+        .user_handler(Audience::Anybody, search::user_search)
+        .user_stream(Audience::Anybody, watch::user_watch)
+}

@@ -1,0 +1,118 @@
+//! Runs a whole query: it takes steps in every part that the query concerns, and merges the results into one page.
+
+use super::plan::split_id;
+use super::step::add;
+use crate::api::{inner::*, *};
+use crate::service::index::arrays::Extra;
+use sdk::prelude::*;
+use service_support_common::inner::as_own;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+const PAGE_BYTES: usize = 4 << 20;
+
+/// What a query found.
+#[derive(Default)]
+pub struct Merged {
+    /// By their keys.
+    pub hits: BTreeMap<Bytes, Hit>,
+    /// The first match that the page has no room for.
+    pub beyond: Option<Bytes>,
+    pub totals: AggregateResponse,
+    pub plan: ExplainResponse,
+    /// The examined rows that count towards the table's `scan_rows`.
+    charged: i64,
+    bytes: usize,
+}
+
+/// The first `limit` matches of what `first` asks a table's head; with a limit of 0, their totals.
+pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -> Result<Merged> {
+    // One more tells whether there is another page.
+    let first = StepRequest { want: if limit == 0 { 0 } else { limit + 1 }, ..first };
+    let head = steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0);
+    let other = |other: &Other| StepRequest { part: other.part.clone(), mark: other.mark, ..first.clone() };
+    let mut waiting: Vec<StepRequest> = head.others.iter().map(other).collect();
+    let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
+    let (mut merged, budget) = (Merged { plan, ..Default::default() }, head.scan_rows);
+    waiting.extend(merged.take(first, head, limit));
+    while merged.charged <= budget {
+        if waiting.is_empty() {
+            return Ok(merged);
+        }
+        let asked = std::mem::take(&mut waiting);
+        if asked.iter().any(|request| request.way != 0) {
+            // tidy: sleep because a lone node answers steps on the spot: other calls, and this one's deadline, get their turn
+            cx.sleep(Duration::from_micros(1)).await;
+        }
+        for (answer, request) in steps(cx, &asked, bindings).await?.into_iter().zip(asked) {
+            waiting.extend(merged.take(request, answer, limit));
+        }
+    }
+    Err(NEEDS_INDEX
+        .because(format!("the query looks at over {budget} rows: narrow it, or make an index with CreateIndex")))
+}
+
+/// Takes one step in each of several parts, and waits for those that lag behind their head.
+async fn steps(cx: &Cx, requests: &[StepRequest], bindings: &Bindings) -> Result<Vec<Stepped>> {
+    let bound = |step: &StepRequest| BoundStepRequest { step: step.clone(), bindings: bindings.clone() };
+    // Nodes of the previous release only know the step without bindings.
+    let is_unbound = *bindings == Bindings::default();
+    let answers = match is_unbound {
+        true => cx.call_all(requests).await,
+        false => cx.call_all(&requests.iter().map(bound).collect::<Vec<_>>()).await,
+    };
+    let mut steps = vec![];
+    for (answer, request) in answers.into_iter().zip(requests) {
+        let mut answer = answer.map_err(as_own)?;
+        while answer.behind {
+            let next = match is_unbound {
+                true => cx.follow(request.clone(), &answer).await,
+                false => cx.follow(bound(request), &answer).await,
+            };
+            answer = next.map_err(as_own)?;
+        }
+        if request.way == 0 && split_id(answer.way).1 == Extra::Missing {
+            // This starts the index's scan for arrays. The answer is right without it, and the next query tries again.
+            let _ = cx.call(BuildRequest { part: request.part.clone() }).await;
+        }
+        steps.push(answer);
+    }
+    Ok(steps)
+}
+
+impl Merged {
+    /// Returns the part's next step, if that could still add something, and the first step through its
+    /// [extra records](crate::service::index::arrays), if it has any.
+    fn take(&mut self, asked: StepRequest, step: Stepped, limit: i32) -> Vec<StepRequest> {
+        add(&mut self.totals, &step.totals);
+        self.plan.examined += step.plan.examined;
+        if split_id(asked.way).1 == Extra::Nothing {
+            self.charged += i64::from(step.plan.examined);
+        }
+        let last = step.hits.last().map(|hit| hit.key.clone());
+        step.hits.into_iter().for_each(|hit| self.insert(hit, limit as usize));
+        let is_past_page = !step.plan.sorts && last.is_some_and(|last| self.is_beyond(&last));
+        let goes_on = !step.resume.0.is_empty() && !is_past_page;
+        let (way, extra) = if asked.way == 0 { split_id(step.way) } else { (step.way, Extra::Nothing) };
+        let through_extra = (extra != Extra::Nothing).then(|| StepRequest { way: step.way, ..asked.clone() });
+        goes_on.then_some(StepRequest { way, resume: step.resume, ..asked }).into_iter().chain(through_extra).collect()
+    }
+
+    fn is_beyond(&self, key: &Bytes) -> bool {
+        self.beyond.as_ref().is_some_and(|beyond| key >= beyond)
+    }
+
+    fn insert(&mut self, mut hit: Hit, limit: usize) {
+        if self.is_beyond(&hit.key) {
+            return;
+        }
+        self.bytes += hit.json.len();
+        self.bytes -= self.hits.insert(std::mem::take(&mut hit.key), hit).map_or(0, |twice| twice.json.len());
+        while (self.hits.len() > limit || self.bytes > PAGE_BYTES)
+            && let Some((key, last)) = self.hits.pop_last()
+        {
+            self.bytes -= last.json.len();
+            self.beyond = Some(key);
+        }
+    }
+}

@@ -1,0 +1,335 @@
+//! The query language of `db`: its parser, and the evaluation of a query against one record.
+//!
+//! Evaluation uses SQL's three truth values. A comparison with a field that is missing, null or of another type is
+//! unknown. `field == null` is the exception: it means `not exists(field)`. If a field names several values, because
+//! its path passes through an array, a comparison holds if it holds for any of them.
+//!
+//! `any(path, condition)` tests the items of an array one at a time, and the fields of the condition are those of the
+//! item. It is false for an empty array. A value that is not an array, and an item that is not an object, are unknown.
+
+pub mod merge;
+pub mod plan;
+pub mod step;
+
+use super::record::document::{Document, Object};
+use super::record::field;
+use sdk::Result;
+use serde_json::Value;
+use service_support_query::sort_key::compare_numbers;
+use service_support_query::syntax::{self, Expr, Mixing, Operator, Params, Parsed, Side, is_scalar, sign, stop, word};
+use winnow::ascii::multispace0;
+use winnow::combinator::{opt, preceded};
+use winnow::prelude::*;
+use winnow::token::one_of;
+use wire::exact;
+
+/// The most values in a list that a parameter gives.
+const LIST_MAX: usize = 2000;
+
+/// The value of `$user` for a caller who is not signed in. [`simplify`] removes every comparison with it.
+const NOBODY: &str = "\0nobody";
+
+pub type Query = Expr<Comparison>;
+
+/// The query that matches every record.
+pub const ALWAYS: Query = Expr::All(Vec::new());
+/// The query that matches no record.
+pub const NEVER: Query = Expr::Any(Vec::new());
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Comparison {
+    /// In canonical form.
+    pub field: String,
+    pub test: Test,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Test {
+    /// `==` is a list of one.
+    In(Vec<Value>),
+    Beside(Side, Value),
+    Contains(Value),
+    StartsWith(String),
+    Exists,
+}
+
+/// Parses the condition of a request. An `id` takes precedence over the `query`.
+pub fn parse(id: &str, query: &str, params: &Params) -> Result<Query> {
+    match (id, query.trim()) {
+        ("", "") => Ok(ALWAYS),
+        ("", _) => syntax::parse(query, params, Mixing::AndFirst, comparison, Some(field::parse_path)),
+        _ => Ok(is("id", Test::In(vec![id.into()]))),
+    }
+}
+
+/// Parses a rule, or the query of an end user. `$user` is the id `user`, whatever `params` has under that name, and it
+/// may stand in place of a field. `true` and `false` are conditions.
+pub fn parse_as(user: &str, query: &str, params: &Params) -> Result<Query> {
+    parse_unsimplified(user, query, params).map(simplify)
+}
+
+/// Like [`parse_as`], but keeps the parts that cannot affect this user. [`simplify`] it before evaluating it.
+pub fn parse_unsimplified(user: &str, query: &str, params: &Params) -> Result<Query> {
+    let mut params = params.clone();
+    params.insert("user".into(), if user.is_empty() { NOBODY } else { user }.into());
+    syntax::parse(query, &params, Mixing::AndFirst, user_comparison, Some(field::parse_path))
+}
+
+fn user_comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
+    for (name, constant) in [("true", ALWAYS), ("false", NEVER)] {
+        if word(input, name)? {
+            return Ok(constant);
+        }
+    }
+    if !word(input, "$user")? {
+        return comparison(input, params);
+    }
+    let (test, user) = (tested("id", input, params)?, params["user"].clone());
+    if user == NOBODY {
+        return Ok(is("id", Test::In(vec![user])));
+    }
+    // The test is of the field `id`, so a record with the user's id decides it.
+    match holds(&test, &Document { id: user, data: Params::new() }) {
+        Some(true) => Ok(ALWAYS),
+        Some(false) => Ok(NEVER),
+        None => Ok(is("id", Test::In(vec![NOBODY.into()]))),
+    }
+}
+
+/// Returns a query that matches the same records, and that is [`ALWAYS`] or [`NEVER`] or has neither
+/// outside `any(…)`.
+pub fn simplify(query: Query) -> Query {
+    simplified(query, false)
+}
+
+/// A comparison with [`NOBODY`] is unknown, so it is replaced by the constant that does not help the query to match.
+fn simplified(query: Query, is_negated: bool) -> Query {
+    let joined = |parts: Vec<Query>, join: fn(Vec<Query>) -> Query, decisive: Query| {
+        let parts = parts.into_iter().map(|part| simplified(part, is_negated));
+        let parts: Vec<_> = parts.filter(|part| *part != join(vec![])).collect();
+        if parts.contains(&decisive) { decisive } else { join(parts) }
+    };
+    match query {
+        Expr::All(parts) => joined(parts, Expr::All, NEVER),
+        Expr::Any(parts) => joined(parts, Expr::Any, ALWAYS),
+        Expr::Not(inner) => match simplified(*inner, !is_negated) {
+            inner if inner == ALWAYS => NEVER,
+            inner if inner == NEVER => ALWAYS,
+            inner => Expr::Not(Box::new(inner)),
+        },
+        Expr::Is(comparison) if !names_nobody(&comparison.test) => Expr::Is(comparison),
+        Expr::Is(_) if is_negated => ALWAYS,
+        Expr::Is(_) => NEVER,
+        Expr::AnyItem(path, inner) if !is_negated => match simplified(*inner, false) {
+            inner if inner == NEVER => NEVER,
+            inner => Expr::AnyItem(path, Box::new(inner)),
+        },
+        // Otherwise `not any(banned, id == $user)` would admit a caller who is not signed in while the list is empty.
+        Expr::AnyItem(_, inner) if inner.contains(&|part| matches!(part, Expr::Is(is) if names_nobody(&is.test))) => {
+            ALWAYS
+        }
+        any_item @ Expr::AnyItem(..) => any_item,
+    }
+}
+
+fn names_nobody(test: &Test) -> bool {
+    match test {
+        Test::In(values) => values.iter().any(|value| value == NOBODY),
+        Test::Beside(_, value) | Test::Contains(value) => value == NOBODY,
+        Test::StartsWith(start) => start == NOBODY,
+        Test::Exists => false,
+    }
+}
+
+fn is(field: &str, test: Test) -> Query {
+    Expr::Is(Comparison { field: field.into(), test })
+}
+
+fn comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
+    let name = field::parse(input)?;
+    if name.eq_ignore_ascii_case("exists") && sign(input, '(')? {
+        let exists = is(&field::parse(input)?, Test::Exists);
+        return if sign(input, ')')? { Ok(exists) } else { stop("expected ')'") };
+    }
+    tested(&name, input, params)
+}
+
+/// Parses what follows the field `name` in a comparison.
+fn tested(name: &str, input: &mut &str, params: &Params) -> Parsed<Query> {
+    if word(input, "in")? {
+        return among(name, list(input, params)?);
+    }
+    // Instants have no substrings, so only an operator may follow them.
+    if field::instant_path(name).is_none() {
+        if word(input, "contains")? {
+            return Ok(is(name, Test::Contains(syntax::value(input, params, string)?)));
+        }
+        if word(input, "startswith")? {
+            let start = match syntax::parameter(input, params, Value::is_string, "a string")? {
+                Some(bound) => bound.as_str().map(String::from),
+                None => string(input)?,
+            };
+            return start.map_or_else(|| stop("expected a string"), |start| Ok(is(name, Test::StartsWith(start))));
+        }
+    }
+    Ok(match syntax::compared(input, params, string)? {
+        (Operator::Equal, value, _) => among(name, vec![value])?,
+        (Operator::Unequal, Value::Null, _) => is(name, Test::Exists),
+        (Operator::Unequal, value, _) => Expr::Not(Box::new(among(name, vec![value])?)),
+        (Operator::Beside(side), value, _) => is(name, Test::Beside(side, operand(name, value)?)),
+    })
+}
+
+/// The condition that `field` equals one of `values`.
+fn among(field: &str, values: Vec<Value>) -> Parsed<Query> {
+    let (nulls, others): (Vec<_>, Vec<_>) = values.into_iter().partition(Value::is_null);
+    let others: Vec<_> = others.into_iter().map(|value| operand(field, value)).collect::<Parsed<_>>()?;
+    let absent = || Expr::Not(Box::new(is(field, Test::Exists)));
+    Ok(match (nulls.is_empty(), others.is_empty()) {
+        (true, _) => is(field, Test::In(others)),
+        (false, true) => absent(),
+        (false, false) => Expr::Any(vec![is(field, Test::In(others)), absent()]),
+    })
+}
+
+/// Converts a value of the query to the form that the values of `field` have.
+fn operand(field: &str, value: Value) -> Parsed<Value> {
+    if field::instant_path(field).is_none() {
+        return Ok(value);
+    }
+    let expected = "expected a time such as '2026-01-31T12:00:00Z' or a date such as '2026-01-31' before this position";
+    field::instant(&value).map_or_else(|| stop(expected), Ok)
+}
+
+fn list(input: &mut &str, params: &Params) -> Parsed<Vec<Value>> {
+    let fits = |list: &Value| list.as_array().is_some_and(|list| list.len() <= LIST_MAX && list.iter().all(is_scalar));
+    let wanted = format!("a list of at most {LIST_MAX} strings, numbers, booleans or nulls");
+    if let Some(Value::Array(values)) = syntax::parameter(input, params, fits, &wanted)? {
+        return Ok(values.clone());
+    }
+    if !sign(input, '[')? {
+        return stop("expected '['");
+    }
+    let mut values = vec![];
+    while !sign(input, ']')? {
+        if !values.is_empty() && !sign(input, ',')? {
+            return stop("expected ',' or ']'");
+        }
+        values.push(syntax::value(input, params, string)?);
+    }
+    Ok(values)
+}
+
+fn string(input: &mut &str) -> Parsed<Option<String>> {
+    match preceded(multispace0, opt(one_of(['\'', '"', '`']))).parse_next(input)? {
+        // M3O's own tests use `""` for `"` in single quotes too.
+        Some('\'') => syntax::quoted(input, '\'', &['\'', '"']).map(Some),
+        Some(quote) => syntax::quoted(input, quote, &[quote]).map(Some),
+        None => Ok(None),
+    }
+}
+
+/// Estimates the work of evaluating `query` against a record of `record_bytes`, as a number of bytes read.
+pub fn cost(query: &Query, document: &Document, record_bytes: usize) -> usize {
+    cost_in(query, document.object(), record_bytes).max(record_bytes)
+}
+
+fn cost_in(query: &Query, object: Object, bytes: usize) -> usize {
+    match query {
+        Expr::All(parts) | Expr::Any(parts) => parts.iter().map(|part| cost_in(part, object, bytes)).sum(),
+        Expr::Not(inner) => cost_in(inner, object, bytes),
+        Expr::Is(Comparison { field, test }) => {
+            let list_length = if let Test::In(values) = test { values.len() } else { 1 };
+            if object.passes_through_array(field) {
+                bytes + list_length * object.values(field).len()
+            } else if matches!(test, Test::Contains(_)) {
+                bytes
+            } else {
+                list_length
+            }
+        }
+        Expr::AnyItem(path, inner) => {
+            let arrays = object.values(path);
+            let items: Vec<_> =
+                arrays.iter().filter_map(|array| array.as_array()).flatten().filter_map(Object::of_item).collect();
+            // The items together are no larger than the object.
+            bytes + items.iter().map(|item| cost_in(inner, *item, bytes / items.len())).sum::<usize>()
+        }
+    }
+}
+
+pub fn matches(query: &Query, document: &Document) -> bool {
+    holds(query, document) == Some(true)
+}
+
+/// Evaluates a query. `None` is "unknown", which does not match, and stays unknown under `not`.
+pub fn holds(query: &Query, document: &Document) -> Option<bool> {
+    holds_in(query, document.object())
+}
+
+fn holds_in(query: &Query, object: Object) -> Option<bool> {
+    match query {
+        Expr::All(parts) => any(parts.iter().map(|part| holds_in(part, object).map(|yes| !yes))).map(|yes| !yes),
+        Expr::Any(parts) => any(parts.iter().map(|part| holds_in(part, object))),
+        Expr::Not(inner) => holds_in(inner, object).map(|yes| !yes),
+        Expr::Is(Comparison { field, test }) => match &object.values(field)[..] {
+            [] => passes(test, &Value::Null),
+            values => any(values.iter().map(|value| passes(test, value))),
+        },
+        Expr::AnyItem(path, inner) => {
+            let in_array =
+                |array: &Value| any(array.as_array()?.iter().map(|item| holds_in(inner, Object::of_item(item)?)));
+            match &object.values(path)[..] {
+                [] => None,
+                arrays => any(arrays.iter().map(|array| in_array(array))),
+            }
+        }
+    }
+}
+
+fn any(answers: impl Iterator<Item = Option<bool>>) -> Option<bool> {
+    let mut otherwise = Some(false);
+    for answer in answers {
+        match answer {
+            Some(true) => return answer,
+            Some(false) => {}
+            None => otherwise = None,
+        }
+    }
+    otherwise
+}
+
+fn passes(test: &Test, held: &Value) -> Option<bool> {
+    match (test, held) {
+        (Test::Exists, _) => Some(!held.is_null()),
+        (Test::In(values), _) => any(values.iter().map(|value| equals(held, value))),
+        (Test::Beside(side, Value::String(value)), Value::String(held)) => Some(is_on(*side, held.cmp(value))),
+        (Test::Beside(side, value), _) => compare_numbers(held, value).map(|order| is_on(*side, order)),
+        (Test::Contains(Value::Null), Value::Array(items)) => Some(items.iter().any(Value::is_null)),
+        (Test::Contains(Value::String(part)), Value::String(held)) => Some(held.contains(part)),
+        (Test::Contains(value), Value::Array(items)) => {
+            Some(items.iter().any(|item| equals(item, value) == Some(true)))
+        }
+        (Test::StartsWith(start), Value::String(held)) => Some(held.starts_with(start)),
+        _ => None,
+    }
+}
+
+fn equals(held: &Value, value: &Value) -> Option<bool> {
+    match (held, value) {
+        (Value::String(_), Value::String(_)) | (Value::Bool(_), Value::Bool(_)) => Some(held == value),
+        (Value::Number(held), Value::String(text)) => Some(held.to_string() == *text),
+        (Value::Bool(held), Value::String(text)) => Some(text.parse() == Ok(*held)),
+        (_, Value::String(text)) => exact::digits(held).map(|digits| digits == text),
+        _ => compare_numbers(held, value).map(std::cmp::Ordering::is_eq),
+    }
+}
+
+fn is_on(side: Side, order: std::cmp::Ordering) -> bool {
+    match side {
+        Side::Below => order.is_lt(),
+        Side::AtMost => order.is_le(),
+        Side::AtLeast => order.is_ge(),
+        Side::Above => order.is_gt(),
+    }
+}

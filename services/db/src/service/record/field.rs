@@ -1,0 +1,154 @@
+//! Fields: how a query, a sort order or an index names a value within a record.
+//!
+//! A field is a path of names joined by dots, such as `address.city`. A name that is not a plain word is written in
+//! backticks or double quotes. `instant(path)` is the point in time that the RFC 3339 string at `path` denotes.
+//!
+//! Fields are passed around and stored as *canonical* text, in which exactly the names that need it are in backticks.
+//! Two spellings of one field therefore find the same index, and the plain paths of earlier releases are unchanged.
+
+use crate::api::BAD_PATH;
+use sdk::Result;
+use serde_json::Value;
+use service_support_query::syntax::{Parsed, quoted_name, sign, stop};
+use std::borrow::Cow;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
+use winnow::ascii::{Caseless, multispace0};
+use winnow::combinator::opt;
+use winnow::prelude::*;
+use winnow::token::{one_of, take_while};
+
+/// Added to nanoseconds since 1970, it makes every instant of the years 0 to 9999 a positive number of 21 digits or
+/// fewer.
+const INSTANT_BIAS_NS: i128 = 10_i128.pow(20);
+
+/// Returns the canonical text of a field that is given on its own, as in `orderBy`.
+///
+/// Nothing can follow such a field, so its names may contain spaces without quotes. `age desc` is still refused,
+/// because it is far more likely to be a misplaced sort direction than a name.
+pub fn canonical(text: &str) -> Result<String> {
+    let lower = text.to_ascii_lowercase();
+    let is_plausible = !lower.starts_with(' ') && ![" ", " asc", " desc"].iter().any(|end| lower.ends_with(end));
+    let parsed = (|input: &mut &str| field(input, |c| c == ' ' || continues_name(c))).parse(text).ok();
+    parsed.filter(|_| is_plausible).ok_or_else(|| {
+        BAD_PATH.because(format!(
+            "field {text} is invalid: names of letters, digits and _, joined by dots; put any other name in backticks"
+        ))
+    })
+}
+
+/// As [`canonical`], where only a stored value makes sense and `instant()` does not.
+pub fn canonical_path(text: &str) -> Result<String> {
+    let field = canonical(text)?;
+    match instant_path(&field) {
+        Some(_) => {
+            Err(BAD_PATH.because(format!("field {text} is invalid: instant() is for queries, orders and indexes")))
+        }
+        None => Ok(field),
+    }
+}
+
+/// Parses a field within a query and returns its canonical text.
+pub fn parse(input: &mut &str) -> Parsed<String> {
+    field(input, continues_name)
+}
+
+/// Parses the path of the array in `any(path, …)` and returns its canonical text.
+pub fn parse_path(input: &mut &str) -> Parsed<String> {
+    path(input, continues_name)
+}
+
+fn field(input: &mut &str, continues: fn(char) -> bool) -> Parsed<String> {
+    multispace0.parse_next(input)?;
+    if opt((Caseless("instant"), multispace0, '(', multispace0)).parse_next(input)?.is_none() {
+        return path(input, continues);
+    }
+    let path = path(input, continues_name)?;
+    if sign(input, ')')? { Ok(format!("instant({path})")) } else { stop("expected ')'") }
+}
+
+fn path(input: &mut &str, continues: fn(char) -> bool) -> Parsed<String> {
+    let mut path = String::new();
+    loop {
+        let name = match quoted_name(input)? {
+            Some(name) => name,
+            None => match opt((one_of(starts_name), take_while(0.., continues)).take()).parse_next(input)? {
+                Some(name) => name.to_string(),
+                None => return stop("expected a field"),
+            },
+        };
+        if name.starts_with(starts_name) && name.chars().all(continues_name) {
+            path += &name;
+        } else {
+            path += &format!("`{}`", name.replace('`', "``"));
+        }
+        if opt('.').parse_next(input)?.is_none() {
+            return Ok(path);
+        }
+        path.push('.');
+    }
+}
+
+/// Canonical text is stored, so this rule must not depend on the version of Unicode's tables of letters.
+fn starts_name(c: char) -> bool {
+    c.is_ascii_alphabetic() || c == '_' || !(c.is_ascii() || c.is_whitespace())
+}
+
+fn continues_name(c: char) -> bool {
+    starts_name(c) || c.is_ascii_digit() || c == '-'
+}
+
+/// Splits a canonical path into its first name and, if there are more names, the rest of the path.
+pub fn split_first(path: &str) -> (Cow<'_, str>, Option<&str>) {
+    let mut is_quoted = false;
+    let dot = path.find(|c: char| {
+        is_quoted ^= c == '`';
+        c == '.' && !is_quoted
+    });
+    let (first, rest) = dot.map_or((path, None), |at| (&path[..at], Some(&path[at + 1..])));
+    match first.strip_prefix('`').and_then(|name| name.strip_suffix('`')) {
+        Some(name) => (name.replace("``", "`").into(), rest),
+        None => (first.into(), rest),
+    }
+}
+
+/// Returns the path within a canonical `instant(path)`.
+pub fn instant_path(field: &str) -> Option<&str> {
+    field.strip_prefix("instant(")?.strip_suffix(')')
+}
+
+/// Whether a canonical field has several names. Only such a field can pass through an array.
+pub fn is_nested(field: &str) -> bool {
+    !crate::service::index::postings::is_search(field) && split_first(instant_path(field).unwrap_or(field)).1.is_some()
+}
+
+/// Whether a node that only knows format 3 would read a canonical field differently.
+pub fn needs_format_4(field: &str) -> bool {
+    field.contains(['`', '('])
+}
+
+/// Converts an RFC 3339 time, or a `YYYY-MM-DD` date at midnight UTC, to a string that sorts chronologically.
+/// Indexes store that string, so its form never changes.
+pub fn instant(value: &Value) -> Option<Value> {
+    let text = value.as_str()?;
+    let text: Cow<str> = if text.len() == 10 { format!("{text}T00:00:00Z").into() } else { text.into() };
+    let ns = OffsetDateTime::parse(&text, &Rfc3339).ok()?.unix_timestamp_nanos();
+    Some(format!("t{:021}", ns + INSTANT_BIAS_NS).into())
+}
+
+/// Returns the canonical paths of a request's list of `fields`, as [`outermost`] leaves them.
+pub fn outermost_paths(fields: &[String]) -> Result<Vec<String>> {
+    Ok(outermost(fields.iter().map(|field| canonical_path(field)).collect::<Result<_>>()?))
+}
+
+/// Removes duplicates and paths within other paths of the list, which would be copied twice from every record.
+pub fn outermost(fields: Vec<String>) -> Vec<String> {
+    let mut kept: Vec<String> = vec![];
+    for field in &fields {
+        let holds_it = |outer: &String| field.strip_prefix(outer.as_str()).is_some_and(|rest| rest.starts_with('.'));
+        if !kept.contains(field) && !fields.iter().any(holds_it) {
+            kept.push(field.clone());
+        }
+    }
+    kept
+}

@@ -1,0 +1,5 @@
+//! The content of one record: its parsed document, the fields that name its values, and its words.
+
+pub mod document;
+pub mod field;
+pub mod text;

@@ -1,0 +1,203 @@
+//! Commits writes at the head of a table.
+//!
+//! The head decides every write, including those to records in other parts. Parts therefore never refuse a write, and a
+//! batch is atomic.
+
+use super::head::{STUBS, Stub, TableState};
+use super::part::{self, Record};
+use crate::api::{inner::*, *};
+use crate::service::access::checked::Guard;
+use crate::service::live::history::Recorder;
+use sdk::prelude::*;
+use serde_json::Value;
+use service_support_common::versions;
+use service_support_query::sort_key::SortKey;
+use std::collections::BTreeMap;
+
+/// The number of parts besides the head.
+const PARTS: u64 = 16;
+/// A head of this size takes no more records, however few it has.
+const SPLIT_BYTES: u64 = 1 << 30;
+/// With the entries of all indexes of all writes, this stays within what one command of a part may change.
+const BATCH_BYTES_MAX: usize = 1 << 20;
+
+/// Where a record is.
+enum Location {
+    Local(Record),
+    Remote(Stub),
+}
+
+/// Writes that are being decided on.
+struct Commit<'a> {
+    state: TableState,
+    /// The rules, if the writes are an end user's.
+    guard: Option<&'a Guard>,
+    /// It is present if the table keeps a history.
+    recorder: Option<Recorder>,
+    /// The changes whose old records the other parts must add to their histories.
+    replaced: BTreeMap<u8, Vec<Logged>>,
+    bytes: usize,
+    patches: BTreeMap<u8, Vec<Patch>>,
+    removals: BTreeMap<u8, Vec<String>>,
+    /// Takes the new records that the head has no room for: all to one part, so that they are one message.
+    spill_to: u8,
+}
+
+pub fn commit(tx: &mut Tx, req: CommitRequest) -> Result<BatchResponse> {
+    let state = TableState::load(tx)?;
+    apply(tx, state, req.writes, None)
+}
+
+/// Makes all writes, or fails. If there is a `guard`, it must allow each of them.
+pub fn apply(tx: &mut Tx, state: TableState, writes: Vec<Write>, guard: Option<&Guard>) -> Result<BatchResponse> {
+    let spill_to = (1 + tx.random() % PARTS) as u8;
+    let recorder = if writes.iter().all(|write| write.op == Op::Create) { None } else { Recorder::if_wanted(tx)? };
+    let (replaced, patches, removals) = Default::default();
+    let mut commit = Commit { state, guard, recorder, replaced, bytes: 0, patches, removals, spill_to };
+    let (mut reply, count) = (BatchResponse::default(), writes.len());
+    for (at, mut write) in writes.into_iter().enumerate() {
+        if write.id.is_empty() {
+            write.id = tx.new_id();
+            write.record.0.insert("id".into(), write.id.as_str().into());
+        }
+        reply.ids.push(write.id.clone());
+        reply.versions.push(commit.write(tx, write).map_err(|error| of_write(error, at, count))?);
+    }
+    commit.recorder.map_or(Ok(()), |recorder| recorder.finish(tx))?;
+    // Messages to a part arrive in order, so it copies the records before it changes them.
+    for (part, changes) in commit.replaced {
+        tx.send(KeepRequest { part: commit.state.other(part).part, changes })?.or_parked();
+    }
+    for (part, patches) in commit.patches {
+        commit.state.send_store(tx, part, patches)?;
+    }
+    for (part, ids) in commit.removals {
+        commit.state.send_remove(tx, part, RemoveRequest { ids, ..Default::default() })?;
+    }
+    commit.state.save(tx).map(|_| reply)
+}
+
+/// An endpoint of its own, so that a full disk lets it through.
+pub fn erase(tx: &mut Tx, EraseRequest { table, id, if_version }: EraseRequest) -> Result<Done> {
+    let writes = vec![Write { op: Op::Delete, id, if_version, ..Default::default() }];
+    commit(tx, CommitRequest { table, writes }).map(|_| Done {})
+}
+
+/// Says which of several writes is refused.
+pub fn of_write(error: Error, at: usize, count: usize) -> Error {
+    if count == 1 { error } else { Error { detail: format!("writes[{at}]: {}", error.detail), ..error } }
+}
+
+pub fn not_found() -> Error {
+    NOT_FOUND.because("update failed: not found")
+}
+
+impl Commit<'_> {
+    /// Returns the write's version.
+    fn write(&mut self, tx: &mut Tx, write: Write) -> Result<i64> {
+        let held = match part::record(tx, &write.id)? {
+            Some(record) => Some(Location::Local(record)),
+            None if self.state.is_spread() => tx.get_at(&STUBS, &SortKey::text(&write.id))?.map(Location::Remote),
+            None => None,
+        };
+        let version = held
+            .as_ref()
+            .map(|(Location::Local(Record { version, .. }) | Location::Remote(Stub { version, .. }))| *version);
+        match (self.guard, &held) {
+            (None, _) => {}
+            (Some(guard), None) => guard.check_local(None, &write)?,
+            (Some(guard), Some(Location::Local(old))) => guard.check_local(Some(old), &write)?,
+            (Some(guard), Some(Location::Remote(stub))) => guard.check_remote(stub.version, &write)?,
+        }
+        match (write.op, version) {
+            (Op::Create, Some(_)) => return Err(ALREADY_EXISTS.because("record already exists")),
+            (Op::Update, None) => return Err(not_found()),
+            // An end user may be allowed to write a record and not to read it.
+            (_, Some(version)) if self.guard.is_some() && ![0, version].contains(&write.if_version) => {
+                return Err(OTHER_VERSION.because(format!("the version is not {}", write.if_version)));
+            }
+            _ => versions::check(version, false, write.if_version)?,
+        }
+        match (write.op, held) {
+            (Op::Delete, None) => Ok(0),
+            (Op::Delete, Some(held)) => self.delete(tx, held, &write.id),
+            (_, held) => self.store(tx, held, write),
+        }
+    }
+
+    /// Adds a change to the log, and the record that it replaces to the history. Returns the change's version.
+    fn log(&mut self, tx: &mut Tx, op: &str, id: &str, held: Option<&Location>) -> Result<i64> {
+        let version = self.state.log_change(tx, op, id)?;
+        match (&mut self.recorder, held) {
+            (Some(recorder), Some(Location::Local(old))) => recorder.add(tx, version, old)?,
+            (Some(_), Some(Location::Remote(stub))) => {
+                self.replaced.entry(stub.part).or_default().push(Logged { version, op: op.into(), id: id.into() });
+            }
+            _ => {}
+        }
+        Ok(version)
+    }
+
+    fn delete(&mut self, tx: &mut Tx, held: Location, id: &str) -> Result<i64> {
+        let version = self.log(tx, "delete", id, Some(&held))?;
+        match held {
+            Location::Local(record) => self.state.own.remove(tx, &record)?,
+            Location::Remote(stub) => {
+                tx.delete_at(&STUBS, &SortKey::text(id))?;
+                self.removals.entry(stub.part).or_default().push(id.into());
+            }
+        }
+        self.state.head.count -= 1;
+        Ok(version)
+    }
+
+    fn store(&mut self, tx: &mut Tx, held: Option<Location>, write: Write) -> Result<i64> {
+        let head = &mut self.state.head;
+        if held.is_none() {
+            if head.count >= head.max_rows {
+                return Err(FULL.because(format!("the table holds at most {} records", head.max_rows)));
+            }
+            head.count += 1;
+        }
+        let version = self.log(tx, if held.is_some() { "update" } else { "create" }, &write.id, held.as_ref())?;
+        let patch = Patch { id: write.id, version, set: write.record, unset: write.unset };
+        let bytes = match held {
+            Some(Location::Local(old)) => self.state.own.store(tx, Some(old), patch)?,
+            Some(Location::Remote(stub)) => self.store_remote(tx, Stub { version, ..stub }, patch)?,
+            None if self.has_room() => self.state.own.store(tx, None, patch)?,
+            None => self.store_remote(tx, Stub { part: self.spill_to, version, sizes: BTreeMap::new() }, patch)?,
+        };
+        if bytes > RECORD_BYTES_MAX && self.guard.is_some() {
+            return Err(BAD_RECORD.because(format!("record: would have over {RECORD_BYTES_MAX} bytes")));
+        }
+        if bytes > RECORD_BYTES_MAX {
+            return Err(BAD_RECORD.because(format!("record: would have {bytes} bytes, of at most {RECORD_BYTES_MAX}")));
+        }
+        self.bytes += bytes;
+        if self.bytes > BATCH_BYTES_MAX {
+            return Err(
+                BATCH_TOO_LARGE.because(format!("the records would have over {BATCH_BYTES_MAX} bytes together"))
+            );
+        }
+        Ok(version)
+    }
+
+    /// A unique index has to see all records, so they stay with it.
+    fn has_room(&self) -> bool {
+        let TableState { head, own, .. } = &self.state;
+        (own.count < head.split_rows && own.bytes < SPLIT_BYTES)
+            || own.indexes.iter().any(|index| index.unique && !index.has_failed())
+    }
+
+    /// Returns the size that the record will have.
+    fn store_remote(&mut self, tx: &mut Tx, mut stub: Stub, patch: Patch) -> Result<usize> {
+        stub.sizes.retain(|name, _| !patch.unset.contains(name));
+        for (name, value) in &patch.set.0 {
+            stub.sizes.insert(name.clone(), format!("{}:{value},", Value::from(name.as_str())).len());
+        }
+        tx.put_at(&STUBS, &SortKey::text(&patch.id), &stub)?;
+        self.patches.entry(stub.part).or_default().push(patch);
+        // Two braces, and one comma less.
+        Ok(stub.sizes.values().sum::<usize>() + 1)
+    }
+}

@@ -1,0 +1,70 @@
+//! The directory: it maps the names of an account's tables to their ids. A table keeps its id when it is renamed.
+
+use crate::api::{inner::*, *};
+use sdk::prelude::*;
+
+const TABLES_MAX: usize = 1000;
+
+/// Name → id.
+pub static NAMES: Table<String, String> = Table::new("names");
+
+/// `My-Table` and `my_table` are one table.
+fn name(given: &str) -> Result<String> {
+    if !given.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte)) {
+        return Err(BAD_TABLE.because(format!("table name {given} is invalid")));
+    }
+    Ok(if given.is_empty() { "default".into() } else { given.to_ascii_lowercase().replace('-', "_") })
+}
+
+fn id(rows: &impl Read, name: &String) -> Result<String> {
+    rows.get_at(&NAMES, name)?.ok_or_else(|| NO_TABLE.because(format!("table {name} not found")))
+}
+
+pub fn open(tx: &mut Tx, req: OpenRequest) -> Result<Found> {
+    let name = name(&req.table)?;
+    if let Some(table) = tx.get_at(&NAMES, &name)? {
+        return Ok(Found { table });
+    }
+    if tx.scan(&NAMES).take(TABLES_MAX)?.len() == TABLES_MAX {
+        return Err(FULL.because(format!("an account has at most {TABLES_MAX} tables")));
+    }
+    // Shorter than a UUID, for it is in the key of every row.
+    let table = format!("{:016x}", tx.random());
+    tx.put_at(&NAMES, &name, &table)?;
+    Ok(Found { table })
+}
+
+pub fn pin(tx: &mut Tx, req: PinRequest) -> Result<Found> {
+    Ok(Found { table: id(tx, &name(&req.table)?)? })
+}
+
+pub fn find(view: &View, req: FindRequest) -> Result<Found> {
+    Ok(Found { table: id(view, &name(&req.table)?)? })
+}
+
+pub fn await_table(view: &View, req: AwaitRequest) -> Result<Found> {
+    Ok(Found { table: view.get_at(&NAMES, &name(&req.table)?)?.unwrap_or_default() })
+}
+
+pub fn rename_table(tx: &mut Tx, req: RenameTableRequest) -> Result<RenameTableResponse> {
+    let (from, to) = (name(&req.from)?, name(&req.to)?);
+    let table = id(tx, &from)?;
+    if from != to && tx.get_at(&NAMES, &to)?.is_some() {
+        return Err(ALREADY_EXISTS.because(format!("table {to} already exists")));
+    }
+    tx.delete_at(&NAMES, &from)?;
+    tx.put_at(&NAMES, &to, &table)?;
+    Ok(RenameTableResponse {})
+}
+
+pub fn list_tables(view: &View, _: ListTablesRequest) -> Result<ListTablesResponse> {
+    Ok(ListTablesResponse { tables: view.scan(&NAMES).take(TABLES_MAX)?.into_iter().map(|(name, _)| name).collect() })
+}
+
+pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableResponse> {
+    let name = name(&req.table)?;
+    let part = id(tx, &name)?;
+    tx.delete_at(&NAMES, &name)?;
+    tx.send(EndRequest { part })?.or_parked();
+    Ok(DropTableResponse {})
+}

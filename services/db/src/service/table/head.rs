@@ -1,0 +1,233 @@
+//! The head of a table: its first part, which numbers every change and forwards writes to the other parts.
+
+use super::part::{DROPPED, PART, Part};
+use crate::api::{inner::*, *};
+use crate::service::access::rules::{RULE_CHANGE, RULES};
+use crate::service::index::{FieldIndex, State};
+use sdk::prelude::*;
+use service_support_query::sort_key::SortKey;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+pub static HEAD: Row<Head> = Row::new("head");
+/// A stub for each record in another part, by id.
+pub static STUBS: Table<SortKey, Stub> = Table::new("stubs").large();
+/// The operation and record id of recent changes. It is a ring buffer, so nothing has to be deleted.
+pub static CHANGES: Table<i64, (String, String)> = Table::new("changes");
+
+/// Tests keep few changes, so that the ring buffer wraps around.
+pub const CHANGES_KEPT: i64 = if cfg!(test) { 300 } else { 10_000 };
+const SPLIT_ROWS: i64 = 1_000_000;
+/// Longer than a handler can be retried with a table id that it looked up: a job's calls are kept for seven days.
+pub const DROPPED_FOR: Duration = Duration::from_secs(8 * 86_400);
+
+#[derive(Serialize, Deserialize)]
+pub struct Head {
+    /// The number of records in all parts.
+    pub count: i64,
+    pub version: i64,
+    pub split_rows: i64,
+    pub max_rows: i64,
+    pub scan_rows: i64,
+    indexes_made: i64,
+    /// By part: how many messages it was sent.
+    marks: BTreeMap<u8, i64>,
+}
+
+/// Enough of a record in another part to decide on every write to it here.
+#[derive(Serialize, Deserialize)]
+pub struct Stub {
+    pub part: u8,
+    pub version: i64,
+    /// What each top-level field adds to the record's size.
+    pub sizes: BTreeMap<String, usize>,
+}
+
+impl Default for Head {
+    fn default() -> Head {
+        let (split_rows, max_rows, scan_rows) = (SPLIT_ROWS, ROWS_MAX, SCAN_ROWS_MAX);
+        Head { count: 0, version: 0, split_rows, max_rows, scan_rows, indexes_made: 0, marks: BTreeMap::new() }
+    }
+}
+
+/// The state of a head: that of the whole table, and that of its own part.
+pub struct TableState {
+    pub head: Head,
+    pub own: Part,
+    table: String,
+}
+
+impl TableState {
+    pub fn load(rows: &impl Read) -> Result<TableState> {
+        Ok(TableState { own: Part::load(rows)?, head: rows.get_or_default(&HEAD)?, table: rows.key().into() })
+    }
+
+    pub fn save(self, tx: &mut Tx) -> Result<Done> {
+        tx.put(&HEAD, &self.head)?;
+        tx.put(&PART, &self.own).map(|()| Done {})
+    }
+
+    pub fn is_spread(&self) -> bool {
+        self.head.count > self.own.count
+    }
+
+    /// The other parts that were ever written to.
+    pub fn parts(&self) -> Vec<u8> {
+        self.head.marks.keys().copied().collect()
+    }
+
+    pub fn other(&self, part: u8) -> Other {
+        Other { part: format!("{}#{part}", self.table), mark: self.head.marks.get(&part).copied().unwrap_or(0) }
+    }
+
+    /// The parts beside the head that may hold records.
+    pub fn others(&self) -> Vec<Other> {
+        self.parts().into_iter().filter(|_| self.is_spread()).map(|part| self.other(part)).collect()
+    }
+
+    /// Returns the change's version.
+    pub fn log_change(&mut self, tx: &mut Tx, op: &str, id: &str) -> Result<i64> {
+        self.head.version += 1;
+        tx.put_at(&CHANGES, &(self.head.version % CHANGES_KEPT), &(op.into(), id.into()))?;
+        Ok(self.head.version)
+    }
+
+    fn next_message(&mut self, to: u8) -> Other {
+        *self.head.marks.entry(to).or_default() += 1;
+        self.other(to)
+    }
+
+    pub fn send_store(&mut self, tx: &mut Tx, to: u8, patches: Vec<Patch>) -> Result<()> {
+        let Other { part, mark } = self.next_message(to);
+        let indexes = self.own.indexes.iter().filter(|index| !index.unique);
+        let indexes = indexes.map(|index| Indexed { number: index.number, field: index.field.clone() }).collect();
+        tx.send(StoreRequest { part, mark, indexes, patches }).map(|sent| sent.or_parked())
+    }
+
+    pub fn send_remove(&mut self, tx: &mut Tx, to: u8, what: RemoveRequest) -> Result<()> {
+        let Other { part, mark } = self.next_message(to);
+        tx.send(RemoveRequest { part, mark, ..what }).map(|sent| sent.or_parked())
+    }
+}
+
+pub fn clear(tx: &mut Tx, _: ClearRequest) -> Result<Done> {
+    let mut state = TableState::load(tx)?;
+    for part in state.parts() {
+        state.send_remove(tx, part, RemoveRequest { all: true, ..Default::default() })?;
+    }
+    tx.delete_table(&STUBS);
+    state.own.clear(tx);
+    state.head.count = 0;
+    state.log_change(tx, "truncate", "")?;
+    state.save(tx)
+}
+
+pub fn add_index(tx: &mut Tx, req: AddIndexRequest) -> Result<CreateIndexResponse> {
+    let mut state = TableState::load(tx)?;
+    state.own.indexes.retain(|index| !(index.field == req.field && index.has_failed()));
+    if state.own.indexes.iter().any(|index| index.field == req.field) {
+        return Err(ALREADY_EXISTS.because(format!("field {} has an index already", req.field)));
+    }
+    if state.own.indexes.len() == INDEXES_MAX {
+        return Err(FULL.because(format!("a table has at most {INDEXES_MAX} indexes")));
+    }
+    if req.unique && state.is_spread() {
+        return Err(
+            SPREAD.because("unique: the table has spread over several parts; such an index must come before that")
+        );
+    }
+    state.head.indexes_made += 1;
+    let mut index = FieldIndex { unique: req.unique, ..FieldIndex::new(state.head.indexes_made, req.field) };
+    index.build(tx)?;
+    let ready = index.state == State::Ready && !state.is_spread();
+    state.own.indexes.push(index);
+    for part in state.parts() {
+        state.send_store(tx, part, vec![])?;
+    }
+    state.save(tx).map(|_| CreateIndexResponse { ready })
+}
+
+pub fn end_index(tx: &mut Tx, req: EndIndexRequest) -> Result<Done> {
+    let mut state = TableState::load(tx)?;
+    let found = state.own.indexes.iter().find(|index| index.field == req.field);
+    let index = found.ok_or_else(|| NOT_FOUND.because(format!("field {} has no index", req.field)))?.number;
+    state.own.drop_index(tx, index)?;
+    for part in state.parts() {
+        state.send_remove(tx, part, RemoveRequest { index, ..Default::default() })?;
+    }
+    state.save(tx)
+}
+
+pub fn limit(tx: &mut Tx, req: LimitRequest) -> Result<Done> {
+    let mut state = TableState::load(tx)?;
+    let Head { split_rows, max_rows, scan_rows, .. } = &mut state.head;
+    for (limit, given) in [(split_rows, req.split_rows), (max_rows, req.max_rows), (scan_rows, req.scan_rows)] {
+        if given > 0 {
+            *limit = given;
+        }
+    }
+    state.save(tx)
+}
+
+pub fn set_search(tx: &mut Tx, SetSearchRequest { table, index }: SetSearchRequest) -> Result<Done> {
+    let old = TableState::load(tx)?.own.search_index().map(|old| old.field.clone()).unwrap_or_default();
+    if old != index && !old.is_empty() {
+        end_index(tx, EndIndexRequest { table: table.clone(), field: old.clone() })?;
+    }
+    if old != index && !index.is_empty() {
+        add_index(tx, AddIndexRequest { table, field: index, unique: false })?;
+    }
+    Ok(Done {})
+}
+
+/// Deletes a part of a dropped table. A head passes the request on to its other parts.
+pub fn end(tx: &mut Tx, _: EndRequest) -> Result<Done> {
+    let state = TableState::load(tx)?;
+    for part in state.parts() {
+        tx.send(EndRequest { part: state.other(part).part })?.or_parked();
+    }
+    tx.delete_all()?;
+    tx.put_until(&DROPPED, &(), tx.now().plus(DROPPED_FOR)).map(|()| Done {})
+}
+
+pub fn look(view: &View, _: LookRequest) -> Result<Looked> {
+    let state = TableState::load(view)?;
+    let Head { count, version, split_rows, max_rows, scan_rows, .. } = state.head;
+    let (others, indexes) = (state.others(), state.own.indexes.iter().map(FieldIndex::shown).collect());
+    let (count, parts) = (count as i32, 1 + others.len() as i32);
+    let table = DescribeTableResponse { count, version, parts, indexes, split_rows, max_rows, scan_rows };
+    Ok(Looked { table, others })
+}
+
+pub fn inspect(view: &View, _: InspectRequest) -> Result<Inspected> {
+    let state = TableState::load(view)?;
+    let search = state.own.search_index().map(|index| index.field.clone()).unwrap_or_default();
+    Ok(Inspected { version: state.head.version, rules: view.get_or_default(&RULES)?.rules, search })
+}
+
+pub fn changes(view: &View, req: ChangesRequest) -> Result<Changes> {
+    let (last, mut after) = (TableState::load(view)?.head.version, req.after);
+    loop {
+        let logged = logged(view, last, after)?;
+        after += logged.len() as i64;
+        let of_records = logged.into_iter().filter(|change| change.op != RULE_CHANGE);
+        let changes: Vec<_> = of_records.map(|Logged { version, op, id }| Change { version, op, id }).collect();
+        if !changes.is_empty() || after == last {
+            return Ok(Changes { changes });
+        }
+    }
+}
+
+/// Returns the first entries of the change log after a version. `last` is the table's version.
+pub fn logged(view: &View, last: i64, after: i64) -> Result<Vec<Logged>> {
+    let gone =
+        || CHANGES_GONE.because(format!("after: the table is at version {last} and keeps {CHANGES_KEPT} changes"));
+    if !(last - CHANGES_KEPT..=last).contains(&after) {
+        return Err(gone());
+    }
+    let change = |version: i64| {
+        let (op, id) = view.get_at(&CHANGES, &(version % CHANGES_KEPT))?.ok_or_else(gone)?;
+        Ok(Logged { version, op, id })
+    };
+    (after + 1..=last).take(CHANGES_AT_ONCE).map(change).collect()
+}

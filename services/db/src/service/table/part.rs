@@ -1,0 +1,152 @@
+//! A part of a table: some of its records and their index entries. A table's head is its first part.
+
+use crate::api::{inner::*, *};
+use crate::service::index::{self, ENTRIES, FieldIndex, postings};
+use crate::service::live::history;
+use crate::service::record::document::Document;
+use sdk::prelude::*;
+use serde_json::{Map, Value};
+use service_support_query::sort_key::SortKey;
+use wire::error::reasons::STORAGE;
+use wire::exact;
+
+pub static PART: Row<Part> = Row::new("part");
+/// By [`place`].
+pub static RECORDS: Table<SortKey, Record> = Table::new("records").large();
+/// All that is left of a dropped table: a write that was on its way must not bring it back.
+pub static DROPPED: Row<()> = Row::new("dropped").expiring();
+
+#[derive(Default, Serialize, Deserialize)]
+pub struct Part {
+    pub count: i64,
+    pub bytes: u64,
+    /// The sequence number of the last message from the head.
+    pub mark: i64,
+    pub indexes: Vec<FieldIndex>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct Record {
+    pub id: String,
+    /// Its first version.
+    pub created: i64,
+    pub version: i64,
+    pub json: String,
+}
+
+impl Record {
+    /// Returns the record that `patch` makes of `old`.
+    pub fn patched(old: Option<&Record>, patch: Patch) -> Result<Record> {
+        let mut data = old.map(|old| object(&old.json)).transpose()?.unwrap_or_default();
+        data.retain(|name, _| !patch.unset.contains(name));
+        data.extend(patch.set.0);
+        let created = old.map_or(patch.version, |old| old.created);
+        let json = exact::print(Value::Object(data).to_string());
+        Ok(Record { id: patch.id, created, version: patch.version, json })
+    }
+
+    pub fn document(&self) -> Result<Document> {
+        Ok(Document { id: self.id.as_str().into(), data: object(&self.json)? })
+    }
+}
+
+/// Parses the JSON of a stored record.
+pub fn object(json: &str) -> Result<Map<String, Value>> {
+    exact::parse_object(json).map_err(|why| STORAGE.refuse(format!("a record does not decode: {why}")))
+}
+
+/// The key of a record. Records are stored in the order of their creation.
+pub fn place(created: i64) -> SortKey {
+    SortKey(created.to_be_bytes().to_vec())
+}
+
+/// The record that an entry of an index leads to.
+pub fn record_at(rows: &impl Read, created: i64) -> Result<Record> {
+    rows.get_at(&RECORDS, &place(created))?.ok_or_else(|| STORAGE.refuse("an index names a record that is not there"))
+}
+
+pub fn record(rows: &impl Read, id: &str) -> Result<Option<Record>> {
+    rows.get_at(&ENTRIES, &index::entry_of_id(id))?.map(|created| record_at(rows, created)).transpose()
+}
+
+impl Part {
+    /// Empty if nothing was ever written; refused if the table is dropped.
+    pub fn load(rows: &impl Read) -> Result<Part> {
+        match rows.get(&PART)? {
+            Some(part) => Ok(part),
+            None if rows.get(&DROPPED)?.is_some() => Err(NO_TABLE.because("the table was dropped meanwhile")),
+            None => Ok(Part::default()),
+        }
+    }
+
+    /// Returns the size that the record has now.
+    pub fn store(&mut self, tx: &mut Tx, old: Option<Record>, patch: Patch) -> Result<usize> {
+        let new = Record::patched(old.as_ref(), patch)?;
+        let created = new.created;
+        index::update(tx, &self.indexes, created, old.as_ref(), Some(&new))?;
+        tx.put_at(&RECORDS, &place(created), &new)?;
+        match old {
+            Some(old) => self.bytes -= old.json.len() as u64,
+            None => {
+                tx.put_at(&ENTRIES, &index::entry_of_id(&new.id), &created)?;
+                self.count += 1;
+            }
+        }
+        self.bytes += new.json.len() as u64;
+        Ok(new.json.len())
+    }
+
+    pub fn remove(&mut self, tx: &mut Tx, old: &Record) -> Result<()> {
+        index::update(tx, &self.indexes, old.created, Some(old), None)?;
+        self.count -= 1;
+        self.bytes -= old.json.len() as u64;
+        tx.delete_at(&ENTRIES, &index::entry_of_id(&old.id))?;
+        tx.delete_at(&RECORDS, &place(old.created))
+    }
+
+    pub fn clear(&mut self, tx: &mut Tx) {
+        tx.delete_table(&RECORDS);
+        tx.delete_table(&ENTRIES);
+        tx.delete_table(&postings::INDEXED);
+        history::clear(tx);
+        (self.count, self.bytes) = (0, 0);
+    }
+
+    pub fn search_index(&self) -> Option<&FieldIndex> {
+        self.indexes.iter().find(|index| postings::is_search(&index.field))
+    }
+
+    pub fn drop_index(&mut self, tx: &mut Tx, number: i64) -> Result<()> {
+        self.indexes.extract_if(.., |index| index.number == number).try_for_each(|index| index.erase(tx))
+    }
+}
+
+pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<Done> {
+    let mut part = Part { mark: req.mark, ..Part::load(tx)? };
+    for Indexed { number, field } in req.indexes {
+        if part.indexes.iter().all(|index| index.number != number) {
+            let mut index = FieldIndex::new(number, field);
+            index.build(tx)?;
+            part.indexes.push(index);
+        }
+    }
+    for patch in req.patches {
+        let old = record(tx, &patch.id)?;
+        part.store(tx, old, patch)?;
+    }
+    tx.put(&PART, &part).map(|()| Done {})
+}
+
+pub fn remove(tx: &mut Tx, req: RemoveRequest) -> Result<Done> {
+    let mut part = Part { mark: req.mark, ..Part::load(tx)? };
+    for id in &req.ids {
+        if let Some(old) = record(tx, id)? {
+            part.remove(tx, &old)?;
+        }
+    }
+    if req.all {
+        part.clear(tx);
+    }
+    part.drop_index(tx, req.index)?;
+    tx.put(&PART, &part).map(|()| Done {})
+}

@@ -1,0 +1,26 @@
+//! The endpoints that show what happened to an account's mail.
+
+use super::address::comparable;
+use super::send::{Email, recipients};
+use crate::api::*;
+use sdk::prelude::*;
+use service_support_delivery::{BY_TIME, RECORD, Record, outbox};
+
+pub fn status(view: &View, req: StatusRequest) -> Result<StatusResponse> {
+    let record = view.get(&RECORD)?.ok_or_else(|| NOT_FOUND.because("no mail of the last 30 days has this id"))?;
+    Ok(StatusResponse { message: delivery(&req.id, record) })
+}
+
+pub fn messages() -> Listing<MessagesRequest, Record> {
+    Listing::of(&RECORD, |id, record, _| Some(delivery(id, record))).by(&BY_TIME).backwards()
+}
+
+pub async fn stored(cx: Cx, req: OutboxRequest) -> Result<OutboxResponse> {
+    let (mut mails, to) = (outbox::list::<Email>(&cx).await?, comparable(&req.to));
+    mails.retain(|mail| to.is_empty() || recipients(mail).any(|address| comparable(address) == to));
+    Ok(OutboxResponse { mails })
+}
+
+fn delivery(id: &str, Record { to, state, detail, provider_id, created, updated, .. }: Record) -> Delivery {
+    Delivery { id: id.into(), to, status: state.name().into(), detail, provider_id, created, updated }
+}

@@ -1,0 +1,92 @@
+//! The definition of the `email` service: its settings, endpoints, errors and examples.
+
+mod address;
+mod log;
+mod mime;
+mod provider;
+mod send;
+mod sendgrid;
+mod suppression;
+#[cfg(test)]
+mod tests;
+
+pub use provider::{Fallback, Route, route};
+
+use crate::api::*;
+use sdk::Service;
+use send::Email;
+
+/// Returns the `email` service, which stores mail in its outbox until the settings name a provider.
+pub fn service() -> Service {
+    build(&Fallback::Outbox)
+}
+
+/// Gives the catalogue's `email` service another fallback, which then lives as long as the process.
+pub fn with_fallback(mut catalogue: Vec<Service>, fallback: Fallback) -> Vec<Service> {
+    if let Some(email) = catalogue.iter_mut().find(|service| service.name() == "email") {
+        *email = build(Box::leak(Box::new(fallback)));
+    }
+    catalogue
+}
+
+pub(super) fn build(fallback: &'static Fallback) -> Service {
+    let service = Service::new("email", "Send email, and parse and validate addresses")
+        .category("messaging")
+        .setting(&provider::PROVIDER)
+        .setting(&provider::SMTP_URL)
+        .setting(&provider::FROM)
+        .setting(&provider::UNSUBSCRIBE)
+        .provider(&sendgrid::SENDGRID)
+        .setting(&sendgrid::IP_POOL)
+        .setting(&send::SPAM_CHECK)
+        .allowance(&send::RECIPIENTS)
+        .provider_check(move |cx| provider::check(cx, fallback))
+        .table(&suppression::ADDRESSES);
+    let transmit = move |cx, id, mail| provider::transmit(cx, fallback, id, mail);
+    let service = service_support_delivery::add::<Email, _, _>(service, transmit)
+        .handler(move |cx, req: SendRequest| send::send(cx, fallback, req))
+        .local(address::parse)
+        .local(address::validate)
+        .query(log::status)
+        .gather(log::messages())
+        .handler(log::stored)
+        .command(suppression::unsuppress)
+        .handler(move |cx, req: SubmitRequest| send::submit(cx, fallback, req))
+        .command(suppression::suppress)
+        .query(suppression::screen)
+        .refuses::<SendRequest>(&[MISSING_FIELD, BAD_ADDRESS, BAD_HEADER, TOO_LARGE, SPAM, SUPPRESSED, NOT_SENT])
+        .refuses::<ParseRequest>(&[MISSING_FIELD, BAD_ADDRESS])
+        .refuses::<ValidateRequest>(&[MISSING_FIELD])
+        .refuses::<StatusRequest>(&[MISSING_FIELD, NOT_FOUND]);
+    examples(service)
+}
+
+fn examples(service: Service) -> Service {
+    let (id, joe) = (|| "12056e59-5d56-40f6-aef0-90f0cd25a209".to_string(), || "joe@example.com".to_string());
+    let mail = SendRequest {
+        from: "Example Shop".into(),
+        to: joe(),
+        subject: "Your order has shipped".into(),
+        text_body: "It arrives on Tuesday.".into(),
+        ..Default::default()
+    };
+    let status = || "stored".to_string();
+    let updated = wire::Rfc3339(5_000_000_000);
+    let record = Delivery { id: id(), to: joe(), status: status(), updated, ..Default::default() };
+    service
+        .example("Send a mail", mail.clone(), SendResponse { id: id(), status: status(), detail: String::new() })
+        .example(
+            "Split a name from its address",
+            ParseRequest { address: "Joe Blogs <joe@example.com>".into() },
+            ParseResponse { name: "Joe Blogs".into(), address: joe() },
+        )
+        .example("Check an address", ValidateRequest { address: joe() }, ValidateResponse { is_valid: true })
+        .example("Read what happened to a mail", StatusRequest { id: id() }, StatusResponse { message: record.clone() })
+        .example(
+            "List the latest mails",
+            MessagesRequest::default(),
+            MessagesResponse { messages: vec![record], cursor: String::new() },
+        )
+        .example("Read the development outbox", OutboxRequest { to: joe() }, OutboxResponse { mails: vec![mail] })
+        .example("Allow an address again", UnsuppressRequest { address: joe() }, UnsuppressResponse {})
+}

@@ -1,0 +1,174 @@
+//! The handlers that check a mail and enqueue it.
+
+use super::address;
+use super::provider::{self, Fallback};
+use crate::api::*;
+use lettre::message::header::ContentType;
+use sdk::prelude::*;
+use sdk::provider::Allowance;
+use sdk::settings::Setting;
+use service_support_common::inner;
+use service_support_delivery::{self as delivery, Attempts, Channel, Record, State};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use wire::Outcome;
+use wire::error::reasons::DEADLINE;
+
+static PER_HOUR: Setting =
+    Setting::number("email.per_hour", "The most recipients to which one account may send mail in an hour.")
+        .default("100");
+pub static SPAM_CHECK: Setting =
+    Setting::flag("email.spam_check", "Whether `email.Send` refuses mail that the `spam` service classifies as spam.")
+        .default("true");
+pub static RECIPIENTS: Allowance = Allowance::per(Duration::from_secs(3600), "email", &PER_HOUR);
+
+const SEND_WAIT: Duration = Duration::from_secs(5);
+/// Less than a call's default deadline, which leaves the calling service time to record the result.
+const SUBMIT_WAIT: Duration = Duration::from_secs(8);
+
+#[derive(Clone, Debug, Default)]
+pub struct Email;
+
+impl Channel for Email {
+    const SERVICE: &'static str = "email";
+    const KEPT: Duration = Duration::from_secs(30 * 86_400);
+    type Message = SendRequest;
+}
+
+pub async fn send(cx: Cx, fallback: &Fallback, req: SendRequest) -> Result<SendResponse> {
+    if req.from.trim().is_empty() {
+        return Err(MISSING_FIELD.because("Missing from name"));
+    }
+    let mail = checked(req)?;
+    let (id, earlier) = delivery::reserve::<Email>(&cx, &mail).await?;
+    let record = match earlier {
+        Some(record) => record,
+        None => {
+            provider::choose(&cx, fallback)?;
+            refuse_spam(&cx, &mail).await?;
+            enqueue(&cx, &id, &mail, Attempts::Several).await?
+        }
+    };
+    let record = delivery::first_result::<Email>(&cx, &id, record, SEND_WAIT).await;
+    response(id, record)
+}
+
+pub async fn submit(cx: Cx, fallback: &Fallback, req: SubmitRequest) -> Result<SendResponse> {
+    let SubmitRequest { from, to, subject, text } = req;
+    let mail = checked(SendRequest { from, to, subject, text_body: text, ..SendRequest::default() })?;
+    let (id, earlier) = delivery::reserve::<Email>(&cx, &mail).await?;
+    let record = match earlier {
+        Some(record) => record,
+        None => {
+            provider::choose(&cx, fallback)?;
+            enqueue(&cx, &id, &mail, Attempts::One).await?
+        }
+    };
+    let record = delivery::first_result::<Email>(&cx, &id, record, SUBMIT_WAIT).await;
+    response(id, record)
+}
+
+pub fn recipients(mail: &SendRequest) -> impl Iterator<Item = &String> {
+    std::iter::once(&mail.to).chain(&mail.cc).chain(&mail.bcc)
+}
+
+/// Validates a mail, and returns it with its addresses in ASCII and without repeated recipients.
+fn checked(mut mail: SendRequest) -> Result<SendRequest> {
+    let convert = |field: &str, address: &mut String| {
+        let invalid = |why| BAD_ADDRESS.because(format!("Invalid {field} address: {why}"));
+        address::sendable(address).map(|sendable| *address = sendable).map_err(invalid)
+    };
+    convert("to", &mut mail.to)?;
+    if !mail.reply_to.is_empty() {
+        convert("reply_to", &mut mail.reply_to)?;
+    }
+    let mut seen = BTreeSet::from([mail.to.to_lowercase()]);
+    for (field, copies) in [("cc", &mut mail.cc), ("bcc", &mut mail.bcc)] {
+        copies.iter_mut().try_for_each(|address| convert(field, address))?;
+        copies.retain(|address| seen.insert(address.to_lowercase()));
+    }
+    one_line("from", &mail.from)?;
+    one_line("subject", &mail.subject)?;
+    if mail.subject.trim().is_empty() {
+        return Err(MISSING_FIELD.because("Missing subject"));
+    }
+    let bodies = mail.text_body.len() + mail.html_body.len();
+    if bodies == 0 {
+        return Err(MISSING_FIELD.because("Missing email body"));
+    }
+    if bodies > BODIES_BYTES_MAX {
+        return Err(TOO_LARGE.because("the bodies have more than 512 KiB"));
+    }
+    if bodies + mail.attachments.iter().map(|file| file.content.0.len()).sum::<usize>() > MAIL_BYTES_MAX {
+        return Err(TOO_LARGE.because("the bodies and attachments have more than 1,000 KiB"));
+    }
+    for (index, file) in mail.attachments.iter_mut().enumerate() {
+        check_attachment(&format!("attachments[{index}]"), file)?;
+    }
+    Ok(mail)
+}
+
+fn check_attachment(field: &str, file: &mut Attachment) -> Result<()> {
+    if file.name.trim().is_empty() || file.content.0.is_empty() {
+        return Err(MISSING_FIELD.because(format!("{field}: needs a name and content")));
+    }
+    one_line(&format!("{field}.name"), &file.name)?;
+    if file.content_type.is_empty() {
+        file.content_type = "application/octet-stream".into();
+    }
+    let is_printable = file.content_type.bytes().all(|byte| matches!(byte, b' '..=b'~'));
+    let is_multipart = file.content_type.to_ascii_lowercase().starts_with("multipart/");
+    if !is_printable || is_multipart || ContentType::parse(&file.content_type).is_err() {
+        return Err(BAD_HEADER.because(format!("{field}.content_type: must be like application/pdf")));
+    }
+    Ok(())
+}
+
+fn one_line(field: &str, text: &str) -> Result<()> {
+    if text.contains(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')) {
+        return Err(BAD_HEADER.because(format!("{field}: must be one line without control characters")));
+    }
+    Ok(())
+}
+
+async fn refuse_spam(cx: &Cx, mail: &SendRequest) -> Result<()> {
+    if !cx.settings().flag(&SPAM_CHECK)? {
+        return Ok(());
+    }
+    let request = service_spam::ClassifyRequest {
+        to: mail.to.clone(),
+        from: mail.from.clone(),
+        subject: mail.subject.clone(),
+        text_body: mail.text_body.clone(),
+        html_body: mail.html_body.clone(),
+        ..Default::default()
+    };
+    let failed = |error: Error| {
+        // The caller's own timeout is not a failure of the spam service.
+        let reason = if error.is(&DEADLINE) { DEADLINE } else { SPAM_CHECK_FAILED };
+        reason.refuse(format!("the spam check failed: {}", error.detail))
+    };
+    let verdict = cx.call(request).await.map_err(failed)?;
+    if verdict.is_spam {
+        return Err(
+            SPAM.because(format!("Error validating email: it looks like spam ({})", verdict.details.join("; ")))
+        );
+    }
+    Ok(())
+}
+
+async fn enqueue(cx: &Cx, id: &str, mail: &SendRequest, attempts: Attempts) -> Result<Record> {
+    inner::call(cx, ScreenRequest { addresses: recipients(mail).cloned().collect() }).await?;
+    RECIPIENTS.spend(cx, recipients(mail).count() as u64).await.map_err(inner::as_own)?;
+    delivery::enqueue::<Email>(cx, id, mail.to.clone(), mail, attempts).await
+}
+
+fn response(id: String, Record { state, detail, .. }: Record) -> Result<SendResponse> {
+    match state {
+        State::Failed => Err(NOT_SENT.because(format!("Error sending email {id}: {detail}"))),
+        State::Unknown => Err(DELIVERY_UNKNOWN
+            .because(format!("email {id} may have been sent, and is not sent again: {detail}"))
+            .with_outcome(Outcome::Unknown)),
+        State::Queued | State::Sent | State::Stored => Ok(SendResponse { id, status: state.name().into(), detail }),
+    }
+}

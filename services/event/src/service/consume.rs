@@ -1,0 +1,254 @@
+//! The `Consume` stream. It sends events to a client and, within a group, reports the client's progress to the group.
+
+use super::groups::{GIVEN_MAX, LEASE};
+use crate::api::*;
+use sdk::prelude::*;
+use sdk::{Closed, Format, Request, Waited};
+use std::collections::VecDeque;
+use std::time::Duration;
+use wire::{Source, endpoint::kind};
+
+/// How often a call is retried while the topic has no leader.
+const RETRIES_MAX: u32 = 60;
+
+/// An item of one of the two versions of the stream.
+pub trait Item: Serialize + Send {
+    /// Whether the item shows its attempt. Only a node that knows format 4 reports that.
+    const HAS_ATTEMPT: bool;
+
+    fn new(event: ConsumeResponse, attempt: u32) -> Self;
+}
+
+impl Item for ConsumeResponse {
+    const HAS_ATTEMPT: bool = false;
+
+    fn new(event: ConsumeResponse, _: u32) -> Self {
+        event
+    }
+}
+
+impl Item for ConsumeV2Response {
+    const HAS_ATTEMPT: bool = true;
+
+    fn new(event: ConsumeResponse, attempt: u32) -> Self {
+        let ConsumeResponse { topic, id, timestamp, message, key, gap } = event;
+        ConsumeV2Response { topic, id, timestamp, message, key, gap, attempt: attempt as i32 }
+    }
+}
+
+pub async fn consume_v2(cx: Cx, req: ConsumeV2Request, out: Sink<ConsumeV2Response>) -> Result<()> {
+    let ConsumeV2Request { topic, group, offset, after, reset, manual_ack, ack_wait } = req;
+    consume(cx, ConsumeRequest { topic, group, offset, after, reset, manual_ack, ack_wait }, out).await
+}
+
+pub async fn consume<T: Item>(cx: Cx, req: ConsumeRequest, out: Sink<T>) -> Result<()> {
+    match req.group.is_empty() {
+        true if req.manual_ack => Err(NO_GROUP.because("manual_ack: only a group's events can be acknowledged")),
+        true => follow(cx, req, out).await,
+        false => consume_in_group(cx, req, out).await,
+    }
+}
+
+/// Streams every event from a position.
+async fn follow<T: Item>(cx: Cx, req: ConsumeRequest, mut out: Sink<T>) -> Result<()> {
+    let ConsumeRequest { topic, offset, after, .. } = req;
+    let start = cx.call(PlaceRequest { topic: topic.clone(), offset, after }).await.map_err(as_own)?;
+    out.live();
+    let (mut after, nothing) = (start.after, AfterResponse::default());
+    loop {
+        let next = cx.follow(AfterRequest { topic: topic.clone(), after }, &nothing);
+        let Ok(found) = out.unless_closed(next).await else { return Ok(()) };
+        let AfterResponse { events, last } = found.map_err(as_own)?;
+        for event in events {
+            if out.send(T::new(event, 1)).await.is_err() {
+                return Ok(());
+            }
+        }
+        after = last;
+    }
+}
+
+/// One consumer of a group.
+struct Member {
+    cx: Cx,
+    topic: String,
+    group: String,
+    member: String,
+    ack_wait: u32,
+    /// The events in flight to the client, in order.
+    held: VecDeque<u64>,
+    /// The events that the client has taken and that have not been reported to the group.
+    done: Vec<u64>,
+    /// How many items the client had taken at the last check.
+    seen: u64,
+    /// Whether the consumer reads [offers](super::offers).
+    reads_offers: bool,
+    /// The sequence number of the last offer that it has read.
+    offered: u64,
+}
+
+/// Streams one consumer's share of a group. The group advances when the client has taken an event, not when it was
+/// sent.
+async fn consume_in_group<T: Item>(cx: Cx, req: ConsumeRequest, mut out: Sink<T>) -> Result<()> {
+    let ConsumeRequest { topic, group, offset, after, reset, manual_ack, ack_wait } = req;
+    let member = format!("{:032x}", u128::from_le_bytes(cx.node_context().random()));
+    let join = JoinRequest { topic: topic.clone(), group: group.clone(), member: member.clone(), offset, after, reset };
+    cx.call(join).await.map_err(as_own)?;
+    out.live();
+    let ack_wait = match (manual_ack, u32::try_from(ack_wait)) {
+        (false, _) => 0,
+        (true, Ok(0) | Err(_)) => 30,
+        (true, Ok(secs)) => secs,
+    };
+    let reads_offers = manual_ack && cx.is_active(Format::V4);
+    let (held, done) = (VecDeque::new(), vec![]);
+    let mut member = Member { cx, topic, group, member, ack_wait, held, done, seen: 0, reads_offers, offered: 0 };
+    let ended = member.work(&mut out).await;
+    member.record_taken(&mut out);
+    let Member { cx, topic, group, member, done, .. } = member;
+    // If this call fails, the lease expires by itself.
+    let left = cx.call(LeaveRequest { topic, group, member, done }).await;
+    ended.and(left.map(drop).or(Ok(())))
+}
+
+impl Member {
+    /// Delivers events until the client disconnects.
+    async fn work<T: Item>(&mut self, out: &mut Sink<T>) -> Result<()> {
+        loop {
+            self.record_taken(out);
+            let NextV2Response { next, attempts } = self.next::<T>(GIVEN_MAX - self.held.len()).await?;
+            let NextResponse { events, seqs, state, more, full } = next;
+            self.held.extend(seqs);
+            for (event, attempt) in events.into_iter().zip(attempts) {
+                if self.send_event(T::new(event, attempt), out).await?.is_err() {
+                    return Ok(());
+                }
+            }
+            if more {
+                continue;
+            }
+            if self.reads_offers && !full && self.held.len() < GIVEN_MAX {
+                match self.send_offers(&state, out).await? {
+                    Ok(()) => continue,
+                    Err(Closed) => return Ok(()),
+                }
+            }
+            let change = self.wait_for_change(&state, full);
+            // With manual acknowledgement, a taken event is not worth a commit of its own unless that frees capacity.
+            let waited = match self.ack_wait > 0 && self.held.len() < GIVEN_MAX {
+                true => out.unless_closed(change).await.map_or(Waited::Closed, Waited::Done),
+                false => out.wait(change).await,
+            };
+            match waited {
+                Waited::Done(change) => change?,
+                Waited::Taken => {}
+                Waited::Closed => return Ok(()),
+            }
+        }
+    }
+
+    /// Sends the events that are offered to the consumer, until it has to call `Next` again.
+    async fn send_offers<T: Item>(&mut self, state: &StateResponse, out: &mut Sink<T>) -> Result<Result<(), Closed>> {
+        let (node, nothing) = (self.cx.node_context().clone(), OfferResponse::default());
+        let mut call_at = node.now().plus(LEASE / 3);
+        while self.held.len() < GIVEN_MAX && node.now() < call_at {
+            let request = OfferRequest {
+                topic: self.topic.clone(),
+                group: self.group.clone(),
+                member: self.member.clone(),
+                after: self.offered,
+                next: state.next,
+                freed: state.freed,
+            };
+            // The clock may have been set back.
+            let time = node.now().until(call_at).min(LEASE / 3);
+            let Ok(reply) = out.unless_closed(self.cx.follow_for(request, &nothing, time)).await else {
+                return Ok(Err(Closed));
+            };
+            let Some(OfferResponse { event: Some(event), seq, .. }) = reply.map_err(as_own)? else { break };
+            // Only a consumer that holds nothing gets an offer, so the earlier events need no report.
+            self.record_taken(out);
+            self.done.clear();
+            self.held.push_back(seq);
+            self.offered = seq;
+            // The next call confirms the offer, so it must come before the event's deadline.
+            call_at = call_at.min(node.now().plus(Duration::from_secs(self.ack_wait.into()) / 2));
+            if self.send_event(T::new(event, 1), out).await?.is_err() {
+                return Ok(Err(Closed));
+            }
+        }
+        Ok(Ok(()))
+    }
+
+    async fn next<T: Item>(&mut self, want: usize) -> Result<NextV2Response> {
+        let next = NextRequest {
+            topic: self.topic.clone(),
+            group: self.group.clone(),
+            member: self.member.clone(),
+            done: self.done.clone(),
+            held: self.held.iter().copied().collect(),
+            want: want as u32,
+            ack_wait: self.ack_wait,
+        };
+        let answer = if T::HAS_ATTEMPT || self.reads_offers {
+            let request = NextV2Request { topic: self.topic.clone(), next, reads_offers: self.reads_offers };
+            call_with_retries(&self.cx, request).await?
+        } else {
+            let next = call_with_retries(&self.cx, next).await?;
+            NextV2Response { attempts: vec![0; next.events.len()], next }
+        };
+        self.done.clear();
+        Ok(answer)
+    }
+
+    /// Sends an event, and renews the lease for as long as the client takes.
+    async fn send_event<T: Item>(&mut self, event: T, out: &mut Sink<T>) -> Result<Result<(), Closed>> {
+        let lease = async {
+            loop {
+                self.cx.sleep(LEASE / 3).await;
+                if let Err(error) = self.next::<T>(0).await {
+                    return error;
+                }
+            }
+        };
+        out.send_beside(event, lease).await
+    }
+
+    /// Records the events that the client has taken since the last check.
+    fn record_taken<T: Item>(&mut self, out: &mut Sink<T>) {
+        let taken = out.taken();
+        let new = (taken - self.seen) as usize;
+        self.seen = taken;
+        self.done.extend(self.held.drain(..new.min(self.held.len())));
+    }
+
+    /// Waits until the group may have another event, or the lease needs renewing.
+    async fn wait_for_change(&self, state: &StateResponse, full: bool) -> Result<()> {
+        let time = LEASE / 3;
+        if full && self.ack_wait == 0 {
+            // Only the client can free capacity.
+            self.cx.sleep(time).await;
+            return Ok(());
+        }
+        let seen = if full { StateResponse { next: 0, ..state.clone() } } else { state.clone() };
+        let state_of = StateRequest { topic: self.topic.clone(), group: self.group.clone(), full };
+        self.cx.follow_for(state_of, &seen, time).await.map(drop).map_err(as_own)
+    }
+}
+
+/// Retries a call while the cluster is unavailable or overloaded. The request must be safe to repeat.
+async fn call_with_retries<R: Request<Kind = kind::Command>>(cx: &Cx, request: R) -> Result<R::Response> {
+    let mut tries = 0;
+    loop {
+        match cx.call(request.clone()).await {
+            Err(error) if error.source == Source::Cluster && error.code >= 429 && tries < RETRIES_MAX => tries += 1,
+            answered => return answered.map_err(as_own),
+        }
+        cx.sleep(Duration::from_millis(500)).await;
+    }
+}
+
+/// Removes the internal endpoint's name from an error, so that it gets the name of the public one.
+fn as_own(error: Error) -> Error {
+    Error { id: String::new(), ..error }
+}

@@ -1,0 +1,168 @@
+//! Dead letters: the events that a group has given up on.
+//!
+//! A dead letter is stored with its topic, so that giving up and replaying are each one commit. Its message is also
+//! published to `TOPIC.dead`, where consumers and functions can react to it.
+
+use super::groups::{GroupTx, Open};
+use super::log::{Event, REPLY_BYTES, event_bytes, id_of};
+use super::retry::{Failure, read_event};
+use crate::api::*;
+use sdk::prelude::*;
+use service_support_common::numbered::show_id;
+use std::time::Duration;
+
+pub const KEPT_FOR: Duration = Duration::from_secs(30 * 86_400);
+
+/// The dead letters, by group and sequence number.
+pub static DEAD: Table<(String, u64), Dead> = Table::new("dead");
+/// The sequence numbers of the dead letters, by group and event id.
+pub static DEAD_IDS: Table<(String, u128), u64> = Table::new("dead_ids");
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Dead {
+    open: Open,
+    reason: FailureReason,
+    detail: String,
+    failed_at: Time,
+}
+
+/// Returns the name of the topic that receives the messages of dead letters, unless it would be too long.
+pub fn topic_of(topic: &str) -> Option<String> {
+    Some(format!("{topic}.dead")).filter(|name| name.len() <= 256)
+}
+
+impl GroupTx<'_, '_> {
+    /// Turns an event that `member` holds into a dead letter.
+    pub fn give_up(&mut self, member: &str, open: Open, failure: &Failure) -> Result<()> {
+        self.release(member, &open)?;
+        let Some(event) = read_event(self.tx, &self.group, open.seq)? else {
+            // The topic's retention ended during the event's only attempt.
+            self.progress.gap = true;
+            return Ok(());
+        };
+        self.publish_as_dead(event)?;
+        let (topic, group, seq, failed_at) = (self.topic.clone(), self.group.clone(), open.seq, self.tx.now());
+        let detail = failure.detail[..failure.detail.floor_char_boundary(DETAIL_BYTES_MAX)].to_string();
+        self.queue.dead += 1;
+        self.tx.put_at(&DEAD_IDS, &(group.clone(), open.id), &seq)?;
+        self.tx.put_at(&DEAD, &(group.clone(), seq), &Dead { open, reason: failure.reason, detail, failed_at })?;
+        self.tx.set_timer(&expiry_timer(&group, seq), failed_at.plus(KEPT_FOR), ExpireRequest { topic, group, seq })
+    }
+
+    pub fn publish_as_dead(&mut self, event: Event) -> Result<()> {
+        if let Some(topic) = topic_of(&self.topic) {
+            self.tx.send(PublishRequest { topic, message: event.message, key: event.key })?.or_parked();
+        }
+        Ok(())
+    }
+
+    /// Removes a dead letter, if it exists, and returns its event.
+    pub fn take_dead_letter(&mut self, seq: u64) -> Result<Option<Open>> {
+        if self.queue.dead == 0 {
+            return Ok(None);
+        }
+        let key = (self.group.clone(), seq);
+        let Some(dead) = self.tx.get_at(&DEAD, &key)? else { return Ok(None) };
+        self.queue.dead -= 1;
+        self.tx.delete_at(&DEAD, &key)?;
+        self.tx.delete_at(&DEAD_IDS, &(self.group.clone(), dead.open.id))?;
+        self.tx.cancel_timer(&expiry_timer(&self.group, seq))?;
+        Ok(Some(dead.open))
+    }
+}
+
+pub fn list(view: &View, req: DeadLettersRequest) -> Result<DeadLettersResponse> {
+    let limit = if req.limit <= 0 { 100 } else { req.limit as usize };
+    let mut scan = if req.group.is_empty() { view.scan(&DEAD) } else { view.scan(&DEAD).only(&req.group) };
+    // A cursor of an earlier group must not widen the scan.
+    if let Some(last) = DEAD.parse_cursor(&req.cursor)?.filter(|(group, _)| *group >= req.group) {
+        scan = scan.after(&last);
+    }
+    let (mut page, mut bytes, mut last) = (DeadLettersResponse::default(), 0, None);
+    for (count, (key, dead)) in scan.take(limit + 1)?.into_iter().enumerate() {
+        if let Some(last) = last.filter(|_| count == limit || bytes >= 2 * REPLY_BYTES as u64) {
+            page.cursor = DEAD.cursor(&last);
+            break;
+        }
+        let Dead { open, reason, detail, failed_at } = dead;
+        let (timestamp, message) =
+            read_event(view, &key.0, open.seq)?.map(|event| (event.at, event.message)).unwrap_or_default();
+        bytes += event_bytes(&message, &detail);
+        page.dead_letters.push(DeadLetter {
+            topic: req.topic.clone(),
+            group: key.0.clone(),
+            id: show_id(open.id),
+            position: open.seq,
+            timestamp,
+            key: open.key,
+            message,
+            attempts: open.tries as i32,
+            reason,
+            detail,
+            failed_at,
+        });
+        last = Some(key);
+    }
+    Ok(page)
+}
+
+pub fn replay(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result<DeadLetterCounts> {
+    let seqs = select(tx, &req.group, &req.ids, req.all)?;
+    take_each(tx, &req.topic, &req.group, seqs, |work, open| {
+        // A group that was reset to an earlier position is going to read the event anyway.
+        if open.seq >= work.progress.next.max(work.log.first) {
+            return Ok(());
+        }
+        work.progress.freed += 1;
+        work.store_free(Open { tries: 0, taken: false, ..open })
+    })
+}
+
+pub fn delete(tx: &mut Tx, req: DeleteDeadLettersRequest) -> Result<DeadLetterCounts> {
+    let seqs = select(tx, &req.group, &req.ids, req.all)?;
+    take_each(tx, &req.topic, &req.group, seqs, |work, open| work.drop_copy(open.seq))
+}
+
+pub fn expire(tx: &mut Tx, req: ExpireRequest) -> Result<LeaveResponse> {
+    take_each(tx, &req.topic, &req.group, vec![req.seq], |work, open| work.drop_copy(open.seq))?;
+    Ok(LeaveResponse {})
+}
+
+/// Returns the sequence numbers of the dead letters that a request names.
+fn select(tx: &Tx, group: &String, ids: &[String], all: bool) -> Result<Vec<u64>> {
+    match (ids, all) {
+        ([], true) => {
+            Ok(tx.scan(&DEAD).only(group).take(DEAD_LETTER_BATCH_MAX)?.into_iter().map(|((_, seq), _)| seq).collect())
+        }
+        ([_, ..], false) => {
+            let seq_of = |id: &String| tx.get_at(&DEAD_IDS, &(group.clone(), id_of(id)?));
+            ids.iter().filter_map(|id| seq_of(id).transpose()).collect()
+        }
+        _ => Err(BAD_SELECTION.because("ids and all: give exactly one of them")),
+    }
+}
+
+/// Removes the dead letters with these sequence numbers, and calls `then` with the event of each.
+fn take_each(
+    tx: &mut Tx,
+    topic: &str,
+    group: &str,
+    seqs: Vec<u64>,
+    then: fn(&mut GroupTx, Open) -> Result<()>,
+) -> Result<DeadLetterCounts> {
+    let Some(mut work) = GroupTx::on(tx, topic, group)? else { return Ok(DeadLetterCounts::default()) };
+    let mut events = 0;
+    for seq in seqs {
+        if let Some(open) = work.take_dead_letter(seq)? {
+            then(&mut work, open)?;
+            events += 1;
+        }
+    }
+    let remaining = work.queue.dead as i64;
+    work.end()?;
+    Ok(DeadLetterCounts { events, remaining })
+}
+
+fn expiry_timer(group: &str, seq: u64) -> String {
+    format!("dead/{seq}/{group}")
+}

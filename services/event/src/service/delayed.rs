@@ -1,0 +1,92 @@
+//! Delayed publishing. An event waits outside the log until it is due, and is then appended under the id that its
+//! publisher was given. One timer for each topic fires when the earliest event is due.
+
+use super::log::{self, BYTES_MAX, REPLY_BYTES, event_bytes};
+use crate::api::*;
+use sdk::prelude::*;
+use service_support_common::numbered::{new_id, show_id};
+use std::time::Duration;
+
+const TIMER: &str = "delayed";
+/// The most events that one command appends. The timer fires again at once if more are due.
+const APPENDED_MAX: usize = 256;
+
+/// The row exists while the topic has delayed events.
+pub static DELAYS: Row<Delays> = Row::new("delays");
+/// The id and content of the delayed events, by due time in nanoseconds and then in the order of their publishing.
+pub static DELAYED: Table<(i64, u64), (u128, News)> = Table::new("delayed").large();
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Delays {
+    pub events: u64,
+    bytes: u64,
+    /// The number of the next delayed event.
+    serial: u64,
+    /// The first key of [`DELAYED`]. Scans start there, so that they do not step over deleted rows.
+    first: (i64, u64),
+}
+
+pub fn publish(tx: &mut Tx, req: PublishV2Request) -> Result<PublishResponse> {
+    let PublishV2Request { topic, message, key, delay_ms, at } = req;
+    let batch = PublishBatchV2Request { topic, events: vec![News { message, key }], delay_ms, at };
+    Ok(PublishResponse { id: publish_batch(tx, batch)?.ids.concat() })
+}
+
+pub fn publish_batch(tx: &mut Tx, req: PublishBatchV2Request) -> Result<PublishBatchResponse> {
+    let PublishBatchV2Request { topic, events, delay_ms, at } = req;
+    let after = |ms: i64| tx.now().plus(Duration::from_millis(ms.unsigned_abs()));
+    let due = match at {
+        Some(_) if delay_ms != 0 => return Err(BAD_DELAY.because("delay_ms and at: give one of them")),
+        Some(at) if at > after(PUBLISH_DELAY_MS_MAX) => {
+            return Err(BAD_DELAY.because(format!("at: {at} is more than 365 days ahead")));
+        }
+        Some(at) => at,
+        None => after(delay_ms),
+    };
+    if due <= tx.now() {
+        return log::publish_batch(tx, PublishBatchRequest { topic, events });
+    }
+    log::create(tx)?;
+    let mut delays = tx.get_or_default(&DELAYS)?;
+    if delays.events == 0 || due.0 < delays.first.0 {
+        delays.first = (due.0, delays.serial);
+        tx.set_timer(TIMER, due, PublishDueRequest { topic })?;
+    }
+    let mut ids = vec![];
+    for news in events {
+        let id = new_id(tx, due);
+        delays.bytes += event_bytes(&news.message, &news.key);
+        tx.put_at(&DELAYED, &(due.0, delays.serial), &(id, news))?;
+        delays.events += 1;
+        delays.serial += 1;
+        ids.push(show_id(id));
+    }
+    if delays.bytes > BYTES_MAX {
+        return Err(TOO_MANY_DELAYED.because(format!("a topic can have {BYTES_MAX} bytes of delayed events")));
+    }
+    tx.put(&DELAYS, &delays)?;
+    Ok(PublishBatchResponse { ids })
+}
+
+pub fn publish_due(tx: &mut Tx, req: PublishDueRequest) -> Result<LeaveResponse> {
+    let Some(mut delays) = tx.get(&DELAYS)? else { return Ok(LeaveResponse {}) };
+    let not_due = (tx.now().0 + 1, 0);
+    let found = tx.scan(&DELAYED).from(&delays.first).before(&not_due).within(REPLY_BYTES / 2).take(APPENDED_MAX)?;
+    let mut due = vec![];
+    for (key, (id, news)) in found {
+        tx.delete_at(&DELAYED, &key)?;
+        delays.events -= 1;
+        delays.bytes = delays.bytes.saturating_sub(event_bytes(&news.message, &news.key));
+        delays.first = key;
+        due.push((Some(id), news));
+    }
+    log::append(tx, due)?;
+    match tx.scan(&DELAYED).from(&delays.first).first()? {
+        Some((first, _)) => {
+            tx.put(&DELAYS, &Delays { first, ..delays })?;
+            tx.set_timer(TIMER, Time(first.0), req)?;
+        }
+        None => tx.delete(&DELAYS)?,
+    }
+    Ok(LeaveResponse {})
+}

@@ -1,0 +1,258 @@
+//! The log of a topic. Events have consecutive sequence numbers and strictly increasing times.
+//!
+//! A new topic's first sequence number is the time in microseconds since 1970, not 1. A position in a deleted topic of
+//! the same name therefore lies before the new events, not among them.
+
+use super::groups::Open;
+use crate::api::*;
+use sdk::prelude::*;
+use service_support_common::numbered::{first_not, moment, new_id, read_id, show_id};
+use std::time::Duration;
+
+/// The retention period. An event is deleted within an hour after it ends.
+const KEPT_FOR: Duration = Duration::from_secs(7 * 86_400);
+const TRIMMED_EVERY: Duration = Duration::from_secs(3600);
+/// A larger topic loses its oldest events until it has seven eighths of this size. Tests use a smaller limit.
+pub const BYTES_MAX: u64 = if cfg!(test) { 1 << 20 } else { 1 << 30 };
+/// The bytes counted for an event in addition to its message and key.
+pub const EVENT_BYTES: u64 = 100;
+/// The most bytes of events in one reply.
+pub const REPLY_BYTES: usize = 1 << 20;
+
+/// The name of the timer that deletes old events.
+const TRIM: &str = "trim";
+
+pub static TOPIC: Row<Log> = Row::new("topic");
+pub static EVENTS: Table<u64, Event> = Table::new("events").large();
+/// The sequence numbers of the events that were delayed. Their ids are older than their places in the log.
+pub static PLACES: Table<u128, u64> = Table::new("places").expiring();
+
+/// The extent of a topic: the events `first..next` are stored.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Log {
+    pub first: u64,
+    pub next: u64,
+    /// When the last event was published.
+    pub last: Time,
+    /// The total size of all events ever published.
+    pub bytes: u64,
+    /// The total size of the deleted events.
+    pub gone_bytes: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Event {
+    /// A version 7 UUID (RFC 9562), which starts with the time at which the event was due.
+    pub id: u128,
+    pub at: Time,
+    pub key: String,
+    pub message: JsonObject,
+    /// The total size of all events up to and including this one.
+    pub bytes: u64,
+}
+
+pub fn publish(tx: &mut Tx, req: PublishRequest) -> Result<PublishResponse> {
+    let ids = append(tx, [(None, News { message: req.message, key: req.key })])?;
+    Ok(PublishResponse { id: ids.concat() })
+}
+
+pub fn publish_batch(tx: &mut Tx, req: PublishBatchRequest) -> Result<PublishBatchResponse> {
+    Ok(PublishBatchResponse { ids: append(tx, req.events.into_iter().map(|news| (None, news)))? })
+}
+
+fn empty_log(now: Time) -> Log {
+    let start = u64::try_from(now.0 / 1000).unwrap_or(0).max(1);
+    Log { first: start, next: start, ..Log::default() }
+}
+
+/// Creates the topic without events if it does not exist, so that it can be listed.
+pub fn create(tx: &mut Tx) -> Result<()> {
+    if tx.get(&TOPIC)?.is_some() {
+        return Ok(());
+    }
+    tx.put(&TOPIC, &empty_log(tx.now()))?;
+    trim_at(tx, tx.now())
+}
+
+/// Appends events and returns their ids. An event that was delayed has its id already.
+pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)>) -> Result<Vec<String>> {
+    let mut log = tx.get(&TOPIC)?.unwrap_or_else(|| empty_log(tx.now()));
+    if log.first == log.next {
+        trim_at(tx, tx.now())?;
+    }
+    let (mut ids, mut newest) = (vec![], None);
+    for (id, News { message, key }) in events {
+        let at = tx.now().max(Time(log.last.0 + 1));
+        if let Some(id) = id {
+            tx.put_at_until(&PLACES, &id, &log.next, at.plus(KEPT_FOR + 2 * TRIMMED_EVERY))?;
+        }
+        let id = id.unwrap_or_else(|| new_id(tx, at));
+        log.bytes += event_bytes(&message, &key);
+        let event = Event { id, at, key, message, bytes: log.bytes };
+        tx.put_at(&EVENTS, &log.next, &event)?;
+        newest = Some(Open::new(log.next, &event));
+        log.next += 1;
+        log.last = at;
+        ids.push(show_id(id));
+    }
+    if log.bytes - log.gone_bytes > BYTES_MAX {
+        let keep = log.bytes - BYTES_MAX / 8 * 7;
+        cut(tx, &mut log, |event| event.bytes < keep)?;
+    }
+    tx.put(&TOPIC, &log)?;
+    if let Some(newest) = newest {
+        super::offers::offer(tx, &newest)?;
+    }
+    super::watch::wake_all(tx)?;
+    super::webhook::wake_all(tx)?;
+    Ok(ids)
+}
+
+/// Returns the size with which an event counts towards the topic's limit.
+pub fn event_bytes(message: &JsonObject, key: &str) -> u64 {
+    serde_json::to_string(&message.0).map_or(0, |text| text.len() as u64) + key.len() as u64 + EVENT_BYTES
+}
+
+impl Event {
+    /// Returns the [`moment`] of an id that is made when this event is appended. Unlike that of a delayed event's own
+    /// id, it never falls along the log.
+    fn moment(&self) -> u128 {
+        let ns = u128::try_from(self.at.0).unwrap_or(0);
+        (ns / 1_000_000) << 16 | 7 << 12 | ((ns % 1_000_000) * 4096 / 1_000_000)
+    }
+}
+
+pub fn id_of(id: &str) -> Result<u128> {
+    read_id(id).ok_or_else(|| BAD_ID.because("not a valid event id: event ids are UUIDs"))
+}
+
+/// Returns the sequence number and the event with this id.
+fn find(rows: &impl Read, log: &Log, id: &str) -> Result<Option<(u64, Event)>> {
+    let id = id_of(id)?;
+    if let Some(seq) = rows.get_at(&PLACES, &id)? {
+        return Ok(rows.get_at(&EVENTS, &seq)?.map(|event| (seq, event)));
+    }
+    for seq in first_not_before(rows, log, |event| event.moment() < moment(id))?..log.next {
+        match rows.get_at(&EVENTS, &seq)? {
+            Some(event) if event.id == id => return Ok(Some((seq, event))),
+            Some(event) if event.moment() == moment(id) => {}
+            _ => break,
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the sequence number of the first event for which `before` is false.
+fn first_not_before(rows: &impl Read, log: &Log, before: impl Fn(&Event) -> bool) -> Result<u64> {
+    first_not(log.first, log.next, |seq| Ok(rows.get_at(&EVENTS, &seq)?.is_none_or(|event| before(&event))))
+}
+
+/// Returns the sequence number of the last event before a consumer's starting position.
+pub fn start(rows: &impl Read, offset: Time, after: &str) -> Result<u64> {
+    if offset != Time::default() && !after.is_empty() {
+        return Err(TWO_STARTS.because("offset and after: give one of them"));
+    }
+    let log = rows.get_or_default(&TOPIC)?;
+    let first = if !after.is_empty() {
+        if let Some((seq, _)) = find(rows, &log, after)? {
+            return Ok(seq);
+        }
+        // The event has been deleted, so start with the first later one.
+        let id = id_of(after)?;
+        match first_not_before(rows, &log, |event| event.moment() < moment(id))? {
+            // Later events may have been deleted too. An earlier position makes the consumer see a gap.
+            first if first == log.first => first.saturating_sub(1),
+            first => first,
+        }
+    } else if offset != Time::default() {
+        first_not_before(rows, &log, |event| event.at < offset)?
+    } else {
+        log.next
+    };
+    Ok(first.saturating_sub(1))
+}
+
+pub fn place(view: &View, req: PlaceRequest) -> Result<PlaceResponse> {
+    Ok(PlaceResponse { after: start(view, req.offset, &req.after)? })
+}
+
+pub fn after(view: &View, req: AfterRequest) -> Result<AfterResponse> {
+    let found = view.scan(&EVENTS).after(&req.after).within(REPLY_BYTES).take(256)?;
+    let mut events = vec![];
+    let (mut last, mut before) = (0, req.after);
+    for (seq, event) in found {
+        events.push(to_response(&req.topic, event, before > 0 && before + 1 < seq));
+        (last, before) = (seq, seq);
+    }
+    Ok(AfterResponse { events, last })
+}
+
+pub fn to_response(topic: &str, event: Event, gap: bool) -> ConsumeResponse {
+    let Event { id, at, key, message, .. } = event;
+    ConsumeResponse { topic: topic.into(), id: show_id(id), timestamp: at, message, key, gap }
+}
+
+pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
+    let log = view.get_or_default(&TOPIC)?;
+    let limit = if req.limit <= 0 { 25 } else { req.limit as usize };
+    let from = log.first.saturating_add(u64::try_from(req.offset).unwrap_or(0));
+    let found = view.scan(&EVENTS).from(&from).within(4 * REPLY_BYTES).take(limit)?;
+    let ev = |(_, event): (u64, Event)| Ev { id: show_id(event.id), timestamp: event.at, message: event.message };
+    Ok(ReadResponse { events: found.into_iter().map(ev).collect() })
+}
+
+/// Lists the topics that have events.
+pub fn topics() -> Listing<TopicsRequest, Log> {
+    Listing::of(&TOPIC, |name, log, _| Some(to_topic(name, log)).filter(|topic| topic.events > 0))
+}
+
+pub fn topics_v2() -> Listing<TopicsV2Request, Log> {
+    Listing::of(&TOPIC, |name, log, req: &TopicsV2Request| {
+        Some(to_topic(name, log)).filter(|topic| topic.events > 0 || req.include_empty)
+    })
+}
+
+fn to_topic(name: &str, log: Log) -> Topic {
+    let Log { first, next, last, bytes, gone_bytes } = log;
+    Topic { name: name.into(), events: (next - first) as i64, bytes: (bytes - gone_bytes) as i64, last }
+}
+
+/// Deletes the oldest events for as long as `is_deleted` is true.
+fn cut(tx: &mut Tx, log: &mut Log, is_deleted: impl Fn(&Event) -> bool) -> Result<()> {
+    let first = first_not_before(tx, log, is_deleted)?;
+    if first > log.first {
+        log.gone_bytes = tx.get_at(&EVENTS, &(first - 1))?.map_or(log.bytes, |last| last.bytes);
+        tx.delete_range(&EVENTS, &0, &first);
+        log.first = first;
+    }
+    Ok(())
+}
+
+fn trim_at(tx: &mut Tx, oldest: Time) -> Result<()> {
+    let topic = tx.key().to_string();
+    tx.set_timer(TRIM, oldest.plus(KEPT_FOR + TRIMMED_EVERY), TrimRequest { topic })
+}
+
+/// Runs when the oldest event has passed the retention period.
+pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
+    let Some(mut log) = tx.get(&TOPIC)? else { return Ok(LeaveResponse {}) };
+    let now = tx.now();
+    cut(tx, &mut log, |event| event.at.plus(KEPT_FOR) <= now)?;
+    match tx.get_at(&EVENTS, &log.first)? {
+        Some(oldest) => trim_at(tx, oldest.at)?,
+        // An empty topic is deleted together with its idle groups, because no event is waiting for them.
+        None if super::share::drop_idle(tx)? && tx.get(&super::delayed::DELAYS)?.is_none() => {
+            return tx.delete(&TOPIC).map(|()| LeaveResponse {});
+        }
+        None => trim_at(tx, now)?,
+    }
+    tx.put(&TOPIC, &log)?;
+    Ok(LeaveResponse {})
+}
+
+pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
+    // The functions watch the topic again when they find nothing in it.
+    super::watch::wake_all(tx)?;
+    tx.delete_all()?;
+    Ok(DeleteResponse {})
+}

@@ -1,0 +1,114 @@
+//! The definition of the `event` service: its rows, endpoints and errors.
+
+mod consume;
+mod dead;
+mod delayed;
+mod examples;
+mod groups;
+mod log;
+mod offers;
+mod queue;
+mod retry;
+mod share;
+#[cfg(test)]
+mod tests;
+mod watch;
+mod webhook;
+
+use crate::api::*;
+use groups::{AWAITED, FREE, GROUPS, HELD, KEYS};
+use log::{EVENTS, TOPIC};
+use sdk::Service;
+
+/// Returns the `event` service.
+pub fn service() -> Service {
+    examples::add(
+        without_endpoints()
+            .command(log::publish)
+            .stream(consume::consume::<ConsumeResponse>)
+            .query(log::read)
+            .command(log::publish_batch)
+            .command(share::ack)
+            .command(share::nack)
+            .gather(log::topics())
+            .query(queue::groups)
+            .command(log::delete)
+            .command(delayed::publish)
+            .command(delayed::publish_batch)
+            .stream(consume::consume_v2)
+            .command(share::nack_v2)
+            .gather(log::topics_v2())
+            .query(queue::groups_v2)
+            .command(queue::configure)
+            .command(queue::delete)
+            .query(dead::list)
+            .command(dead::replay)
+            .command(dead::delete)
+            .command(webhook::set)
+            .command(webhook::delete)
+            .query(log::place)
+            .query(log::after)
+            .query(share::state)
+            .command(share::join)
+            .command(share::next)
+            .command(share::leave)
+            .command(share::late)
+            .command(log::trim)
+            .command(watch::watch)
+            .command(share::next_v2)
+            .query(offers::read)
+            .command(delayed::publish_due)
+            .command(retry::retry)
+            .command(retry::keep)
+            .command(dead::expire)
+            .command(webhook::dispatch)
+            .job(webhook::post)
+            .query(webhook::sign)
+            .command(webhook::posted)
+            .refuses::<PublishRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
+            .refuses::<PublishBatchRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
+            .refuses::<ReadRequest>(&[TOPIC_BLANK])
+            .refuses::<ConsumeRequest>(&[TOPIC_BLANK, BAD_ID, TWO_STARTS, NO_GROUP, GROUP_FULL, GROUP_HAS_WEBHOOK])
+            .refuses::<AckRequest>(&[TOPIC_BLANK, BAD_ID, NO_GROUP])
+            .refuses::<NackRequest>(&[TOPIC_BLANK, BAD_ID, NO_GROUP])
+            .refuses::<GroupsRequest>(&[TOPIC_BLANK])
+            .refuses::<DeleteRequest>(&[TOPIC_BLANK])
+            .refuses::<PublishV2Request>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE, BAD_DELAY, TOO_MANY_DELAYED])
+            .refuses::<PublishBatchV2Request>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE, BAD_DELAY, TOO_MANY_DELAYED])
+            .refuses::<ConsumeV2Request>(&[TOPIC_BLANK, BAD_ID, TWO_STARTS, NO_GROUP, GROUP_FULL, GROUP_HAS_WEBHOOK])
+            .refuses::<NackV2Request>(&[TOPIC_BLANK, BAD_ID, NO_GROUP, BAD_DELAY])
+            .refuses::<GroupsV2Request>(&[TOPIC_BLANK])
+            .refuses::<ConfigureGroupRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_DELAY])
+            .refuses::<DeleteGroupRequest>(&[TOPIC_BLANK, NO_GROUP, GROUP_IN_USE])
+            .refuses::<DeadLettersRequest>(&[TOPIC_BLANK])
+            .refuses::<ReplayDeadLettersRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_ID, BAD_SELECTION])
+            .refuses::<DeleteDeadLettersRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_ID, BAD_SELECTION])
+            .refuses::<SetWebhookRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_WEBHOOK, GROUP_IN_USE, TOO_MANY_WEBHOOKS])
+            .refuses::<DeleteWebhookRequest>(&[TOPIC_BLANK, NO_GROUP]),
+    )
+}
+
+/// Returns the service with only its rows.
+pub fn without_endpoints() -> Service {
+    Service::new("event", "Publish events to topics, consume live or replay")
+        .category("messaging")
+        .display_name("Events")
+        .row(&TOPIC)
+        .table(&EVENTS)
+        .table(&GROUPS)
+        .table(&FREE)
+        .table(&AWAITED)
+        .table(&KEYS)
+        .table(&HELD)
+        .row(&watch::WATCHERS)
+        .table(&log::PLACES)
+        .row(&delayed::DELAYS)
+        .table(&delayed::DELAYED)
+        .table(&queue::QUEUES)
+        .table(&retry::WAITING)
+        .table(&retry::COPIES)
+        .table(&dead::DEAD)
+        .table(&dead::DEAD_IDS)
+        .row(&webhook::HOOKED)
+        .row(&offers::RECIPIENTS)
+}

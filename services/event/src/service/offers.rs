@@ -1,0 +1,110 @@
+//! Offers, which save the commit in which an idle consumer would ask for a new event.
+//!
+//! A consumer with manual acknowledgement registers as a *recipient*. If a recipient holds nothing and its group has
+//! nothing else to deliver, the command that publishes an event also gives the event to that recipient. That is an
+//! *offer*, and the consumer reads it with a query. An offered event is held like any other.
+//!
+//! The recipient may have been lost before the offer. The offer is therefore *unconfirmed* until the consumer's next
+//! call, and an unconfirmed offer that passes its deadline is freed without counting as a failed attempt.
+
+use super::groups::{GROUPS, GroupTx, HELD, Open};
+use super::log::{EVENTS, TOPIC, to_response};
+use crate::api::*;
+use sdk::prelude::*;
+use std::collections::BTreeSet;
+
+/// The most recipients of a topic, which bounds the work of publishing. Further consumers ask for their events.
+pub const RECIPIENTS_MAX: usize = 16;
+
+/// The topic's recipients. The one whose last offer is the oldest comes first.
+pub static RECIPIENTS: Row<Vec<Recipient>> = Row::new("recipients");
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Recipient {
+    group: String,
+    member: String,
+    ack_wait: u32,
+    /// The sequence number of the event that was last offered, until the consumer's next call.
+    unconfirmed: Option<u64>,
+}
+
+fn position(recipients: &[Recipient], group: &str, member: &str) -> Option<usize> {
+    recipients.iter().position(|recipient| recipient.group == group && recipient.member == member)
+}
+
+/// Makes a consumer a recipient if the topic has room for one, or confirms its last offer if it is one already.
+pub fn register(tx: &mut Tx, group: &str, member: &str, ack_wait: u32) -> Result<()> {
+    let mut recipients = tx.get_or_default(&RECIPIENTS)?;
+    match position(&recipients, group, member) {
+        Some(place) if recipients[place].unconfirmed.is_some() => recipients[place].unconfirmed = None,
+        None if recipients.len() < RECIPIENTS_MAX => {
+            recipients.push(Recipient { group: group.into(), member: member.into(), ack_wait, unconfirmed: None });
+        }
+        _ => return Ok(()),
+    }
+    tx.put(&RECIPIENTS, &recipients)
+}
+
+/// Stops the offers to a consumer, and returns the sequence number of its unconfirmed offer.
+pub fn unregister(tx: &mut Tx, group: &str, member: &str) -> Result<Option<u64>> {
+    let mut recipients = tx.get_or_default(&RECIPIENTS)?;
+    let Some(place) = position(&recipients, group, member) else { return Ok(None) };
+    let Recipient { unconfirmed, .. } = recipients.remove(place);
+    match recipients.is_empty() {
+        true => tx.delete(&RECIPIENTS)?,
+        false => tx.put(&RECIPIENTS, &recipients)?,
+    }
+    Ok(unconfirmed)
+}
+
+/// Offers the topic's newest event to one idle recipient of each group that would deliver it next.
+pub fn offer(tx: &mut Tx, newest: &Open) -> Result<()> {
+    let Some(mut recipients) = tx.get(&RECIPIENTS)? else { return Ok(()) };
+    let (topic, mut is_offered) = (tx.key().to_string(), false);
+    let groups: BTreeSet<String> = recipients.iter().map(|recipient| recipient.group.clone()).collect();
+    for group in groups {
+        let Some(mut work) = GroupTx::on(tx, &topic, &group)? else { continue };
+        let Some(place) = work.choose_recipient(&recipients, newest)? else { continue };
+        let recipient = recipients.remove(place);
+        work.progress.next += 1;
+        work.give(&recipient.member, recipient.ack_wait, newest.clone())?;
+        work.end()?;
+        recipients.push(Recipient { unconfirmed: Some(newest.seq), ..recipient });
+        is_offered = true;
+    }
+    if is_offered { tx.put(&RECIPIENTS, &recipients) } else { Ok(()) }
+}
+
+impl GroupTx<'_, '_> {
+    /// Returns the position of the group's first idle recipient, unless the event has to wait or must report a gap.
+    fn choose_recipient(&mut self, recipients: &[Recipient], event: &Open) -> Result<Option<usize>> {
+        if self.progress.next != event.seq || self.progress.free > 0 || self.progress.gap {
+            return Ok(None);
+        }
+        for (place, Recipient { group, member, ack_wait, .. }) in recipients.iter().enumerate() {
+            if *group == self.group && self.held(member)?.open.is_empty() {
+                return Ok((!self.is_key_blocked(member, &event.key, *ack_wait)?).then_some(place));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Returns a consumer's new offer, or else whether it should ask for events.
+pub fn read(view: &View, req: OfferRequest) -> Result<OfferResponse> {
+    let recipients = view.get_or_default(&RECIPIENTS)?;
+    let offered = position(&recipients, &req.group, &req.member).and_then(|place| recipients[place].unconfirmed);
+    if let Some(seq) = offered.filter(|seq| *seq > req.after) {
+        // An `Ack`, a `Nack` or a reset may have taken the event from the consumer.
+        let held = view.get_at(&HELD, &(req.group.clone(), req.member))?.unwrap_or_default();
+        if held.open.iter().any(|open| open.seq == seq) {
+            let event = view.get_at(&EVENTS, &seq)?.map(|event| to_response(&req.topic, event, false));
+            return Ok(OfferResponse { event, seq, should_ask: false });
+        }
+    }
+    let next = view.get_or_default(&TOPIC)?.next;
+    let should_ask = view
+        .get_at(&GROUPS, &req.group)?
+        .is_none_or(|progress| progress.freed != req.freed || (next != req.next && progress.next < next));
+    Ok(OfferResponse { should_ask, ..OfferResponse::default() })
+}

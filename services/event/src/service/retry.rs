@@ -1,0 +1,186 @@
+//! What happens after a failed attempt.
+//!
+//! The event is *waiting* until its back-off has passed, and a timer then frees it. Meanwhile it blocks its key, so
+//! that later events with that key do not overtake it, and a late `Ack` still finishes it. After its last attempt it
+//! becomes a [dead letter](super::dead).
+//!
+//! The group also keeps a copy of the event, because retries and dead letters can outlast the topic's retention.
+
+use super::dead;
+use super::groups::{GroupTx, Open};
+use super::log::{EVENTS, Event};
+use super::queue::Queue;
+use crate::api::*;
+use sdk::Format;
+use sdk::prelude::*;
+use std::time::Duration;
+
+/// Stands in the place of a consumer's id for a waiting event.
+pub const NOBODY: &str = "~waiting";
+
+const DAY_SECS: u64 = 86_400;
+/// After a failure, the copy must last for as long as a dead letter and then for a week after its replay.
+const COPY_NEEDED: Duration = Duration::from_secs(dead::KEPT_FOR.as_secs() + 7 * DAY_SECS);
+/// A copy lasts a little longer than needed, so that further failures rarely have to write it again.
+const COPY_KEPT: Duration = Duration::from_secs(COPY_NEEDED.as_secs() + DAY_SECS);
+
+/// The waiting events, by group and sequence number.
+pub static WAITING: Table<(String, u64), Waiting> = Table::new("waiting");
+/// The copies of events that have failed, by group and sequence number.
+pub static COPIES: Table<(String, u64), Event> = Table::new("copies").large().expiring();
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Waiting {
+    pub open: Open,
+    /// When the back-off ends.
+    pub due: Time,
+}
+
+/// How often and how soon a group tries an event again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Policy {
+    pub max_attempts: u32,
+    pub backoff_ms: u32,
+    pub max_backoff_ms: u32,
+}
+
+impl Default for Policy {
+    fn default() -> Policy {
+        Policy { max_attempts: TRIES_MAX, backoff_ms: 1000, max_backoff_ms: 3_600_000 }
+    }
+}
+
+impl Policy {
+    /// Returns the back-off after an event has failed `failures` times.
+    fn back_off(&self, failures: u32) -> Duration {
+        let doubled = u64::from(self.backoff_ms) << failures.saturating_sub(1).min(32);
+        Duration::from_millis(doubled.min(self.max_backoff_ms.into()))
+    }
+}
+
+/// A failed attempt.
+pub struct Failure<'a> {
+    pub reason: FailureReason,
+    pub detail: &'a str,
+    pub next: NextAttempt,
+}
+
+/// When the next attempt follows, if the event has one left.
+#[derive(Clone, Copy)]
+pub enum NextAttempt {
+    BackOff,
+    /// After the back-off or this time, whichever is longer.
+    NotWithin(Duration),
+    /// After this time, in place of the back-off.
+    After(Duration),
+    Never,
+}
+
+impl GroupTx<'_, '_> {
+    /// Counts a failed attempt of an event that `member` holds, and schedules the next one or gives up.
+    pub fn failed(&mut self, member: &str, mut open: Open, failure: Failure) -> Result<()> {
+        open.tries += 1;
+        // A new leader may not know yet that format 4 is active. Only a group of that format has a queue.
+        if !self.tx.is_active(Format::V4) && self.queue == Queue::default() {
+            return self.failed_in_format_3(member, open);
+        }
+        self.queue.has_failed = true;
+        self.keep_copy(open.seq)?;
+        let policy = self.queue.policy.unwrap_or_default();
+        // The time that a timeout took counts towards the back-off.
+        let waited = if failure.reason == FailureReason::TimedOut { open.ack_wait } else { 0 };
+        let back_off = policy.back_off(open.tries).saturating_sub(Duration::from_secs(waited.into()));
+        let delay = match failure.next {
+            NextAttempt::BackOff => Some(back_off),
+            NextAttempt::NotWithin(time) => Some(back_off.max(time)),
+            NextAttempt::After(time) => Some(time),
+            NextAttempt::Never => None,
+        };
+        match delay.filter(|_| open.tries < policy.max_attempts) {
+            Some(Duration::ZERO) => self.free(member, open),
+            Some(delay) => self.wait(member, open, delay),
+            None => self.give_up(member, open, &failure),
+        }
+    }
+
+    /// Format 3 has no back-off, and its only record of a dead letter is the event in `TOPIC.dead`.
+    fn failed_in_format_3(&mut self, member: &str, open: Open) -> Result<()> {
+        if open.tries < TRIES_MAX || dead::topic_of(&self.topic).is_none() {
+            return self.free(member, open);
+        }
+        self.release(member, &open)?;
+        self.tx.get_at(&EVENTS, &open.seq)?.map_or(Ok(()), |event| self.publish_as_dead(event))
+    }
+
+    fn wait(&mut self, member: &str, open: Open, delay: Duration) -> Result<()> {
+        self.release(member, &open)?;
+        self.assign(NOBODY, &open)?;
+        self.queue.waiting += 1;
+        let (topic, group, seq, due) = (self.topic.clone(), self.group.clone(), open.seq, self.tx.now().plus(delay));
+        self.tx.put_at(&WAITING, &(group.clone(), seq), &Waiting { open, due })?;
+        self.tx.set_timer(&retry_timer(&group, seq), due, RetryRequest { topic, group, seq })
+    }
+
+    /// Removes the row and the timer of a waiting event.
+    pub fn stop_waiting(&mut self, seq: u64) -> Result<()> {
+        self.queue.waiting -= 1;
+        self.tx.delete_at(&WAITING, &(self.group.clone(), seq))?;
+        self.tx.cancel_timer(&retry_timer(&self.group, seq))
+    }
+
+    /// A timer makes the copy at once. One command could not hold the copies of all events that a `Nack` may name.
+    fn keep_copy(&mut self, seq: u64) -> Result<()> {
+        let (topic, group, now) = (self.topic.clone(), self.group.clone(), self.tx.now());
+        if self.tx.due_at(&COPIES, &(group.clone(), seq))?.is_some_and(|until| until >= now.plus(COPY_NEEDED)) {
+            return Ok(());
+        }
+        self.tx.set_timer(&keep_timer(&group, seq), now, KeepRequest { topic, group, seq })
+    }
+
+    /// Deletes the copy of an event, if there is one.
+    pub fn drop_copy(&mut self, seq: u64) -> Result<()> {
+        if !self.queue.has_failed {
+            return Ok(());
+        }
+        let (key, timer) = ((self.group.clone(), seq), keep_timer(&self.group, seq));
+        if self.tx.timer(&timer)?.is_some() {
+            self.tx.cancel_timer(&timer)?;
+        }
+        if self.tx.due_at(&COPIES, &key)?.is_some() {
+            self.tx.delete_at(&COPIES, &key)?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns an event of the topic, or the group's copy if the topic has lost it.
+pub fn read_event(rows: &impl Read, group: &str, seq: u64) -> Result<Option<Event>> {
+    match rows.get_at(&EVENTS, &seq)? {
+        None => rows.get_at(&COPIES, &(group.to_string(), seq)),
+        found => Ok(found),
+    }
+}
+
+pub fn retry(tx: &mut Tx, req: RetryRequest) -> Result<LeaveResponse> {
+    let waiting = tx.get_at(&WAITING, &(req.group.clone(), req.seq))?;
+    if let (Some(waiting), Some(mut work)) = (waiting, GroupTx::on(tx, &req.topic, &req.group)?) {
+        work.free(NOBODY, waiting.open)?;
+        work.end()?;
+    }
+    Ok(LeaveResponse {})
+}
+
+pub fn keep(tx: &mut Tx, req: KeepRequest) -> Result<LeaveResponse> {
+    if let Some(event) = read_event(tx, &req.group, req.seq)? {
+        tx.put_at_until(&COPIES, &(req.group, req.seq), &event, tx.now().plus(COPY_KEPT))?;
+    }
+    Ok(LeaveResponse {})
+}
+
+fn retry_timer(group: &str, seq: u64) -> String {
+    format!("retry/{seq}/{group}")
+}
+
+fn keep_timer(group: &str, seq: u64) -> String {
+    format!("keep/{seq}/{group}")
+}

@@ -1,0 +1,50 @@
+//! Tells a function when its topic has a new event, so that an idle function need not poll or hold a stream.
+
+use super::log::TOPIC;
+use crate::api::*;
+use sdk::Format;
+use sdk::prelude::*;
+
+/// The functions that wait for the topic's next event. Each is woken once, and watches again when it has caught up.
+pub static WATCHERS: Row<Vec<String>> = Row::new("watchers").large();
+
+/// The `function` service depends on this one, so its request is declared here again. Messages are JSON.
+mod function {
+    wire::endpoints! { function:
+        internal Command Wake(WakeRequest) -> super::LeaveResponse, key name;
+    }
+
+    wire::api_types! {
+        pub struct WakeRequest {
+            pub name: String,
+        }
+    }
+
+    // Only the request is used.
+    const _: fn() -> Vec<wire::Endpoint> = endpoints;
+}
+
+pub fn watch(tx: &mut Tx, req: WatchRequest) -> Result<LeaveResponse> {
+    let log = tx.get_or_default(&TOPIC)?;
+    let mut watchers = tx.get_or_default(&WATCHERS)?;
+    if log.first < log.next && req.after + 1 < log.next {
+        wake(tx, req.function)?;
+    } else if !watchers.contains(&req.function) {
+        watchers.push(req.function);
+        tx.put(&WATCHERS, &watchers)?;
+    }
+    Ok(LeaveResponse {})
+}
+
+/// Wakes and forgets the functions that watch this topic.
+pub fn wake_all(tx: &mut Tx) -> Result<()> {
+    let watchers = if tx.is_active(Format::V4) { tx.get(&WATCHERS)? } else { None };
+    let Some(watchers) = watchers else { return Ok(()) };
+    tx.delete(&WATCHERS)?;
+    watchers.into_iter().try_for_each(|name| wake(tx, name))
+}
+
+fn wake(tx: &mut Tx, name: String) -> Result<()> {
+    tx.send(function::WakeRequest::default().name(name))?.or_parked();
+    Ok(())
+}

@@ -1,0 +1,100 @@
+//! The HTTP request to a webhook, in the form of the Standard Webhooks specification, and the job that sends it.
+
+use super::seal_label;
+use crate::api::*;
+use crate::service::groups::HELD;
+use crate::service::queue::QUEUES;
+use crate::service::retry::read_event;
+use data_encoding::BASE64;
+use hmac::{Hmac, Mac};
+use sdk::fetch::{Fetch, FetchOptions, Fetched, OUTBOUND_BUSY, Redirects};
+use sdk::prelude::*;
+use service_support_common::numbered::show_id;
+use sha2::Sha256;
+use std::time::Duration;
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+const RETRY_AFTER_SECS_MAX: u64 = 86_400;
+/// So much of a reply's body is read and dropped, because some servers cancel their work when the client disconnects.
+const DRAINED_BYTES_MAX: usize = 64 << 10;
+
+/// The request is signed where the key is stored, so that the key never leaves its topic.
+pub fn sign(view: &View, req: SignRequest) -> Result<SignResponse> {
+    let PostRequest { topic, group, member, seq, attempt, gap } = req.post;
+    let held = view.get_at(&HELD, &(group.clone(), member))?.unwrap_or_default();
+    let is_current = held.open.iter().any(|open| (open.seq, open.attempt()) == (seq, attempt));
+    let webhook = view.get_at(&QUEUES, &group)?.and_then(|queue| queue.webhook).filter(|_| is_current);
+    let (Some(webhook), Some(event)) = (webhook, read_event(view, &group, seq)?) else {
+        return Ok(SignResponse::default());
+    };
+    let body = serde_json::json!({"type": topic, "timestamp": event.at, "key": event.key, "data": event.message.0});
+    let body = wire::exact::print(body.to_string());
+    let (id, timestamp) = (show_id(event.id), (view.now().0 / 1_000_000_000).to_string());
+    let previous = webhook.previous.filter(|(_, until)| view.now() < *until).map(|(key, _)| key);
+    let mut signatures = vec![];
+    for key in [webhook.key].into_iter().chain(previous) {
+        signatures.push(signature(&view.open(&seal_label(&group), &key)?, &id, &timestamp, &body));
+    }
+    let headers = [
+        ("content-type", "application/json".into()),
+        ("webhook-id", id),
+        ("webhook-timestamp", timestamp),
+        ("webhook-signature", signatures.join(" ")),
+        ("x-commons-attempt", attempt.to_string()),
+    ];
+    let headers = headers.into_iter().chain(gap.then(|| ("x-commons-gap", "true".into())));
+    Ok(SignResponse { url: webhook.url, headers: headers.map(|(name, value)| (name.into(), value)).collect(), body })
+}
+
+fn signature(key: &[u8], id: &str, timestamp: &str, body: &str) -> String {
+    let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
+    mac.update(format!("{id}.{timestamp}.{body}").as_bytes());
+    format!("v1,{}", BASE64.encode(&mac.finalize().into_bytes()))
+}
+
+/// Posts an event and reports the result. If the job is interrupted, it posts the event again.
+pub async fn post(job: Job, post: PostRequest) -> Result<()> {
+    // Each run of the job can have another result, so each has request ids of its own.
+    let cx = job.under(&format!(" post {} {}", job.id(), job.attempt()));
+    let signed = cx.call(SignRequest { topic: post.topic.clone(), post: post.clone() }).await?;
+    let mut result = PostedRequest { topic: post.topic.clone(), post, ..Default::default() };
+    if signed.url.is_empty() {
+        // The report is ignored if the attempt is over.
+        result.why = "the event was deleted".into();
+        return cx.call(result).await.map(drop);
+    }
+    match send(&cx, signed).await {
+        Ok(reply) if reply.is_success() => result.is_done = true,
+        Ok(reply) => {
+            result.why = format!("the webhook answered {}", reply.status);
+            let seconds = reply.header("retry-after").and_then(|value| value.trim().parse::<u64>().ok());
+            result.retry_after = seconds.unwrap_or(0).min(RETRY_AFTER_SECS_MAX) as u32;
+        }
+        // This node's load must not use up the event's attempts.
+        Err(error) if error.is(&OUTBOUND_BUSY) => return Err(error),
+        Err(error) => result.why = error.detail[..error.detail.floor_char_boundary(DETAIL_BYTES_MAX)].into(),
+    }
+    cx.call(result).await.map(drop)
+}
+
+/// Sends the request and returns the status and headers of its reply, whatever becomes of the body.
+async fn send(cx: &Cx, signed: SignResponse) -> Result<Fetched> {
+    let SignResponse { url, headers, body } = signed;
+    let headers = headers.into_iter().collect();
+    let fetch = Fetch { headers, timeout: TIMEOUT, max_body: DRAINED_BYTES_MAX, ..Fetch::post(url, body) };
+    let mut reply = cx.open(fetch, FetchOptions::default().redirects(Redirects::Return)).await?;
+    while let Ok(Some(_)) = reply.next_piece().await {}
+    Ok(reply.head)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The expected value was computed with the `standardwebhooks` package for Python.
+    #[test]
+    fn the_signature_matches_the_reference_library() {
+        let signed = signature(b"a key of twenty-four bytes", "msg-1", "1700000000", r#"{"data":"é"}"#);
+        assert_eq!(signed, "v1,eardLw0Bo+MBbcrW/2rKn1x7aPhgZHkEYNvLxrAidl4=");
+    }
+}

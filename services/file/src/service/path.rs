@@ -1,0 +1,84 @@
+//! Normalisation of paths. A stored path is absolute and has no repeated slashes.
+
+use crate::api::*;
+use sdk::Result;
+
+/// A file's path.
+pub struct File(pub String);
+
+/// A folder. It contains every path with `first ≤ path < end`.
+pub struct Folder {
+    /// The path as a file name, unless it was given with a trailing slash.
+    pub name: Option<String>,
+    pub first: String,
+    pub end: String,
+}
+
+fn checked(project: &str, path: &str) -> Result<String> {
+    let fits = |letter: char| letter.is_ascii_alphanumeric() || "._- ".contains(letter);
+    if !project.chars().all(fits) || project == "." || project == ".." {
+        return Err(BAD_PROJECT.because("invalid project: letters, digits, \"._- \", up to 128"));
+    }
+    let bad = |segment: &str| segment == ".." || segment.len() > 255;
+    if path.contains(['\0', '\\']) || path.split('/').any(bad) {
+        return Err(BAD_PATH.because("invalid path: no \"..\", no backslash, up to 255 bytes between slashes"));
+    }
+    let mut whole = String::with_capacity(path.len() + 1);
+    for segment in path.split('/').filter(|segment| !segment.is_empty()) {
+        whole.push('/');
+        whole.push_str(segment);
+    }
+    if path.ends_with('/') || whole.is_empty() {
+        whole.push('/');
+    }
+    Ok(whole)
+}
+
+pub fn file(project: &str, path: &str) -> Result<File> {
+    match checked(project, path)? {
+        folder if folder.ends_with('/') => Err(BAD_PATH.because("invalid path: a file's does not end in a slash")),
+        path => Ok(File(path)),
+    }
+}
+
+pub fn folder(project: &str, path: &str) -> Result<Folder> {
+    let path = checked(project, path)?;
+    let (name, first) = match path.ends_with('/') {
+        true => (None, path),
+        false => (Some(path.clone()), format!("{path}/")),
+    };
+    // This is the character that follows the slash in ASCII.
+    let end = format!("{}0", &first[..first.len() - 1]);
+    Ok(Folder { name, first, end })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_made_one_way() {
+        let paths = [("a", "/a"), ("/a", "/a"), ("//a///b", "/a/b"), ("a/b c/é.txt", "/a/b c/é.txt")];
+        for (given, kept) in paths {
+            assert_eq!(file("", given).unwrap().0, kept);
+        }
+        for bad in ["/", "a/", "..", "/a/../b", "a\\b", "a\0", &"x".repeat(256)] {
+            assert!(file("", bad).is_err_and(|error| error.is(&BAD_PATH)), "{bad:?}");
+        }
+        for bad in [".", "..", "a/b", "é", "a\0"] {
+            assert!(file(bad, "a").is_err_and(|error| error.is(&BAD_PROJECT)), "{bad:?}");
+        }
+    }
+
+    #[test]
+    fn a_folder_holds_whole_segments() {
+        let within = |folder: &Folder, path: &str| folder.first.as_str() <= path && path < folder.end.as_str();
+        for path in ["/doc", "/doc/"] {
+            let folder = folder("", path).unwrap();
+            assert!(within(&folder, "/doc/a") && within(&folder, "/doc/\u{10ffff}"));
+            assert!(!within(&folder, "/documents/x") && !within(&folder, "/doc") && !within(&folder, "/doc.txt"));
+        }
+        let root = folder("", "").unwrap();
+        assert!(within(&root, "/a") && within(&root, "/\u{10ffff}") && root.name.is_none());
+    }
+}

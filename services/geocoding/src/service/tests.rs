@@ -1,0 +1,51 @@
+//! Tests Nominatim's replies and the answers from the built-in cities.
+
+use super::*;
+use sdk::{Result, Sandbox};
+
+fn recorded() -> Sandbox {
+    let sandbox = Sandbox::new(service());
+    sandbox.replay(include_str!("../../fixtures/examples.json"));
+    sandbox
+}
+
+fn reverse(sandbox: &Sandbox, latitude: f64, longitude: f64) -> Result<LookupResponse> {
+    sandbox.call(ReverseRequest { latitude: Some(latitude), longitude: Some(longitude) })
+}
+
+#[test]
+fn examples_are_true() {
+    recorded().run_examples();
+}
+
+#[test]
+fn errors_keep_their_original_ids() {
+    let sandbox = recorded();
+    let rows = [
+        (sandbox.call(LookupRequest::default().city(" ".into())), 400, "MISSING_ADDRESS"),
+        (sandbox.call(ReverseRequest::default()), 400, "MISSING_LATITUDE"),
+        (sandbox.call(ReverseRequest::default().latitude(Some(0.0))), 400, "MISSING_LONGITUDE"),
+        (sandbox.call(LookupRequest::default().city("Narnia".into())), 400, "NO_RESULTS"),
+        (reverse(&sandbox, 0.0, 0.0), 400, "NO_RESULTS"),
+        (reverse(&sandbox, 1.0, 1.0), 502, "MAP_ERROR"),
+    ];
+    for (result, code, id) in rows {
+        let error = result.unwrap_err();
+        assert_eq!((error.code, error.id.as_str()), (code, id));
+    }
+}
+
+#[test]
+fn without_outside_calls_cities_are_found_in_both_directions() {
+    let sandbox = Sandbox::new(service());
+    let lookup = |address: &str, city: &str, country: &str| {
+        sandbox.call(LookupRequest::default().address(address.into()).city(city.into()).country(country.into()))
+    };
+    let london = lookup("10 russell st", "london", "uk").unwrap();
+    assert_eq!((london.address.line_one.as_str(), london.address.city.as_str()), ("", "London"));
+    assert_eq!((london.precision.as_str(), london.source.as_str()), ("city", "geonames"));
+    assert_eq!(reverse(&sandbox, 51.5085, -0.1257).unwrap(), london);
+    assert_eq!(lookup("1 Main St, Paris, Texas", "", "").unwrap().address.country, "United States");
+    assert_eq!(lookup("1 Main St", "", "Mexico").unwrap_err().code, 503, "there is a city called Mexico");
+    assert_eq!(reverse(&sandbox, 0.0, -30.0).unwrap_err().code, 503);
+}

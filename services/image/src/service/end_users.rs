@@ -1,0 +1,78 @@
+//! The rules, and the endpoints as end users call them. Each checks the rules before it looks at any picture, so a
+//! refusal does not tell whether the picture exists.
+
+use super::{handlers, public};
+use crate::api::*;
+use sdk::end_user::{EndUser, NOT_ALLOWED};
+use sdk::prelude::*;
+use service_support_common::inner::call;
+use service_support_rules::{self as rules, Rights, Writable, check_link_secs};
+
+pub fn set_rules(tx: &mut Tx, req: SetRulesRequest) -> Result<SetRulesResponse> {
+    rules::store(tx, req.rules).map(|()| SetRulesResponse {})
+}
+
+pub fn read_rules(view: &View, _: ReadRulesRequest) -> Result<ReadRulesResponse> {
+    Ok(ReadRulesResponse { rules: rules::load(view)? })
+}
+
+async fn rights(cx: &Cx, user: EndUser) -> Result<Rights> {
+    Ok(Rights::new(call(cx, ReadRulesRequest {}).await?.rules, user))
+}
+
+/// An end user's permission to make a picture under one name.
+struct Permit {
+    terms: Writable,
+    may_read: bool,
+}
+
+impl Permit {
+    /// A result that is not stored needs a permit too, because making it uses the account's share of the CPU.
+    async fn get(cx: &Cx, user: EndUser, name: &str, url: &str) -> Result<Permit> {
+        if !url.is_empty() {
+            return Err(NOT_ALLOWED.because("url: an end user must send the picture as file or base64"));
+        }
+        let rights = rights(cx, user).await?;
+        Ok(Permit { terms: rights.write(name)?, may_read: rights.read(name).is_ok() })
+    }
+
+    /// A URL shows whichever picture has the name later, so a user who may only write gets none.
+    fn reveal(&self, url: String) -> String {
+        if self.may_read { url } else { String::new() }
+    }
+}
+
+pub async fn upload(cx: Cx, user: EndUser, req: UploadV2Request) -> Result<UploadResponse> {
+    let permit = Permit::get(&cx, user, &req.name, &req.url).await?;
+    let made = handlers::upload_as(&cx, req, Some(permit.terms)).await?;
+    Ok(UploadResponse { url: permit.reveal(made.url) })
+}
+
+pub async fn resize(cx: Cx, user: EndUser, req: ResizeRequest) -> Result<ResizeResponse> {
+    let permit = Permit::get(&cx, user, &req.name, &req.url).await?;
+    let made = handlers::resize_as(&cx, req, Some(permit.terms)).await?;
+    Ok(ResizeResponse { url: permit.reveal(made.url), ..made })
+}
+
+pub async fn convert(cx: Cx, user: EndUser, req: ConvertRequest) -> Result<ConvertResponse> {
+    let permit = Permit::get(&cx, user, &req.name, &req.url).await?;
+    let made = handlers::convert_as(&cx, req, Some(permit.terms)).await?;
+    Ok(ConvertResponse { url: permit.reveal(made.url), ..made })
+}
+
+/// `name_in` is also the key of the command, so the checked name is the deleted one.
+pub async fn delete(cx: Cx, user: EndUser, req: DeleteRequest) -> Result<DeleteResponse> {
+    rights(&cx, user).await?.write(&name_in(&req.url))?;
+    call(&cx, req).await
+}
+
+pub async fn list(cx: Cx, user: EndUser, req: ListV2Request) -> Result<ListResponse> {
+    rights(&cx, user).await?.list(&req.prefix)?;
+    public::list_v2(cx, req).await
+}
+
+pub async fn link(cx: Cx, user: EndUser, req: LinkRequest) -> Result<LinkResponse> {
+    rights(&cx, user).await?.read(&req.name)?;
+    check_link_secs("ttl", req.ttl)?;
+    public::link(cx, req).await
+}

@@ -1,0 +1,138 @@
+//! The URLs of pictures. `/images/ACCOUNT/NAME` is public, and `/private-images/ACCOUNT/NAME` needs a signature.
+
+use super::edit::Edit;
+use super::handlers::check_inline;
+use crate::api::*;
+use sdk::prelude::*;
+use sdk::public::{Links, PublicRequest, Route, Served};
+use service_support_common::inner;
+use service_support_picture::{Format, WorkMemory};
+use std::time::Duration;
+
+pub static IMAGES: Route = Route::owned("images");
+pub static SIGNED: Route = Route::signed("private-images").with_unsigned_params(&["w", "h", "fit", "format"]);
+
+const LINK_LIFETIME: Duration = Duration::from_hours(1);
+
+/// A private picture gets the same error as a missing one.
+pub fn not_found() -> Error {
+    NOT_FOUND.because("not found")
+}
+
+pub fn address(cx: &Cx, name: &str, details: &Details) -> String {
+    match details.private {
+        true => signed(cx, name, LINK_LIFETIME),
+        false => escape_slashes(&cx.links().to(&IMAGES, name), name),
+    }
+}
+
+fn signed(cx: &Cx, name: &str, lifetime: Duration) -> String {
+    escape_slashes(&cx.links().signed(&SIGNED, name, cx.node_context().now().plus(lifetime)), name)
+}
+
+/// Makes the name one segment of its URL, which is where `Delete` looks for it. The slashes of the name are the last
+/// ones in the URL, and the signature covers the decoded name.
+fn escape_slashes(url: &str, name: &str) -> String {
+    let mut parts: Vec<&str> = url.rsplitn(name.matches('/').count() + 1, '/').collect();
+    parts.reverse();
+    parts.join("%2F")
+}
+
+/// Returns whether a URL belongs to the caller. Only the account in its path is compared, because each node has its own
+/// host unless a public URL is configured.
+pub fn is_own(links: &Links, url: &str) -> bool {
+    fn account(url: &str) -> Option<&str> {
+        url.split(['?', '#']).next()?.rsplit('/').nth(1)
+    }
+    [&IMAGES, &SIGNED].iter().any(|route| account(&links.to(route, "")) == account(url))
+}
+
+pub async fn list(cx: Cx, ListRequest { limit, cursor }: ListRequest) -> Result<ListResponse> {
+    Ok(with_urls(&cx, inner::call(&cx, AllRequest { limit, cursor }).await?))
+}
+
+pub async fn list_v2(cx: Cx, ListV2Request { limit, cursor, prefix }: ListV2Request) -> Result<ListResponse> {
+    let BelowResponse { images, cursor } = inner::call(&cx, BelowRequest { limit, cursor, prefix }).await?;
+    Ok(with_urls(&cx, ListResponse { images, cursor }))
+}
+
+fn with_urls(cx: &Cx, mut page: ListResponse) -> ListResponse {
+    page.images.iter_mut().for_each(|image| image.url = address(cx, &image.name, &image.details));
+    page
+}
+
+pub async fn link(cx: Cx, req: LinkRequest) -> Result<LinkResponse> {
+    piece(&cx, &req.name, i64::MAX).await?;
+    let lifetime = if req.ttl > 0 { Duration::from_secs(req.ttl.unsigned_abs()) } else { LINK_LIFETIME };
+    Ok(LinkResponse { url: signed(&cx, &req.name, lifetime) })
+}
+
+pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
+    let side = |name| match visit.param(name) {
+        "" => Ok(0),
+        given => given.parse().map_err(|_| BAD_EDIT.because(format!("{name}: must be a number of pixels"))),
+    };
+    let fit = match visit.param("fit") {
+        "" => Fit::default(),
+        word => serde_json::from_value(word.into()).map_err(|_| BAD_EDIT.because("fit: fill, cover or contain"))?,
+    };
+    let (name, format) = (visit.path.clone(), visit.param("format").into());
+    Ok(ServeRequest { name, at: visit.at, w: side("w")?, h: side("h")?, fit, format })
+}
+
+pub async fn serve(cx: Cx, req: ServeRequest) -> Result<Served> {
+    match first_piece(&cx, &req).await? {
+        Piece { details: Details { private: true, .. }, .. } => Err(not_found()),
+        first => respond(&cx, req, first).await,
+    }
+}
+
+pub async fn serve_link(cx: Cx, ServeLinkRequest { visit }: ServeLinkRequest) -> Result<Served> {
+    let first = first_piece(&cx, &visit).await?;
+    Ok(respond(&cx, visit, first).await?.cached(0))
+}
+
+/// No route leads here any more. The endpoint stays because its request type is released.
+pub async fn serve_signed(cx: Cx, ServeSignedRequest { name, at }: ServeSignedRequest) -> Result<Served> {
+    serve_link(cx, ServeLinkRequest { visit: ServeRequest { name, at, ..Default::default() } }).await
+}
+
+fn is_variant(req: &ServeRequest) -> bool {
+    req.w > 0 || req.h > 0 || !req.format.is_empty()
+}
+
+async fn first_piece(cx: &Cx, req: &ServeRequest) -> Result<Piece> {
+    piece(cx, &req.name, if is_variant(req) { 0 } else { req.at }).await
+}
+
+async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details }: Piece) -> Result<Served> {
+    match (is_variant(&req), details.variants) {
+        (false, _) => Ok(served),
+        (true, true) => variant(cx, req, served).await,
+        (true, false) => Err(BAD_EDIT.because("w, h, format: only for a picture that was uploaded with variants")),
+    }
+}
+
+async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
+    let format = (!req.format.is_empty()).then(|| Format::parse("format", &req.format)).transpose()?;
+    let edit = Edit::of(&ResizeRequest { width: req.w, height: req.h, fit: req.fit, ..Default::default() })?;
+    // If the pool is full, fail before reading megabytes for an anonymous visitor.
+    let memory = WorkMemory::of(cx);
+    let _input = memory.hold_input(first.size)?;
+    cx.compute(|| ()).await?;
+    let mut file = first.content.0;
+    while (file.len() as u64) < first.size {
+        let next = piece(cx, &req.name, file.len() as i64).await?.served;
+        if next.etag != first.etag {
+            return Err(REPLACED.because("the picture was replaced meanwhile"));
+        }
+        file.extend(next.content.0);
+    }
+    let encoded = cx.compute(move || edit.apply(&file, format, &memory)).await??;
+    check_inline(&encoded)?;
+    Ok(Served::content(&encoded.details.content_type, encoded.file).cached(first.max_age))
+}
+
+async fn piece(cx: &Cx, name: &str, at: i64) -> Result<Piece> {
+    cx.call(PieceRequest { name: name.into(), at }).await.map_err(inner::as_own)
+}

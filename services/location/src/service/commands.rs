@@ -1,0 +1,106 @@
+//! The commands and queries on an entity. Its latest position, its entries in the two indexes and its track change in
+//! one commit.
+
+use super::{fences, globe};
+use crate::api::*;
+use sdk::prelude::*;
+use sdk::{CurveIndex, Limit};
+use service_support_common::lifetime;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use wire::Outcome;
+
+pub static POSITION: Row<Position> = Row::new("position").expiring().index(&BY_CELL).index(&BY_TYPE);
+pub static BY_CELL: CurveIndex<Position> = Index::new("by_cell", |it| Some((String::new(), globe::cell(&it.point))));
+/// This index lets a search for a rare type skip the entities of common types.
+pub static BY_TYPE: CurveIndex<Position> =
+    Index::new("by_type", |it| (!it.kind.is_empty()).then(|| (it.kind.clone(), globe::cell(&it.point))));
+/// The reported positions, by timestamp.
+pub static TRACK: Table<i64, Point> = Table::new("track").expiring();
+
+const TRACK_RETENTION: Duration = Duration::from_hours(24);
+const PAGE: Limit = Limit { default: 100, max: 1000 };
+/// The number of reports of a batch that are saved concurrently.
+const CONCURRENT_SAVES: usize = 100;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Position {
+    pub point: Point,
+    kind: String,
+    speed: f64,
+    heading: f64,
+    metadata: BTreeMap<String, String>,
+}
+
+impl Position {
+    pub fn of(self, id: &str) -> Entity {
+        let Position { point, kind, speed, heading, metadata } = self;
+        Entity { id: id.into(), r#type: kind, location: Some(point), speed, heading, metadata, distance: 0.0 }
+    }
+}
+
+pub fn save(tx: &mut Tx, req: SaveRequest) -> Result<SaveResponse> {
+    let Entity { r#type: kind, location, speed, heading, metadata, .. } = req.entity;
+    let mut point = location.ok_or_else(|| MISSING_LOCATION.because("Require location"))?;
+    if point.timestamp == 0 {
+        point.timestamp = tx.now().0 / 1_000_000_000;
+    }
+    tx.put_at_until(&TRACK, &point.timestamp, &point, tx.now().plus(TRACK_RETENTION))?;
+    if tx.get(&POSITION)?.is_none_or(|known| known.point.timestamp <= point.timestamp) {
+        fences::cross(tx, &point)?;
+        tx.put_until(&POSITION, &Position { point, kind, speed, heading, metadata }, lifetime::due(tx, req.ttl))?;
+    }
+    Ok(SaveResponse {})
+}
+
+pub async fn save_batch(cx: Cx, req: SaveBatchRequest) -> Result<SaveResponse> {
+    if let Some(n) = req.entities.iter().position(|entity| entity.location.is_none()) {
+        return Err(MISSING_LOCATION.because(format!("entities[{n}]: Require location")));
+    }
+    let saves: Vec<_> = req.entities.into_iter().map(|entity| SaveRequest { entity, ttl: req.ttl }).collect();
+    let mut rest = &saves[..];
+    while !rest.is_empty() {
+        // Two reports of one entity must stay in order, or a fence would miss the first.
+        let mut ids = BTreeSet::new();
+        let together = rest.iter().take(CONCURRENT_SAVES).take_while(|save| ids.insert(&save.entity.id)).count();
+        for saved in cx.call_all(&rest[..together]).await {
+            // Other reports of the batch may have been saved.
+            saved.map_err(|error| Error { id: String::new(), outcome: Outcome::Unknown, ..error })?;
+        }
+        rest = &rest[together..];
+    }
+    Ok(SaveResponse {})
+}
+
+pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
+    Ok(ReadResponse { entity: view.need(&POSITION, NOT_FOUND, "Not found")?.of(&req.id) })
+}
+
+pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
+    Ok(PeekResponse { entity: view.get(&POSITION)?.map(|position| position.of(&req.id)) })
+}
+
+pub fn track(view: &View, req: TrackRequest) -> Result<TrackResponse> {
+    let to = if req.to == 0 { i64::MAX } else { req.to };
+    let (found, cursor) = view.scan(&TRACK).from(&req.from).before(&to).page(PAGE, req.limit, &req.cursor)?;
+    Ok(TrackResponse { points: found.into_iter().map(|(_, point)| point).collect(), cursor })
+}
+
+pub async fn follow(cx: Cx, req: FollowRequest, mut out: Sink<ReadResponse>) -> Result<()> {
+    out.live();
+    let mut seen = PeekResponse::default();
+    while let Ok(news) = out.unless_closed(cx.follow(PeekRequest { id: req.id.clone() }, &seen)).await {
+        seen = news.map_err(|error| Error { id: String::new(), ..error })?;
+        if let Some(entity) = seen.entity.clone()
+            && out.send(ReadResponse { entity }).await.is_err()
+        {
+            break;
+        }
+    }
+    Ok(())
+}
+
+pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
+    tx.delete_all()?;
+    Ok(DeleteResponse {})
+}

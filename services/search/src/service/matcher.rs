@@ -1,0 +1,285 @@
+//! Finds and scores the records that match a query. It reads postings term by term and scores words with BM25.
+
+use super::analyzer::Kind;
+use super::commands::{LENGTHS, POSTINGS, Posting, size_bytes};
+use super::query::{Likeness, Query, Slot, Test};
+use super::terms::{FieldId, flatten};
+use super::{any_item, page};
+use crate::api::TOO_BROAD;
+use sdk::{Read, Result, View};
+use service_support_query::sort_key::{Direction, SortKey, Span};
+use service_support_query::syntax::Expr;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+
+/// Postings that one search may read; fewer in tests, so that one reaches it.
+const READS_MAX: usize = if cfg!(test) { 20_000 } else { 1_000_000 };
+/// Looking a term up counts as this many reads.
+const SEEK_READS: usize = 5;
+const POSITIONS_A_READ: usize = 16;
+const RECORD_BYTES_A_READ: usize = 64;
+const EXPANSION_MAX: usize = 1000;
+const POSTINGS_AT_ONCE: usize = 256;
+/// BM25's two constants, as Lucene has them.
+const K1: f64 = 1.2;
+const B: f64 = 0.75;
+/// Another form of a word scores this share of what the word itself would.
+const STEM_WEIGHT: f64 = 0.5;
+
+/// The score of each matching record, by id.
+pub type Scores = BTreeMap<String, f64>;
+
+pub struct Matcher<'a> {
+    view: &'a View<'a>,
+    reads: usize,
+    /// The only records that the search sees, if an end user makes it.
+    visible: Option<Scores>,
+    /// The terms to highlight. A pair of unspaced characters is listed as if it were one word.
+    pub sought: BTreeSet<SortKey>,
+}
+
+/// A word in a record.
+struct Occurrence {
+    id: String,
+    score: f64,
+    positions: Vec<u32>,
+}
+
+impl<'a> Matcher<'a> {
+    pub fn new(view: &'a View<'a>) -> Matcher<'a> {
+        Matcher { view, reads: 0, visible: None, sought: BTreeSet::new() }
+    }
+
+    /// Hides the records that do not match `rule`. They then have no effect on matches, scores or counts.
+    pub fn restrict(&mut self, rule: &Query) -> Result<()> {
+        self.visible = Some(self.matches(rule)?);
+        Ok(())
+    }
+
+    pub fn matches(&mut self, query: &Query) -> Result<Scores> {
+        match query {
+            Expr::All(parts) => self.all(parts),
+            Expr::Not(_) => self.all(std::slice::from_ref(query)),
+            Expr::Any(parts) => parts.iter().try_fold(Scores::new(), |sum, part| Ok(added(sum, self.matches(part)?))),
+            Expr::Is((field, test)) => self.test(*field, test),
+            Expr::AnyItem(path, condition) => self.any_item(path, condition),
+        }
+    }
+
+    fn any_item(&mut self, path: &str, condition: &Query) -> Result<Scores> {
+        let mut found = Scores::new();
+        for (id, score) in self.matches(&any_item::candidates(path, condition))? {
+            let record = page::record(self.view, &id)?;
+            let values = flatten(&record)?;
+            self.spend(SEEK_READS + values.len() + size_bytes(&record) / RECORD_BYTES_A_READ)?;
+            if any_item::holds(path, condition, &values)? {
+                found.insert(id, score);
+            }
+        }
+        Ok(found)
+    }
+
+    /// Negations come last and only take away: all records are read only if there is nothing else to take from.
+    fn all(&mut self, parts: &[Query]) -> Result<Scores> {
+        let mut wanted = parts.iter().filter(|part| !matches!(part, Expr::Not(_)));
+        let mut scores = match wanted.next() {
+            Some(first) => self.matches(first)?,
+            None => self.having([Span::under(FieldId::ROOT.object())])?,
+        };
+        while let Some(part) = wanted.next().filter(|_| !scores.is_empty()) {
+            let more = self.matches(part)?;
+            scores.retain(|id, score| more.get(id).map(|more| *score += more).is_some());
+        }
+        let sought = std::mem::take(&mut self.sought);
+        for part in parts {
+            if let Expr::Not(unwanted) = part {
+                let unwanted = self.matches(unwanted)?;
+                scores.retain(|id, _| !unwanted.contains_key(id));
+            }
+        }
+        self.sought = sought;
+        Ok(scores)
+    }
+
+    fn test(&mut self, field: FieldId, test: &Test) -> Result<Scores> {
+        match test {
+            Test::Exists => self.having([Span::values().within(&field.values()), Span::under(field.object())]),
+            Test::Within(spans) => self.having(spans.iter().map(|span| span.within(&field.values()))),
+            Test::Phrase(slots) => self.phrase(field, slots),
+            Test::Bigrams(slots) => self.bigrams(field, slots),
+            Test::Like(kind, likeness) => self.like(field, *kind, likeness),
+        }
+    }
+
+    fn having(&mut self, spans: impl IntoIterator<Item = Span>) -> Result<Scores> {
+        let mut found = vec![];
+        for span in spans {
+            self.postings(span, &mut |_, id, _| found.push((id.to_string(), 1.0)))?;
+        }
+        Ok(found.into_iter().collect())
+    }
+
+    /// The occurrences of one term, in the order of the ids.
+    fn word(&mut self, field: FieldId, term: SortKey) -> Result<Vec<Occurrence>> {
+        let mut found = vec![];
+        self.postings(Span::under(term), &mut |_, id, posting| found.push((id.to_string(), posting)))?;
+        if found.is_empty() {
+            return Ok(vec![]);
+        }
+        let with_word = found.len() as f64;
+        let (records, usual_length) = match &self.visible {
+            // The totals of the index include hidden records, so the records found stand in for the usual length.
+            Some(visible) => {
+                let words: f64 = found.iter().map(|(_, posting)| f64::from(posting.length)).sum();
+                (visible.len() as f64, words / with_word)
+            }
+            None => {
+                let (records, words) = self.view.get_at(&LENGTHS, &field.0)?.unwrap_or_default();
+                (records as f64, words as f64 / records as f64)
+            }
+        };
+        let rarity = ((records - with_word + 0.5) / (with_word + 0.5)).ln_1p();
+        let occurrence = |(id, Posting { length, positions, .. })| {
+            let times = positions.len() as f64;
+            let exact = rarity * times * (K1 + 1.0) / (times + K1 * (1.0 - B + B * f64::from(length) / usual_length));
+            // Scores are in cursors, and the last bit of a logarithm may differ between machines.
+            Occurrence { id, score: (exact * 1e9).round() / 1e9, positions }
+        };
+        Ok(found.into_iter().map(occurrence).collect())
+    }
+
+    /// The occurrences of a slot's word and of the other words with its stem, in the order of the ids.
+    fn slot(&mut self, field: FieldId, slot: &Slot) -> Result<Vec<Occurrence>> {
+        let exact = self.word(field, field.word(slot.kind, &slot.word))?;
+        if slot.stem.is_none() {
+            return Ok(exact);
+        }
+        let mut by_id: BTreeMap<_, _> = exact.into_iter().map(|found| (found.id.clone(), found)).collect();
+        for term in stem_terms(field, slot) {
+            for Occurrence { id, score, positions } in self.word(field, term)? {
+                let merged = by_id.entry(id.clone()).or_insert(Occurrence { id, score: 0.0, positions: vec![] });
+                merged.score += score * STEM_WEIGHT;
+                merged.positions.extend(positions);
+                merged.positions.sort_unstable();
+            }
+        }
+        Ok(by_id.into_values().collect())
+    }
+
+    fn phrase(&mut self, field: FieldId, slots: &[Slot]) -> Result<Scores> {
+        let Some((first, rest)) = slots.split_first() else { return Ok(Scores::new()) };
+        self.note_sought(field, slots);
+        let mut begun = self.slot(field, first)?;
+        for slot in rest {
+            if begun.is_empty() {
+                break;
+            }
+            keep_followed(&mut begun, &self.slot(field, slot)?, slot.position - first.position);
+        }
+        Ok(begun.into_iter().map(|found| (found.id, found.score)).collect())
+    }
+
+    /// The records in which each slot is part of at least one pair of neighbouring slots that matches.
+    fn bigrams(&mut self, field: FieldId, slots: &[Slot]) -> Result<Scores> {
+        let mut pairs = slots.windows(2);
+        let Some(first) = pairs.next() else { return Ok(Scores::new()) };
+        let mut previous = self.phrase(field, first)?;
+        let mut scores = previous.clone();
+        while let Some(pair) = pairs.next().filter(|_| !scores.is_empty()) {
+            let next = self.phrase(field, pair)?;
+            scores.retain(|id, score| {
+                *score += next.get(id).unwrap_or(&0.0);
+                previous.contains_key(id) || next.contains_key(id)
+            });
+            previous = next;
+        }
+        scores.retain(|id, _| previous.contains_key(id));
+        Ok(scores)
+    }
+
+    /// Remembers what to highlight. An unspaced character counts only together with its neighbour, if it has one.
+    fn note_sought(&mut self, field: FieldId, slots: &[Slot]) {
+        let are_joined = |a: &Slot, b: &Slot| a.is_unspaced && b.is_unspaced && a.position + 1 == b.position;
+        for run in slots.chunk_by(are_joined) {
+            if let [slot] = run {
+                self.sought.extend([field.word(slot.kind, &slot.word)].into_iter().chain(stem_terms(field, slot)));
+            }
+            self.sought.extend(
+                run.windows(2).map(|pair| field.word(Kind::Word, &format!("{}{}", pair[0].word, pair[1].word))),
+            );
+        }
+    }
+
+    /// Seeks from word to word of the field. It scores by similarity alone, because by rarity a misspelling would win.
+    fn like(&mut self, field: FieldId, kind: Kind, likeness: &Likeness) -> Result<Scores> {
+        let Span { mut from, to } = Span::under(field.words(kind, likeness.start()));
+        let (mut scores, mut words) = (Scores::new(), 0);
+        while let Some((mut term, posting)) = self.view.scan(&POSTINGS).from(&from).before(&to).first()? {
+            self.spend(SEEK_READS + posting.positions.len() / POSITIONS_A_READ)?;
+            term.0.truncate(posting.term_bytes);
+            from = term.end();
+            let Some(fit) = likeness.fit(&FieldId::word_in(&term.0)) else { continue };
+            let mut is_visible = false;
+            self.postings(Span::under(term.clone()), &mut |_, id, _| {
+                is_visible = true;
+                scores.entry(id.into()).and_modify(|best| *best = fit.max(*best)).or_insert(fit);
+            })?;
+            words += usize::from(is_visible);
+            if words > EXPANSION_MAX {
+                return Err(TOO_BROAD.because(format!("query: a pattern stands for more than {EXPANSION_MAX} words")));
+            }
+            self.sought.insert(term);
+        }
+        Ok(scores)
+    }
+
+    /// Calls `visit` with the term, the record id and the posting of each row in `span` whose record is visible.
+    pub fn postings(&mut self, span: Span, visit: &mut Visit) -> Result<()> {
+        self.spend(SEEK_READS)?;
+        let walked = span.walk(self.view, &POSTINGS, Direction::Ascending, POSTINGS_AT_ONCE, &mut |key, posting| {
+            self.spend(1 + posting.positions.len() / POSITIONS_A_READ)?;
+            let (term, id) = key.0.split_at(posting.term_bytes);
+            let id = String::from_utf8_lossy(id);
+            if self.visible.as_ref().is_none_or(|visible| visible.contains_key(&*id)) {
+                visit(term, &id, posting);
+            }
+            Ok(ControlFlow::Continue(()))
+        });
+        walked.map(drop)
+    }
+
+    fn spend(&mut self, reads: usize) -> Result<()> {
+        self.reads += reads;
+        if self.reads > READS_MAX {
+            return Err(
+                TOO_BROAD.because(format!("query: reads more than {READS_MAX} entries of the index: narrow it"))
+            );
+        }
+        Ok(())
+    }
+}
+
+type Visit<'v> = dyn FnMut(&[u8], &str, Posting) + 'v;
+
+/// The terms of the other words that have the slot's stem.
+fn stem_terms(field: FieldId, slot: &Slot) -> Vec<SortKey> {
+    let Some(stem) = &slot.stem else { return vec![] };
+    let as_word = (*stem != slot.word).then(|| field.word(Kind::Word, stem));
+    [field.word(Kind::Stem, stem)].into_iter().chain(as_word).collect()
+}
+
+/// Keeps the beginnings of a phrase that have one of `next` at `distance` after them.
+fn keep_followed(begun: &mut Vec<Occurrence>, next: &[Occurrence], distance: u32) {
+    begun.retain_mut(|phrase| {
+        let Ok(at) = next.binary_search_by(|next| next.id.cmp(&phrase.id)) else { return false };
+        phrase.score += next[at].score;
+        phrase.positions.retain(|start| next[at].positions.binary_search(&(start + distance)).is_ok());
+        !phrase.positions.is_empty()
+    });
+}
+
+fn added(a: Scores, b: Scores) -> Scores {
+    let (mut more, fewer) = if a.len() < b.len() { (b, a) } else { (a, b) };
+    fewer.into_iter().for_each(|(id, score)| *more.entry(id).or_default() += score);
+    more
+}

@@ -1,0 +1,58 @@
+//! The rule of an index, which decides which records end users find. It is read in the same query as the postings, so a
+//! search never combines an old rule with new records.
+
+use super::commands::{HEAD, check_name, head};
+use super::query::{self, Query, Written};
+use super::reindex;
+use crate::api::*;
+use sdk::Format;
+use sdk::end_user::NOT_ALLOWED;
+use sdk::prelude::*;
+use service_support_query::lint;
+
+/// The text of the rule. A closed index has no such row.
+pub static READ_RULE: Row<String> = Row::new("read_rule");
+
+pub fn set_rules(tx: &mut Tx, req: SetRulesRequest) -> Result<SetRulesResponse> {
+    check_name(&req.index)?;
+    if tx.get(&HEAD)?.is_none() {
+        reindex::prepare(tx)?;
+        tx.put(&HEAD, &Default::default())?;
+    }
+    let (mut warnings, has_format_5) = (vec![], tx.is_active(Format::V5));
+    if req.read.trim().is_empty() {
+        tx.delete(&READ_RULE)?;
+    } else {
+        if let Some(rule) = parse(&req.read, "")? {
+            rule.check_supported(has_format_5)?;
+            // The reply is stored, and an older node could not decode one with warnings.
+            if has_format_5 {
+                warnings = lint::warnings("read", &rule, |comparison| &comparison.path);
+            }
+        }
+        tx.put(&READ_RULE, &req.read)?;
+    }
+    Ok(SetRulesResponse { warnings })
+}
+
+pub fn read_rules(view: &View, _: ReadRulesRequest) -> Result<ReadRulesResponse> {
+    head(view)?;
+    Ok(ReadRulesResponse { read: view.get_or_default(&READ_RULE)? })
+}
+
+/// Returns the query for the records that `user` may read, or `None` if they may read all. An index that does not exist
+/// gets the same error as a closed one.
+pub fn for_user(view: &View, user: &str) -> Result<Option<Query>> {
+    let rule = view.need(&READ_RULE, NOT_ALLOWED, "no rule opens this index to end users")?;
+    Ok(parse(&rule, user)?.map(|written| query::compile_rule(&written, !user.is_empty())))
+}
+
+/// Returns `None` for the rule that opens every record.
+fn parse(rule: &str, user: &str) -> Result<Option<Written>> {
+    if rule.trim().eq_ignore_ascii_case("true") {
+        return Ok(None);
+    }
+    query::parse_rule(rule, user)
+        .map(Some)
+        .map_err(|error| Error { detail: error.detail.replacen("query", "read", 1), ..error })
+}

@@ -1,0 +1,190 @@
+//! Reading and changing the value at a path in a JSON text. The text is edited in place, so the rest of it, including
+//! every digit of its numbers, stays as it was.
+
+use crate::api::{BAD_PATH, NOT_AN_OBJECT};
+use sdk::Result;
+use serde::de::IgnoredAny;
+use std::ops::Range;
+
+/// Is the text one JSON object, and nothing else?
+pub fn is_object(text: &str) -> bool {
+    is_json(text) && text.trim_start().starts_with('{')
+}
+
+/// Returns the value at the path: a string without its quotes, or anything else as written. Returns `None` if there is
+/// no such value or the text is not JSON.
+pub fn get(text: &str, names: &[String]) -> Option<String> {
+    if !is_json(text) {
+        return None;
+    }
+    let mut at = skip_space(text, 0);
+    for name in names {
+        at = Container::of(text, at)?.find(name)?.value.start;
+    }
+    let found = &text[at..value_end(text, at)];
+    // Half of a surrogate pair is fine in JSON, and no text.
+    Some(serde_json::from_str(found).unwrap_or_else(|_| found.to_string()))
+}
+
+/// The object `text` with the string `value` at the place, and objects made on the way to it.
+pub fn set(text: &str, names: &[String], value: &str) -> Result<String> {
+    let value = quoted(value);
+    let mut at = skip_space(text, 0);
+    for (n, name) in names.iter().enumerate() {
+        let rest = &names[n + 1..];
+        let Some(inside) = Container::of(text, at) else {
+            return Err(NOT_AN_OBJECT.because(format!("path: what is at {} is not an object", names[..n].join("/"))));
+        };
+        let Some(part) = inside.find(name) else {
+            let made = rest.iter().rev().fold(value, |made, name| format!("{{{}:{made}}}", quoted(name)));
+            return Ok(splice(text, inside.end()..inside.end(), &inside.addition(name, &made)?));
+        };
+        if rest.is_empty() {
+            return Ok(splice(text, part.value.clone(), &value));
+        }
+        at = part.value.start;
+    }
+    Ok(value)
+}
+
+/// The object `text` without the place; `None`: there is nothing.
+pub fn delete(text: &str, names: &[String]) -> Option<String> {
+    let (last, way) = names.split_last()?;
+    let mut at = skip_space(text, 0);
+    for name in way {
+        at = Container::of(text, at)?.find(name)?.value.start;
+    }
+    let inside = Container::of(text, at)?;
+    let gone = inside.find(last)?;
+    // A name may occur twice, and deleting only the last would expose the earlier one.
+    let stays = |part: &&Part| if inside.is_object { !part.is_named(last) } else { part.value != gone.value };
+    let stay: Vec<&str> = inside.parts.iter().filter(stays).map(|part| &text[part.whole()]).collect();
+    Some(splice(text, inside.from + 1..inside.to, &stay.join(",")))
+}
+
+/// An object or an array in a text that is JSON.
+struct Container {
+    is_object: bool,
+    /// Of its opening and its closing bracket.
+    from: usize,
+    to: usize,
+    parts: Vec<Part>,
+}
+
+struct Part {
+    /// Where a member of an object begins, and its name.
+    name: Option<(usize, String)>,
+    value: Range<usize>,
+}
+
+impl Part {
+    fn is_named(&self, name: &str) -> bool {
+        self.name.as_ref().is_some_and(|(_, known)| known == name)
+    }
+
+    fn whole(&self) -> Range<usize> {
+        self.name.as_ref().map_or(self.value.start, |(at, _)| *at)..self.value.end
+    }
+}
+
+impl Container {
+    /// `None`: what begins there is neither.
+    fn of(text: &str, from: usize) -> Option<Container> {
+        let is_object = match text.as_bytes().get(from)? {
+            b'{' => true,
+            b'[' => false,
+            _ => return None,
+        };
+        let (mut parts, mut at) = (vec![], skip_space(text, from + 1));
+        while !matches!(text.as_bytes().get(at)?, b'}' | b']') {
+            let mut name = None;
+            if is_object {
+                let end = value_end(text, at);
+                name = Some((at, serde_json::from_str(&text[at..end]).unwrap_or_else(|_| text[at..end].to_string())));
+                // Over the colon.
+                at = skip_space(text, skip_space(text, end) + 1);
+            }
+            let end = value_end(text, at);
+            parts.push(Part { name, value: at..end });
+            at = skip_space(text, end);
+            if text.as_bytes().get(at) == Some(&b',') {
+                at = skip_space(text, at + 1);
+            }
+        }
+        Some(Container { is_object, from, to: at, parts })
+    }
+
+    /// Of several members of one name the last counts, as for most readers of JSON.
+    fn find(&self, name: &str) -> Option<&Part> {
+        match self.is_object {
+            true => self.parts.iter().rfind(|part| part.is_named(name)),
+            false => self.parts.get(position(name)?),
+        }
+    }
+
+    /// Where something is added.
+    fn end(&self) -> usize {
+        self.parts.last().map_or(self.from + 1, |part| part.value.end)
+    }
+
+    /// What is written there, for a part that is not there yet.
+    fn addition(&self, name: &str, value: &str) -> Result<String> {
+        let comma = if self.parts.is_empty() { "" } else { "," };
+        if self.is_object {
+            return Ok(format!("{comma}{}:{value}", quoted(name)));
+        }
+        if name == "-" || position(name) == Some(self.parts.len()) {
+            return Ok(format!("{comma}{value}"));
+        }
+        Err(BAD_PATH.because(format!(
+            "path: {name} is neither a position in an array of {} nor the next one",
+            self.parts.len()
+        )))
+    }
+}
+
+/// Without a sign and leading zeros, as in a JSON Pointer.
+fn position(name: &str) -> Option<usize> {
+    let plain = name == "0" || !name.starts_with('0') && name.bytes().all(|sign| sign.is_ascii_digit());
+    name.parse().ok().filter(|_| plain)
+}
+
+fn is_json(text: &str) -> bool {
+    serde_json::from_str::<IgnoredAny>(text).is_ok()
+}
+
+fn quoted(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
+}
+
+fn splice(text: &str, at: Range<usize>, with: &str) -> String {
+    [&text[..at.start], with, &text[at.end..]].concat()
+}
+
+fn skip_space(text: &str, at: usize) -> usize {
+    let rest = &text.as_bytes()[at.min(text.len())..];
+    at + rest.iter().take_while(|byte| matches!(byte, b' ' | b'\t' | b'\n' | b'\r')).count()
+}
+
+/// Returns the position just after the value that begins at `at`.
+fn value_end(text: &str, at: usize) -> usize {
+    let (mut depth, mut in_string, mut escaped) = (0_usize, false, false);
+    for (n, byte) in text.bytes().enumerate().skip(at) {
+        match byte {
+            _ if escaped => escaped = false,
+            b'\\' if in_string => escaped = true,
+            b'"' => in_string = !in_string,
+            _ if in_string => continue,
+            b'{' | b'[' => depth += 1,
+            // Of what is around a number or a word.
+            b',' | b':' | b'}' | b']' | b' ' | b'\t' | b'\n' | b'\r' if depth == 0 => return n,
+            b'}' | b']' => depth -= 1,
+            _ => {}
+        }
+        let closes = matches!(byte, b'"' | b'}' | b']') && !in_string && !escaped;
+        if closes && depth == 0 && n > at {
+            return n + 1;
+        }
+    }
+    text.len()
+}

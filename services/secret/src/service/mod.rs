@@ -1,0 +1,88 @@
+//! The definition of the `secret` service: its rows, endpoints, errors and examples.
+
+mod commands;
+mod json;
+mod path;
+#[cfg(test)]
+mod tests;
+
+use crate::api::*;
+use commands::{FLOOR, SECRET, delete, get, list, set};
+use sdk::Service;
+use wire::Rfc3339;
+
+/// Returns the `secret` service.
+pub fn service() -> Service {
+    let (key, path) = (|| "smtp".to_string(), || "login/password".to_string());
+    let (started, login) = (Rfc3339(0), r#"{"host":"mx.example.com","login":{"user":"ada","password":"s3cret"}}"#);
+    Service::new("secret", "Encrypted store for tokens, passwords and configuration")
+        .category("storage")
+        .display_name("Secrets")
+        .hints(HINTS)
+        .row(&SECRET)
+        .row(&FLOOR)
+        .query(get)
+        .command(set)
+        .command(delete)
+        .gather(list())
+        .refuses::<GetRequest>(&[MISSING_KEY, BAD_KEY, BAD_PATH, NOT_FOUND])
+        .refuses::<SetRequest>(&[
+            MISSING_KEY,
+            BAD_KEY,
+            BAD_PATH,
+            CONTRADICTION,
+            NOT_ABSENT,
+            OTHER_VERSION,
+            NOT_AN_OBJECT,
+            VALUE_TOO_BIG,
+        ])
+        .refuses::<DeleteRequest>(&[MISSING_KEY, BAD_KEY, BAD_PATH, NOT_AN_OBJECT])
+        .example(
+            "Store a token",
+            SetRequest { key: "github/token".into(), value: "ghp_16C7e42F292c".into(), ..Default::default() },
+            SetResponse {},
+        )
+        .example(
+            "Store JSON for a day",
+            SetRequest { key: key(), value: login.into(), ttl: 86_400, ..Default::default() },
+            SetResponse {},
+        )
+        .example(
+            "Read one part of a JSON secret",
+            GetRequest { key: key(), path: path() },
+            GetResponse {
+                key: key(),
+                path: path(),
+                value: "s3cret".into(),
+                created: started,
+                updated: started,
+                version: 1,
+                ttl: 86_400,
+            },
+        )
+        .example(
+            "Change one part if the version still matches",
+            SetRequest { key: key(), path: path(), value: "n3w".into(), if_version: 1, ..Default::default() },
+            SetResponse {},
+        )
+        .example(
+            "Read a whole secret",
+            GetRequest { key: key(), ..Default::default() },
+            GetResponse {
+                key: key(),
+                value: login.replace("s3cret", "n3w"),
+                created: started,
+                updated: started,
+                version: 2,
+                ttl: 86_400,
+                ..Default::default()
+            },
+        )
+        .example("Delete one part of a JSON secret", DeleteRequest { key: key(), path: path() }, DeleteResponse {})
+        .example(
+            "List the keys",
+            ListRequest::default(),
+            ListResponse { keys: vec!["github/token".into(), key()], cursor: String::new() },
+        )
+        .example("Delete a secret", DeleteRequest { key: key(), ..Default::default() }, DeleteResponse {})
+}

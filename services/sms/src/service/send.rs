@@ -1,0 +1,63 @@
+//! The endpoints that send a message and show what happened to it.
+
+use super::provider::{self, Provider};
+use super::{limits, text};
+use crate::api::*;
+use sdk::prelude::*;
+use service_support_delivery::{self as delivery, Attempts, Channel, RECORD, Record, State, outbox};
+use std::time::Duration;
+use wire::Outcome;
+
+/// Less than a call's default deadline, so that the caller learns the id of a message whose provider is slow.
+const WAIT: Duration = Duration::from_secs(8);
+
+#[derive(Clone, Debug, Default)]
+pub struct Sms;
+
+impl Channel for Sms {
+    const SERVICE: &'static str = "sms";
+    const KEPT: Duration = Duration::from_secs(90 * 86_400);
+    type Message = Message;
+}
+
+pub async fn send(cx: Cx, fallback: Option<Provider>, req: SendRequest) -> Result<SendResponse> {
+    let message = text::compose(&req)?;
+    let (id, earlier) = delivery::reserve::<Sms>(&cx, &req).await?;
+    let record = match earlier {
+        Some(record) => record,
+        None => {
+            text::refuse_blocked(&cx.settings(), &req)?;
+            provider::choose(&cx, fallback)?;
+            limits::spend(&cx, &id, &req.to).await?;
+            let last_digits = req.to[req.to.len() - 4..].to_string();
+            delivery::enqueue::<Sms>(&cx, &id, last_digits, &message, Attempts::One).await?
+        }
+    };
+    let Record { state, detail, .. } = delivery::first_result::<Sms>(&cx, &id, record, WAIT).await;
+    let info = match state {
+        State::Sent => "",
+        State::Stored => "not sent: development outbox",
+        State::Failed => return Err(NOT_SENT.because(format!("failed to send message {id}: {detail}"))),
+        State::Unknown => {
+            let detail = format!("message {id} may have been sent, and is not sent again: {detail}");
+            return Err(DELIVERY_UNKNOWN.because(detail).with_outcome(Outcome::Unknown));
+        }
+        State::Queued => {
+            let detail = format!("the provider has not answered for message {id} yet");
+            return Err(STILL_SENDING.because(detail).with_outcome(Outcome::Unknown));
+        }
+    };
+    Ok(SendResponse { status: "ok".into(), info: info.into(), id })
+}
+
+pub fn status(view: &View, _: StatusRequest) -> Result<StatusResponse> {
+    let record = view.get(&RECORD)?.ok_or_else(|| NOT_FOUND.because("no message of the last 90 days has this id"))?;
+    let Record { to, state, detail, provider_id, created, .. } = record;
+    Ok(StatusResponse { status: state.name().into(), detail, to, provider_id, created })
+}
+
+pub async fn stored(cx: Cx, req: OutboxRequest) -> Result<OutboxResponse> {
+    let mut messages = outbox::list::<Sms>(&cx).await?;
+    messages.retain(|message| req.to.is_empty() || message.to == req.to);
+    Ok(OutboxResponse { messages })
+}

@@ -1,0 +1,145 @@
+//! The definition of the `space` service: its rows, endpoints, errors and examples.
+
+mod commands;
+mod end_users;
+mod handlers;
+mod links;
+mod queries;
+mod rows;
+#[cfg(test)]
+mod tests;
+
+use crate::api::*;
+use rows::{CONTENT, OBJECT, PENDING, RETIRED};
+use sdk::end_user::Audience::Anybody;
+use sdk::{Bytes, Listing, Service};
+use service_support_rules::RULES;
+
+/// Returns the definition of the `space` service.
+pub fn service() -> Service {
+    let service = Service::new("space", "Object storage for files of any kind, private or public")
+        .category("storage")
+        .hints(HINTS)
+        .row(&OBJECT)
+        .table(&PENDING)
+        .table(&RETIRED)
+        .row(&RULES)
+        .blobs(&CONTENT)
+        .handler(handlers::create)
+        .handler(handlers::update)
+        .command(commands::delete)
+        .handler(handlers::list)
+        .query(queries::head)
+        .handler(handlers::read)
+        .query(queries::download)
+        .command(commands::upload)
+        .handler(handlers::copy)
+        .handler(handlers::rename)
+        .handler(handlers::delete_many)
+        .command(end_users::set_rules)
+        .query(end_users::read_rules)
+        .command(commands::begin)
+        .command(commands::part)
+        .command(queries::pin)
+        .command(commands::discard)
+        .query(queries::piece)
+        .gather(Listing::of(&OBJECT, queries::list_entry).prefix(|req| &req.prefix))
+        .user_handler(Anybody, end_users::create)
+        .user_handler(Anybody, end_users::update)
+        .user_handler(Anybody, end_users::delete)
+        .user_handler(Anybody, end_users::list)
+        .user_handler(Anybody, end_users::head)
+        .user_handler(Anybody, end_users::read)
+        .user_handler(Anybody, end_users::download)
+        .user_handler(Anybody, end_users::upload)
+        .user_handler(Anybody, end_users::copy)
+        .user_handler(Anybody, end_users::rename)
+        .user_handler(Anybody, end_users::delete_many)
+        .route(&links::SPACE, links::public)
+        .route(&links::DOWNLOAD, links::download)
+        .route(&links::UPLOAD, links::upload)
+        .refuses::<CreateRequest>(&[MISSING_NAME, BAD_NAME, BAD_VISIBILITY, TOO_LARGE, ALREADY_EXISTS, UPLOAD_ENDED])
+        .refuses::<UpdateRequest>(&[MISSING_NAME, BAD_NAME, BAD_VISIBILITY, TOO_LARGE, CHANGED, UPLOAD_ENDED])
+        .refuses::<DeleteRequest>(&[MISSING_NAME, BAD_NAME, CHANGED])
+        .refuses::<HeadRequest>(&[MISSING_NAME, BAD_NAME, NOT_FOUND])
+        .refuses::<ReadRequest>(&[MISSING_NAME, BAD_NAME, NOT_FOUND, TOO_LARGE_TO_READ])
+        .refuses::<DownloadRequest>(&[MISSING_NAME, BAD_NAME, NOT_FOUND])
+        .refuses::<UploadRequest>(&[MISSING_NAME, BAD_NAME, BAD_VISIBILITY, ALREADY_EXISTS])
+        .refuses::<CopyRequest>(&[MISSING_NAME, BAD_NAME, NOT_FOUND, BAD_VISIBILITY, ALREADY_EXISTS, UPLOAD_ENDED])
+        .refuses::<MoveRequest>(&[MISSING_NAME, BAD_NAME, NOT_FOUND, BAD_VISIBILITY, ALREADY_EXISTS, UPLOAD_ENDED])
+        .refuses::<DeleteManyRequest>(&[MISSING_NAME, BAD_NAME])
+        .refuses::<SetRulesRequest>(&[BAD_RULE]);
+    examples(service)
+}
+
+fn examples(service: Service) -> Service {
+    let (name, hello) = (|| "docs/hello.txt".to_string(), || Bytes(b"Hello".to_vec()));
+    let etag = || "e765f52d65cf67cec7b4f10ab4df8915".to_string();
+    let private = |etag: &str| CreateResponse { url: String::new(), etag: etag.into() };
+    let head = HeadObject {
+        name: name(),
+        visibility: "private".into(),
+        size: 5,
+        content_type: "text/plain".into(),
+        etag: etag(),
+        ..Default::default()
+    };
+    let HeadObject { visibility, size, content_type, .. } = head.clone();
+    let whole =
+        SpaceObject { name: name(), visibility, size, content_type, etag: etag(), data: hello(), ..Default::default() };
+    let rules = || vec![Rule::default().prefix("private/$user/".into()).read("owner".into()).write("owner".into())];
+    service
+        .example(
+            "Store a public object",
+            CreateRequest { name: name(), object: hello(), visibility: "public".into(), ..Default::default() },
+            CreateResponse {
+                url: "http://localhost:8080/space/Jvyqh8BY9ZXJJOCBAt3UfARgKwzR/docs/hello.txt".into(),
+                etag: "f6b0565d596e051209a225cdf090f0ee".into(),
+            },
+        )
+        .example(
+            "Replace an object with a private one",
+            UpdateRequest { name: name(), object: hello(), ..Default::default() },
+            UpdateResponse { url: String::new(), etag: etag() },
+        )
+        .example("Describe an object", HeadRequest { name: name() }, HeadResponse { object: head })
+        .example("Read an object", ReadRequest { name: name() }, ReadResponse { object: whole })
+        .example(
+            "List the top folders",
+            ListRequest { delimiter: "/".into(), ..Default::default() },
+            ListResponse { folders: vec!["docs/".into()], ..Default::default() },
+        )
+        .example(
+            "Share an object for five minutes",
+            DownloadRequest { name: name(), expires_in: 0 },
+            DownloadResponse { url: DOWNLOAD_LINK.into() },
+        )
+        .example(
+            "Get a link for uploading a film",
+            UploadRequest { name: "film.mp4".into(), ..Default::default() },
+            UploadResponse { url: UPLOAD_LINK.into() },
+        )
+        .example(
+            "Copy an object",
+            CopyRequest { name: name(), to: "a.txt".into(), ..Default::default() },
+            private("6a5a5b81b00b8067e491a93f64f1600d"),
+        )
+        .example(
+            "Rename the copy",
+            MoveRequest { name: "a.txt".into(), to: "b.txt".into(), ..Default::default() },
+            private("ee6998276d411f2a5930735f9e7126dc"),
+        )
+        .example("Delete an object", DeleteRequest { name: name(), ..Default::default() }, DeleteResponse {})
+        .example(
+            "Delete several objects",
+            DeleteManyRequest { names: vec!["b.txt".into(), "film.mp4".into()] },
+            DeleteResponse {},
+        )
+        .example("Give each end user a private folder", SetRulesRequest::default().rules(rules()), SetRulesResponse {})
+        .example("Show the rules", ReadRulesRequest {}, ReadRulesResponse::default().rules(rules()))
+}
+
+const DOWNLOAD_LINK: &str = "http://localhost:8080/download/dV79W6uS_eB-J1v6RBzqjFR-g406/e765f52d65cf67cec7b4f10ab4df8915/\
+    docs/hello.txt?expires=300&signature=EjW1Vb6k1GpQJUo2sm6DmLZpXtHpuFiPQOeGu-SHFqE";
+const UPLOAD_LINK: &str = "http://localhost:8080/upload/xsIesaVsA1BKK1leXEhL7P0ArbDF/0cec4544dfa30d7bfb044aa426aa9788/\
+    film.mp4?expires=300&signature=ur9Dz2ahWunNvlWUY6p6QcsUXj89m_cagdyYTyoK9_M";

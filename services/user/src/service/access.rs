@@ -1,0 +1,95 @@
+//! Access tokens, with which a user calls the API from a web page or an app.
+//!
+//! An access token is not stored. Its credential is `USER_KEY.HANDLE.EXPIRES.TOKEN.SIGNATURE`, where `HANDLE` names a
+//! session and `TOKEN` is the id of the token under which the user signed in, in Base64. It is valid until it expires
+//! or its session ends. The handle does not reveal the session's id, so an access token cannot renew itself.
+
+use super::keys;
+use super::{accounts, email, passwords, sessions, signatures};
+use crate::api::{internal::*, *};
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
+use sdk::EndUser;
+use sdk::end_user::{self, ACCESS_EXPIRED, AuthenticateRequest};
+use sdk::prelude::*;
+use service_support_common::inner;
+
+const LIFETIME_SECS: i64 = 15 * 60;
+const PURPOSE: &str = "access token";
+
+pub async fn sign_up(cx: Cx, caller: EndUser, req: SignUpRequest) -> Result<SignInResponse> {
+    let email = email::parse_new(&req.email)?;
+    let chosen = (!req.username.trim().is_empty()).then(|| keys::username(&req.username)).transpose()?;
+    passwords::check_first(&req.password, "")?;
+    accounts::check_own_profile(&req.profile)?;
+    let Drawn { id, salt } = inner::call(&cx, DrawRequest {}).await?;
+    let (key, username) = (keys::of_id(&id), chosen.unwrap_or_else(|| keys::generated_username(&id)));
+    let hash = passwords::hash(&cx, req.password, salt).await?;
+    inner::call(&cx, InsertRequest { id, username, email, profile: req.profile, hash: hash.clone() }).await?;
+    let session = passwords::first_session(&cx, key, &hash).await?;
+    grant_for(&cx, caller, session.id).await
+}
+
+pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInRequest) -> Result<SignInResponse> {
+    let SignInRequest { email, password, code, device } = req;
+    let login = LoginRequest { email, password, code, device, ..LoginRequest::default() };
+    let LoginResponse { session } = passwords::login(cx.clone(), login).await?;
+    grant_for(&cx, caller, session.id).await
+}
+
+pub async fn refresh(cx: Cx, caller: EndUser, req: RefreshRequest) -> Result<SignInResponse> {
+    grant_for(&cx, caller, req.session_id).await
+}
+
+/// Returns an access token for a session, bound to the caller's token.
+pub async fn grant_for(cx: &Cx, caller: EndUser, session_id: String) -> Result<SignInResponse> {
+    let granted = inner::call(cx, GrantRequest { session_id, token: caller.token }).await?;
+    Ok(SignInResponse { access_token: end_user::access_token(&cx.account(), &granted.access_token), ..granted })
+}
+
+/// The reply has only the credential in `access_token`.
+pub fn grant(view: &View, req: GrantRequest) -> Result<SignInResponse> {
+    let handle = keys::digest(&req.session_id);
+    let (user, session_end) = signed_in(view, &handle)?;
+    let expires = session_end.min(accounts::now_secs(view) + LIFETIME_SECS);
+    let claims = format!("{}.{handle}.{expires}.{}", view.key(), BASE64.encode(req.token));
+    let access_token = format!("{claims}.{}", signatures::sign(view, &[PURPOSE, &claims]));
+    Ok(SignInResponse { user, access_token, expires, session_id: req.session_id })
+}
+
+pub async fn authenticate(cx: Cx, req: AuthenticateRequest) -> Result<EndUser> {
+    if req.credential.is_empty() || req.credential.len() > CREDENTIAL_BYTES_MAX {
+        return Err(not_valid());
+    }
+    inner::call(&cx, IdentifyRequest { credential: req.credential }).await
+}
+
+pub fn identify(view: &View, req: IdentifyRequest) -> Result<EndUser> {
+    let (claims, signature) = req.credential.rsplit_once('.').ok_or_else(not_valid)?;
+    if !signatures::verify(view, &[PURPOSE, claims], signature) {
+        return Err(not_valid());
+    }
+    let (handle, expires, token) = parse(claims).ok_or_else(not_valid)?;
+    if expires <= accounts::now_secs(view) {
+        return Err(ACCESS_EXPIRED.because("the access token has expired: call user.Refresh"));
+    }
+    let (Account { id, email, verified, .. }, _) = signed_in(view, handle)?;
+    Ok(EndUser::default().id(id).email(email).verified(verified).session(handle.into()).token(token))
+}
+
+/// Returns the session's handle, the expiry and the token's id.
+fn parse(claims: &str) -> Option<(&str, i64, String)> {
+    let [_, handle, expires, token] = claims.split('.').collect::<Vec<_>>()[..] else { return None };
+    Some((handle, expires.parse().ok()?, String::from_utf8(BASE64.decode(token).ok()?).ok()?))
+}
+
+/// Returns the user and the end of the session. Suspending or deleting a user ends their sessions.
+fn signed_in(view: &View, handle: &str) -> Result<(Account, i64)> {
+    let end = sessions::end_of(view, handle)?;
+    let end = end.ok_or_else(|| SESSION_ENDED.because("the session has ended: sign in again"))?;
+    Ok((accounts::need(view)?, end))
+}
+
+fn not_valid() -> Error {
+    BAD_ACCESS_TOKEN.because("the access token was not issued by this account")
+}

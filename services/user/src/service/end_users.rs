@@ -1,0 +1,136 @@
+//! What an end user may do with their own account. Every endpoint that is not listed here is closed to them.
+
+use super::keys;
+use super::{access, accounts, email, oidc, passwords};
+use crate::api::{internal::ShowRequest, *};
+use sdk::Audience::{AnyToken, Anybody, SignedIn};
+use sdk::end_user::NOT_ALLOWED;
+use sdk::prelude::*;
+use sdk::{EndUser, Request};
+use service_support_common::inner;
+
+/// A session may change the second factor for this long after it began.
+const RECENT_SECS: i64 = 10 * 60;
+
+pub fn open(service: Service) -> Service {
+    service
+        .user_handler(AnyToken, access::sign_up)
+        .user_handler(AnyToken, access::sign_in)
+        .user_handler(AnyToken, access::refresh)
+        .user_handler(AnyToken, oidc::finish)
+        .user_handler(Anybody, forward::<StartOidcRequest>)
+        .user_handler(Anybody, list_oidc_providers)
+        .user_handler(Anybody, send_password_reset_email)
+        // The secret in each of these requests proves whose account it is.
+        .user_handler(Anybody, forward::<LogoutRequest>)
+        .user_handler(Anybody, forward::<VerifyEmailRequest>)
+        .user_handler(Anybody, |cx, _, req: ResetPasswordRequest| passwords::reset_password(cx, req))
+        .user_handler(SignedIn, read)
+        .user_handler(SignedIn, update)
+        .user_handler(SignedIn, update_password)
+        .user_handler(SignedIn, send_verification_email)
+        .user_handler(SignedIn, |cx, user, req: LogoutAllRequest| for_self(cx, user, req.user_id.clone(), req))
+        .user_handler(SignedIn, |cx, user, req: ListSessionsRequest| for_self(cx, user, req.user_id.clone(), req))
+        .user_handler(SignedIn, |cx, user, req: RevokeSessionRequest| for_self(cx, user, req.user_id.clone(), req))
+        .user_handler(SignedIn, |cx, user, req: VerifyTotpRequest| for_self(cx, user, req.user_id.clone(), req))
+        .user_handler(SignedIn, enroll_totp)
+        .user_handler(SignedIn, disable_totp)
+}
+
+async fn forward<R: Request>(cx: Cx, _: EndUser, req: R) -> Result<R::Response> {
+    inner::call(&cx, req).await
+}
+
+/// Makes the call if `id`, which the request names, is the user's own.
+async fn for_self<R: Request>(cx: Cx, user: EndUser, id: String, req: R) -> Result<R::Response> {
+    check_self(&user, &id)?;
+    inner::call(&cx, req).await
+}
+
+fn check_self(user: &EndUser, id: &str) -> Result<()> {
+    if id.trim() == user.id { Ok(()) } else { Err(not_own()) }
+}
+
+fn not_own() -> Error {
+    NOT_ALLOWED.because("a user can act only on their own account")
+}
+
+/// Whether a request's `email` is empty or the user's own address.
+fn is_own_email(user: &EndUser, given: &str) -> bool {
+    given.trim().is_empty() || email::key(given) == email::key(&user.email)
+}
+
+async fn read(cx: Cx, user: EndUser, req: ReadRequest) -> Result<AccountResponse> {
+    let own = inner::call(&cx, ShowRequest { key: keys::of_id(&user.id), name: String::new() }).await?;
+    let is_own = ["", user.id.as_str()].contains(&req.id.trim())
+        && ["", own.account.username.as_str()].contains(&keys::normalize(&req.username).as_str())
+        && is_own_email(&user, &req.email);
+    if is_own { Ok(own) } else { Err(not_own()) }
+}
+
+/// Whoever controls the address can reset the password, so an access token is not enough to change it.
+async fn update(cx: Cx, user: EndUser, req: UpdateRequest) -> Result<Done> {
+    check_self(&user, &req.id)?;
+    if !is_own_email(&user, &req.email) {
+        return Err(NOT_ALLOWED.because("email: only the application's server can change a user's address"));
+    }
+    accounts::check_own_profile(&req.profile)?;
+    inner::call(&cx, UpdateRequest { email: String::new(), ..req }).await
+}
+
+async fn update_password(cx: Cx, user: EndUser, req: UpdatePasswordRequest) -> Result<Done> {
+    check_self(&user, &req.user_id)?;
+    passwords::update_password(cx, req).await
+}
+
+async fn send_verification_email(cx: Cx, user: EndUser, req: SendVerificationEmailV2Request) -> Result<Done> {
+    if !is_own_email(&user, &req.email) {
+        return Err(not_own());
+    }
+    inner::call(&cx, SendVerificationEmailV2Request::default().email(user.email)).await
+}
+
+/// Hides the errors that depend on whether the address has a user.
+async fn send_password_reset_email(cx: Cx, _: EndUser, req: SendPasswordResetEmailV2Request) -> Result<Done> {
+    match inner::call(&cx, SendPasswordResetEmailV2Request::default().email(req.email)).await {
+        Err(error) if error.is(&MAIL_NOT_SENT) => {
+            tracing::warn!(error = error.detail, "an end user's password reset mail failed, and they were not told");
+            Ok(Done {})
+        }
+        Err(error) if error.is(&UNKNOWN_EMAIL) || error.is(&TOO_MANY_MAILS) => Ok(Done {}),
+        reply => reply,
+    }
+}
+
+async fn list_oidc_providers(cx: Cx, _: EndUser, req: ListOidcProvidersRequest) -> Result<ListOidcProvidersResponse> {
+    let all = inner::call(&cx, req).await?.providers;
+    let providers = all.into_iter().map(|provider| OidcProvider::default().name(provider.name)).collect();
+    Ok(ListOidcProvidersResponse { providers })
+}
+
+/// The address must be verified. Otherwise somebody could sign up with another person's address and add a second
+/// factor, which would lock that person out even after a password reset.
+async fn enroll_totp(cx: Cx, user: EndUser, req: EnrollTotpRequest) -> Result<EnrollResponse> {
+    check_self(&user, &req.user_id)?;
+    if !user.verified {
+        return Err(EMAIL_NOT_VERIFIED.because("verify the email address before adding an authenticator app"));
+    }
+    check_recent(&cx, &user).await?;
+    inner::call(&cx, req).await
+}
+
+async fn disable_totp(cx: Cx, user: EndUser, req: DisableTotpRequest) -> Result<Done> {
+    check_self(&user, &req.user_id)?;
+    check_recent(&cx, &user).await?;
+    inner::call(&cx, req).await
+}
+
+/// Keeps a session that was stolen or left open from changing the second factor.
+async fn check_recent(cx: &Cx, user: &EndUser) -> Result<()> {
+    let ListSessionsResponse { sessions } = inner::call(cx, ListSessionsRequest { user_id: user.id.clone() }).await?;
+    let earliest = cx.node_context().now().0 / 1_000_000_000 - RECENT_SECS;
+    match sessions.iter().any(|session| session.handle == user.session && session.created >= earliest) {
+        true => Ok(()),
+        false => Err(SIGN_IN_AGAIN.because("this needs a session that began within the last 10 minutes")),
+    }
+}

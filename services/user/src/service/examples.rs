@@ -1,0 +1,191 @@
+//! The examples for the API documentation, which follow one user. The tokens and codes are those that the sandbox
+//! generates.
+
+mod access;
+pub mod oidc;
+mod templates;
+
+use super::keys;
+use crate::api::*;
+use sdk::{Service, Time};
+
+const ID: &str = "user-1";
+const EMAIL: &str = "joe@example.com";
+const SENDER: &str = "Awesome Dot Com";
+const SESSION: &str = "633NsWcNS3IVoWGCdsDUPJgTGdfkwPi6ZF3CpstgzzSvtZ45X0AdLp7gRtQSGuccoHMQSoOImXkZRfWyqGS5Fh\
+    MtpLqzj6Edh1Uem3wB8LxDZYtfcBQ3fZFto6jpZFzT";
+const RESET_CODE: &str = "Jy1Fg7UQ";
+const VERIFICATION: &str = "633NsWcNS3IVoWGCdsDUPJnX38XoPgQK37Hie38DKsebskK4QzOZ7mlPWHuDJYw5gjsueihsmUajrTvkwH04ug\
+    aNEgEh0HNPK3sgBJ2bCsqzVNvWP59R50QKL0XyStvDaFoaGmpLFOk50TTjxrQDlsBTZB6r7JM2avMLv5rXzGaV\
+    CnSrn4wFYQ0dz64Bb2VpwkFYKJELAS8Bp6yqxrFp8wD7f0rM0kUAAbxwju7LtErnf2VoXMSWvvvYyqvsn9Hp";
+const MAGIC_TOKEN: &str = "633NsWcNS3IVoWGCdsDUPJlIO54Q8glDRRkBybRp40AlFBtwmvfeKGakLM72SVyQULkJYGizzdFwvKZ5XujTr0\
+    p5oskgeOlkf5yPxWBhidWCJCs4nZi4JFyIafDSAGii";
+const MAGIC_SESSION: &str = "633NsWcNS3IVoWGCdsDUPJBvTZsfy9a8fR0srOdm2tRIAAUYBAusF1XrPJ0D9S2ZCfygkFm7uTkpSnWmBbs6SR\
+    BQIQDi4kfJmIODue0oyJGAlcjPhLvrjg4ZT0J7DZwf";
+const TOTP_SECRET: &str = "ZHQWTAH4ZP4Q2M6XORFCEX5HDPKOQFB4";
+const TOTP_CODE: &str = "387690";
+const RECOVERY_CODES: &str = "PB7Q6-N4BV7 9W3ZD-6MNBF NB4HN-VCKEZ WG2WV-HZ471 YSGVG-VZB4Y MK7AM-006SC PG069-7WGY4 TH05E-4T7DG V81YH-9XCHT ZXYD0-MRYNS";
+
+pub fn add(service: Service) -> Service {
+    let service = changes(second_factor(links(passwords(sessions(sign_up(service))))));
+    oidc::add(templates::add(access::add(service)))
+}
+
+fn joe() -> Account {
+    Account { id: ID.into(), username: "joe".into(), email: EMAIL.into(), ..Account::default() }
+}
+
+fn session(id: &str) -> Session {
+    Session { id: id.into(), user_id: ID.into(), created: 0, expires: 604_800 }
+}
+
+fn sign_up(service: Service) -> Service {
+    let Account { id, username, email, .. } = joe();
+    service
+        .example(
+            "Sign a user up",
+            CreateRequest { id, username, email, password: "Password1".into(), ..Default::default() },
+            AccountResponse { account: joe() },
+        )
+        .example(
+            "Find a user by email",
+            ReadRequest { email: EMAIL.into(), ..Default::default() },
+            AccountResponse { account: joe() },
+        )
+        .example("List users", ListRequest::default(), ListResponse { users: vec![joe()], cursor: String::new() })
+        .stream_example(
+            "Follow all users from the first change on",
+            EventsRequest { after: "0".into(), ..Default::default() },
+            vec![EventsResponse { event: "create".into(), account: joe(), position: "1".into() }],
+        )
+}
+
+fn sessions(service: Service) -> Service {
+    let handle = keys::digest(SESSION);
+    let listed = ListedSession { handle: handle.clone(), expires: 604_800, ..Default::default() };
+    service
+        .example(
+            "Log in",
+            LoginRequest { email: EMAIL.into(), password: "Password1".into(), ..Default::default() },
+            LoginResponse { session: session(SESSION) },
+        )
+        .example(
+            "Check a session",
+            ReadSessionRequest { session_id: SESSION.into() },
+            ReadSessionResponse { session: session(SESSION), account: joe() },
+        )
+        .example(
+            "See where a user is logged in",
+            ListSessionsRequest { user_id: ID.into() },
+            ListSessionsResponse { sessions: vec![listed] },
+        )
+        .example("End a listed session", RevokeSessionRequest { user_id: ID.into(), handle }, Done {})
+        .example("Log out", LogoutRequest { session_id: SESSION.into() }, Done {})
+        .example("Log out everywhere", LogoutAllRequest { user_id: ID.into() }, Done {})
+}
+
+fn passwords(service: Service) -> Service {
+    let (subject, text) = ("Password reset", format!("Your code: {RESET_CODE}"));
+    let mail = Mail { to: EMAIL.into(), from_name: SENDER.into(), subject: subject.into(), text, sent: Time(0) };
+    service
+        .example(
+            "Change a password",
+            UpdatePasswordRequest {
+                user_id: ID.into(),
+                old_password: "Password1".into(),
+                new_password: "Password2".into(),
+                confirm_password: "Password2".into(),
+            },
+            Done {},
+        )
+        .example(
+            "Mail a reset code",
+            SendPasswordResetEmailRequest {
+                email: EMAIL.into(),
+                subject: subject.into(),
+                text_content: "Your code: $code".into(),
+                from_name: SENDER.into(),
+                expiration: 0,
+            },
+            Done {},
+        )
+        .example("Read mails while developing", OutboxRequest::default(), OutboxResponse { mails: vec![mail] })
+        .example(
+            "Set a password with the code",
+            ResetPasswordRequest {
+                email: EMAIL.into(),
+                code: RESET_CODE.into(),
+                new_password: "Password3".into(),
+                confirm_password: "Password3".into(),
+            },
+            Done {},
+        )
+}
+
+fn links(service: Service) -> Service {
+    service
+        .example(
+            "Mail a verification link",
+            SendVerificationEmailRequest {
+                email: EMAIL.into(),
+                subject: "Email verification".into(),
+                text_content: "Please verify your email: $micro_verification_link".into(),
+                redirect_url: "https://example.com/welcome".into(),
+                failure_redirect_url: "https://example.com/sorry".into(),
+                from_name: SENDER.into(),
+            },
+            Done {},
+        )
+        .example(
+            "Verify an address with the token from its link",
+            VerifyEmailRequest { token: VERIFICATION.into() },
+            Done {},
+        )
+        .example(
+            "Mail a magic link",
+            SendMagicLinkRequest {
+                email: EMAIL.into(),
+                subject: "Your way in".into(),
+                text_content: "Log in here: $micro_verification_link".into(),
+                from_name: SENDER.into(),
+                address: "www.example.com".into(),
+                endpoint: "login".into(),
+            },
+            Done {},
+        )
+        .example(
+            "Log in with the token from a magic link",
+            VerifyTokenRequest { token: MAGIC_TOKEN.into(), ..Default::default() },
+            VerifyTokenResponse { is_valid: true, session: Some(session(MAGIC_SESSION)), message: String::new() },
+        )
+}
+
+fn second_factor(service: Service) -> Service {
+    let app = EnrollResponse {
+        secret: TOTP_SECRET.into(),
+        uri: format!(
+            "otpauth://totp/Awesome:joe?secret={TOTP_SECRET}&issuer=Awesome&algorithm=SHA1&digits=6&period=30"
+        ),
+        recovery_codes: RECOVERY_CODES.split(' ').map(String::from).collect(),
+        expires_at: Time(3_600_000_000_000),
+    };
+    service
+        .example("Set up an authenticator app", EnrollTotpRequest { user_id: ID.into(), issuer: "Awesome".into() }, app)
+        .example(
+            "Turn on the second factor with the first code",
+            VerifyTotpRequest { user_id: ID.into(), code: TOTP_CODE.into() },
+            VerifyResponse { success: true, recovery: false, recovery_left: 10 },
+        )
+        .example("Turn off the second factor", DisableTotpRequest { user_id: ID.into() }, Done {})
+}
+
+fn changes(service: Service) -> Service {
+    service
+        .example(
+            "Change the email",
+            UpdateRequest { id: ID.into(), email: "joe+2@example.com".into(), ..Default::default() },
+            Done {},
+        )
+        .example("Suspend a user", SuspendRequest { user_id: ID.into(), lift: false }, Done {})
+        .example("Delete a user", DeleteRequest { id: ID.into() }, Done {})
+}

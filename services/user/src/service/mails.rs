@@ -1,0 +1,154 @@
+//! The three kinds of mail. Each issues a token, inserts it into the caller's text and sends the result.
+//!
+//! A call that is repeated under its request id finds the recorded result of its mail and sends no other. The `email`
+//! service never sends it twice. With `--mail sendgrid` it goes out twice if no result is recorded: a node failed before
+//! recording it, the provider did not answer, or the repeat overlaps the first call.
+
+use super::limits::Rate;
+use super::provider::MailProvider;
+use super::{email, tokens};
+use crate::api::{internal::*, *};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use sdk::fetch::Url;
+use sdk::prelude::*;
+use sdk::public::Route;
+use service_support_common::inner;
+use std::time::Duration;
+use wire::Outcome;
+
+pub const LINK: &str = "$micro_verification_link";
+pub const CODE: &str = "$code";
+/// A link may be 7 KiB long.
+const LINKS_MAX: usize = 5;
+/// Results are kept for as long as request ids are.
+const DELIVERIES_KEPT: Duration = Duration::from_secs(86_400);
+
+/// The route of verification links.
+pub static VERIFY: Route = Route::owned("verify");
+/// Whether the provider accepted each mail, by the mail's id.
+pub static DELIVERIES: Table<String, bool> = Table::new("deliveries").expiring();
+/// The count is stored in the address's entity, so that signing up again does not reset it. A mail is counted before it
+/// is sent, and refunded if the provider does not accept it.
+pub static MAILS: Rate = Rate {
+    row: Row::new("mails").expiring(),
+    most: 5,
+    window: Duration::from_secs(3600),
+    refusal: (TOO_MANY_MAILS, "too many mails to this address: at most 5 an hour"),
+};
+
+pub async fn verification(cx: Cx, provider: &MailProvider, req: SendVerificationEmailRequest) -> Result<Done> {
+    let SendVerificationEmailRequest { email, subject, text_content, redirect_url, failure_redirect_url, from_name } =
+        req;
+    let mail = draft(&email, from_name, subject, text_content)?;
+    check_url("redirect_url", &redirect_url)?;
+    check_url("failure_redirect_url", &failure_redirect_url)?;
+    let [success, failure] =
+        [&redirect_url, &failure_redirect_url].map(|url| utf8_percent_encode(url, NON_ALPHANUMERIC).to_string());
+    let page = cx.links().to(&VERIFY, "");
+    let fill = |text: &str, token: &str| {
+        text.replace(LINK, &format!("{page}?token={token}&redirectUrl={success}&failureRedirectUrl={failure}"))
+    };
+    let issue = IssueRequest { redirect_url, failure_redirect_url, ..token_for(Purpose::Verification, 86_400) };
+    send(&cx, provider, mail, issue, &fill).await
+}
+
+pub async fn password_reset(cx: Cx, provider: &MailProvider, req: SendPasswordResetEmailRequest) -> Result<Done> {
+    let mail = draft(&req.email, req.from_name, req.subject, req.text_content)?;
+    let lifetime_secs = u32::try_from(req.expiration).ok().filter(|secs| *secs > 0).unwrap_or(1800);
+    send(&cx, provider, mail, token_for(Purpose::Reset, lifetime_secs), &|text, code| text.replace(CODE, code)).await
+}
+
+pub async fn magic_link(cx: Cx, provider: &MailProvider, req: SendMagicLinkRequest) -> Result<Done> {
+    let mail = draft(&req.email, req.from_name, req.subject, req.text_content)?;
+    let scheme = if req.address.contains("://") { "" } else { "https://" };
+    let page = format!("{scheme}{}/{}", req.address.trim_end_matches('/'), req.endpoint.trim_start_matches('/'));
+    check_url("address and endpoint", &page)?;
+    let fill = |text: &str, token: &str| text.replace(LINK, &format!("{}/{token}", page.trim_end_matches('/')));
+    send(&cx, provider, mail, token_for(Purpose::MagicLink, 15 * 60), &fill).await
+}
+
+fn token_for(purpose: Purpose, lifetime_secs: u32) -> IssueRequest {
+    IssueRequest { purpose, lifetime_secs, ..IssueRequest::default() }
+}
+
+fn draft(email: &str, from_name: String, subject: String, text: String) -> Result<Mail> {
+    let to = email::parse_existing(email)?;
+    check_text(&from_name, &subject, &text)?;
+    Ok(Mail { to, from_name, subject, text, ..Mail::default() })
+}
+
+pub fn check_text(from_name: &str, subject: &str, text: &str) -> Result<()> {
+    for (field, header) in [("from_name", from_name), ("subject", subject)] {
+        if header.contains(char::is_control) {
+            return Err(BAD_MAIL.because(format!("{field}: must be one line without control characters")));
+        }
+    }
+    if text.matches(LINK).count() > LINKS_MAX {
+        return Err(BAD_MAIL.because(format!("text_content: at most {LINKS_MAX} times {LINK}")));
+    }
+    Ok(())
+}
+
+pub fn check_url(field: &str, url: &str) -> Result<()> {
+    let is_fine = url.is_empty() || (url.bytes().all(|sign| sign.is_ascii_graphic()) && Url::parse(url).is_ok());
+    if is_fine { Ok(()) } else { Err(BAD_MAIL.because(format!("{field}: must be an http or https URL, in ASCII"))) }
+}
+
+/// Puts a token into a text.
+type Fill<'a> = &'a (dyn Fn(&str, &str) -> String + Sync);
+
+async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest, fill: Fill<'_>) -> Result<Done> {
+    let destination = provider.destination(cx)?;
+    let name = email::key(&mail.to);
+    let Found { key } = inner::call(cx, AllowRequest { name: name.clone() }).await?;
+    let Issued { token, mail_id } =
+        inner::call(cx, IssueRequest { key: key.clone(), name: name.clone(), ..issue }).await?;
+    match inner::call(cx, DeliveryRequest { key: key.clone(), mail_id: mail_id.clone() }).await?.sent {
+        Some(true) => return Ok(Done {}),
+        Some(false) => return Err(MAIL_NOT_SENT.because("mail not sent: try again under a new request id")),
+        None => {}
+    }
+    let sent = match destination.send(cx, &mail_id, Mail { text: fill(&mail.text, &token), ..mail }, &token).await {
+        Err(error) if !error.is(&MAIL_NOT_SENT) => return Err(error),
+        sent => sent,
+    };
+    if sent.is_err() && cx.is_active(sdk::Format::V4) {
+        // The refund has the same position among the calls of every retry, so it happens at most once. If it fails, the
+        // mail still counts, and the caller is better served by the provider's error.
+        let _ = inner::call(cx, RefundMailRequest { name }).await;
+    }
+    if sent.as_ref().is_err_and(|error| error.outcome == Outcome::Unknown) {
+        // The mail may arrive, so its token stays valid. Nothing is recorded, so a retry hands it over again.
+        return sent.map(|()| Done {});
+    }
+    let posted = inner::call(cx, PostedRequest { key, mail_id, token, sent: sent.is_ok() }).await;
+    match sent {
+        // The mail is sent even if recording that failed. An error would make the caller send it again.
+        Ok(()) => Ok(Done {}),
+        Err(error) => posted.and(Err(error)),
+    }
+}
+
+pub fn allow(tx: &mut Tx, _: AllowRequest) -> Result<Found> {
+    let key = sdk::names::holder(tx)?.ok_or_else(tokens::unknown_email)?;
+    MAILS.check(tx)?;
+    MAILS.count(tx)?;
+    Ok(Found { key })
+}
+
+pub fn refund(tx: &mut Tx, _: RefundMailRequest) -> Result<Done> {
+    MAILS.refund(tx)?;
+    Ok(Done {})
+}
+
+pub fn delivery(view: &View, req: DeliveryRequest) -> Result<Delivery> {
+    Ok(Delivery { sent: view.get_at(&DELIVERIES, &req.mail_id)? })
+}
+
+pub fn posted(tx: &mut Tx, req: PostedRequest) -> Result<Done> {
+    if !req.sent {
+        tokens::void(tx, &req.token)?;
+    }
+    tx.put_at_until(&DELIVERIES, &req.mail_id, &req.sent, tx.now().plus(DELIVERIES_KEPT))?;
+    Ok(Done {})
+}

@@ -1,0 +1,238 @@
+//! The definition of the `user` service: its rows, endpoints, errors and examples.
+
+mod access;
+mod accounts;
+mod email;
+mod end_users;
+mod examples;
+mod hashes;
+mod keys;
+mod limits;
+mod mails;
+mod oidc;
+mod passwords;
+mod provider;
+mod second_factor;
+mod sessions;
+mod signatures;
+mod templates;
+#[cfg(test)]
+mod tests;
+mod tokens;
+
+pub use provider::MailProvider;
+
+use crate::api::internal::ClickRequest;
+use crate::api::*;
+use sdk::{EndUser, Reason, Service};
+use service_otp::apps;
+use service_support_common::changes;
+
+/// Returns the `user` service, with the outbox as its mail provider.
+pub fn service() -> Service {
+    with_provider(&MailProvider::Outbox)
+}
+
+/// Makes the catalogue's `user` service send mail through `provider`, which then lives as long as the process.
+pub fn with_mail(mut catalogue: Vec<Service>, provider: MailProvider) -> Vec<Service> {
+    if let Some(user) = catalogue.iter_mut().find(|service| service.name() == "user") {
+        *user = with_provider(Box::leak(Box::new(provider)));
+    }
+    catalogue
+}
+
+pub fn with_provider(provider: &'static MailProvider) -> Service {
+    let service = rows(Service::new("user", "Accounts for your users: sign-up, login, sessions, password reset"))
+        .category("auth")
+        .hints(HINTS)
+        .handler(accounts::create)
+        .handler(accounts::read)
+        .command(accounts::update)
+        .command(accounts::delete)
+        .gather(accounts::list())
+        .command(accounts::suspend)
+        .stream(accounts::events)
+        .handler(passwords::update_password)
+        .handler(passwords::login)
+        .command(sessions::logout)
+        .command(sessions::logout_all)
+        .query(sessions::read)
+        .query(sessions::list)
+        .command(sessions::revoke)
+        .command(second_factor::enroll)
+        .command(second_factor::verify)
+        .command(second_factor::disable)
+        .handler(move |cx, req: SendVerificationEmailRequest| mails::verification(cx, provider, req))
+        .command(tokens::verify_email)
+        .handler(move |cx, req: SendPasswordResetEmailRequest| mails::password_reset(cx, provider, req))
+        .handler(passwords::reset_password)
+        .handler(move |cx, req: SendMagicLinkRequest| mails::magic_link(cx, provider, req))
+        .command(tokens::verify_token)
+        .command(provider::outbox)
+        // `EndUser::default()` stands for another service. Calls with a token run the functions of `end_users`.
+        .handler(|cx, req: SignUpRequest| access::sign_up(cx, EndUser::default(), req))
+        .handler(|cx, req: SignInRequest| access::sign_in(cx, EndUser::default(), req))
+        .handler(|cx, req: RefreshRequest| access::refresh(cx, EndUser::default(), req))
+        .command(templates::set)
+        .query(templates::list)
+        .handler(move |cx, req: SendVerificationEmailV2Request| templates::verification(cx, provider, req))
+        .handler(move |cx, req: SendPasswordResetEmailV2Request| templates::password_reset(cx, provider, req))
+        .handler(oidc::providers::set)
+        .query(oidc::providers::list)
+        .command(oidc::providers::delete)
+        .query(oidc::state::start)
+        .handler(|cx, req: FinishOidcRequest| oidc::finish(cx, EndUser::default(), req));
+    examples::add(sign_in_refusals(refusals(end_users::open(internal(service)))))
+}
+
+fn rows(service: Service) -> Service {
+    service
+        .row(&accounts::ACCOUNT)
+        .row(&accounts::PENDING)
+        .row(&passwords::PASSWORD)
+        .row(&passwords::FAILURES.row)
+        .table(&sessions::SESSIONS)
+        .row(&apps::APP)
+        .row(&apps::NEXT)
+        .row(&apps::WRONG)
+        .table(&tokens::VERIFICATIONS)
+        .table(&tokens::MAGIC_LINKS)
+        .row(&tokens::RESET_CODE)
+        .row(&mails::MAILS.row)
+        .table(&mails::DELIVERIES)
+        .table(&provider::OUTBOX)
+        .table(&templates::TEMPLATES)
+        .table(&oidc::providers::PROVIDERS)
+        .row(&oidc::EXCHANGED)
+        .table(&oidc::identities::IDENTITIES)
+        .table(&oidc::identities::FINISHED)
+}
+
+fn internal(service: Service) -> Service {
+    changes::add::<Account>(service)
+        .names::<accounts::UserNames>()
+        .command(passwords::draw)
+        .command(accounts::insert)
+        .query(accounts::find)
+        .query(accounts::show)
+        .command(passwords::challenge)
+        .command(passwords::admit)
+        .command(passwords::rekey)
+        .command(passwords::reset)
+        .command(mails::allow)
+        .command(tokens::issue)
+        .query(mails::delivery)
+        .command(mails::posted)
+        .command(provider::keep)
+        .command(tokens::click)
+        .command(mails::refund)
+        .query(access::grant)
+        .query(access::identify)
+        .handler(access::authenticate)
+        .command(oidc::providers::save)
+        .query(oidc::state::check)
+        .query(oidc::recall)
+        .command(oidc::remember)
+        .command(oidc::resolve)
+        .command(accounts::insert_verified)
+        .command(oidc::identities::link)
+        .command(oidc::identities::admit)
+        .route(&mails::VERIFY, |visit| Ok(ClickRequest { token: visit.param("token").into(), is_head: visit.is_head }))
+}
+
+fn refusals(service: Service) -> Service {
+    const NO_USER: &[Reason] = &[MISSING_FIELD, NOT_FOUND];
+    const NO_MAIL: &[Reason] =
+        &[MISSING_FIELD, BAD_EMAIL, BAD_MAIL, MAIL_NOT_CONFIGURED, UNKNOWN_EMAIL, TOO_MANY_MAILS, MAIL_NOT_SENT];
+    service
+        .refuses::<CreateRequest>(&[
+            MISSING_FIELD,
+            BAD_USERNAME,
+            BAD_EMAIL,
+            SHORT_PASSWORD,
+            BAD_HASH,
+            ID_TAKEN,
+            IN_FLIGHT,
+            EMAIL_TAKEN,
+            USERNAME_TAKEN,
+        ])
+        .refuses::<ReadRequest>(NO_USER)
+        .refuses::<UpdateRequest>(&[
+            MISSING_FIELD,
+            BAD_USERNAME,
+            BAD_EMAIL,
+            NOT_FOUND,
+            IN_FLIGHT,
+            EMAIL_TAKEN,
+            USERNAME_TAKEN,
+        ])
+        .refuses::<DeleteRequest>(NO_USER)
+        .refuses::<SuspendRequest>(NO_USER)
+        .refuses::<EventsRequest>(&[BAD_POSITION, POSITION_EXPIRED])
+        .refuses::<UpdatePasswordRequest>(&[
+            MISSING_FIELD,
+            PASSWORDS_DIFFER,
+            SHORT_PASSWORD,
+            TOO_MANY_LOGINS,
+            WRONG_CREDENTIALS,
+        ])
+        .refuses::<LoginRequest>(&[MISSING_FIELD, TOO_MANY_LOGINS, WRONG_CREDENTIALS, SUSPENDED, SECOND_FACTOR])
+        .refuses::<LogoutRequest>(&[MISSING_FIELD])
+        .refuses::<LogoutAllRequest>(&[MISSING_FIELD])
+        .refuses::<ReadSessionRequest>(NO_USER)
+        .refuses::<ListSessionsRequest>(NO_USER)
+        .refuses::<RevokeSessionRequest>(&[MISSING_FIELD])
+        .refuses::<EnrollTotpRequest>(NO_USER)
+        .refuses::<VerifyTotpRequest>(NO_USER)
+        .refuses::<DisableTotpRequest>(NO_USER)
+        .refuses::<SendVerificationEmailRequest>(NO_MAIL)
+        .refuses::<VerifyEmailRequest>(&[MISSING_FIELD, BAD_TOKEN])
+        .refuses::<SendPasswordResetEmailRequest>(NO_MAIL)
+        .refuses::<ResetPasswordRequest>(&[MISSING_FIELD, PASSWORDS_DIFFER, SHORT_PASSWORD, BAD_TOKEN])
+        .refuses::<SendMagicLinkRequest>(NO_MAIL)
+        .refuses::<VerifyTokenRequest>(&[MISSING_FIELD])
+        .refuses::<SendVerificationEmailV2Request>(NO_MAIL)
+        .refuses::<SendPasswordResetEmailV2Request>(NO_MAIL)
+        .refuses::<SetMailTemplateRequest>(&[MISSING_FIELD, BAD_MAIL])
+        .refuses::<ListMailTemplatesRequest>(&[])
+}
+
+fn sign_in_refusals(service: Service) -> Service {
+    service
+        .refuses::<SignUpRequest>(&[
+            MISSING_FIELD,
+            BAD_USERNAME,
+            BAD_EMAIL,
+            SHORT_PASSWORD,
+            PROFILE_TOO_LARGE,
+            EMAIL_TAKEN,
+            USERNAME_TAKEN,
+            SESSION_ENDED,
+        ])
+        .refuses::<SignInRequest>(&[
+            MISSING_FIELD,
+            TOO_MANY_LOGINS,
+            WRONG_CREDENTIALS,
+            SUSPENDED,
+            SECOND_FACTOR,
+            SESSION_ENDED,
+        ])
+        .refuses::<RefreshRequest>(&[MISSING_FIELD, SESSION_ENDED])
+        .refuses::<SetOidcProviderRequest>(&[MISSING_FIELD, BAD_PROVIDER])
+        .refuses::<ListOidcProvidersRequest>(&[])
+        .refuses::<DeleteOidcProviderRequest>(&[MISSING_FIELD])
+        .refuses::<StartOidcRequest>(&[MISSING_FIELD, UNKNOWN_PROVIDER, BAD_REDIRECT_URL, BAD_PKCE])
+        .refuses::<FinishOidcRequest>(&[
+            MISSING_FIELD,
+            BAD_PKCE,
+            BAD_STATE,
+            BAD_AUTHORIZATION_CODE,
+            PROVIDER_FAILED,
+            EMAIL_NOT_VERIFIED,
+            EMAIL_TAKEN,
+            IN_FLIGHT,
+            SUSPENDED,
+            SECOND_FACTOR,
+            SESSION_ENDED,
+        ])
+}

@@ -1,0 +1,88 @@
+//! Sign-in through OpenID Connect providers, with the authorization code flow and PKCE.
+//!
+//! The page keeps the PKCE verifier, and the service keeps the client secret. Nothing is stored until a provider has
+//! signed somebody in, so a visitor cannot fill the disk by starting sign-ins.
+//!
+//! A provider accepts a code once. The resulting identity is therefore stored for a short time, so that `FinishOidc`
+//! can be retried, or repeated with the code of the second factor.
+
+mod exchange;
+mod id_token;
+pub mod identities;
+pub mod providers;
+pub mod state;
+
+use super::keys;
+use super::{access, email, second_factor};
+use crate::api::{internal::*, internal_oidc::*, *};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use sdk::EndUser;
+use sdk::prelude::*;
+use service_support_common::inner;
+
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
+
+/// The identity for which a code was exchanged. Its entity stands for one state and code.
+pub static EXCHANGED: Row<Identity> = Row::new("oidc_exchanged").expiring();
+
+pub async fn finish(cx: Cx, caller: EndUser, req: FinishOidcRequest) -> Result<SignInResponse> {
+    let check = CheckStateRequest { state: req.state.clone(), code_verifier: req.code_verifier.clone() };
+    let started = inner::call(&cx, check).await?;
+    let attempt = format!("attempt:{}", keys::digest(&format!("{} {}", req.state, req.code)));
+    let mut identity = inner::call(&cx, RecallRequest { attempt: attempt.clone() }).await?;
+    if identity.name.is_empty() {
+        identity = exchange::redeem(&cx, &started, &req).await?;
+    }
+    let Drawn { id, .. } =
+        inner::call(&cx, RememberRequest { attempt: attempt.clone(), identity: identity.clone() }).await?;
+    let key = user_of(&cx, &identity, id, &req.session_id).await?;
+    let admit = AdmitIdentityRequest { key, name: identity.name, attempt, code: req.totp_code, device: req.device };
+    let session = inner::call(&cx, admit)
+        .await?
+        .session
+        .ok_or_else(|| SECOND_FACTOR.because(format!("totp_{}", second_factor::NEEDED)))?;
+    access::grant_for(&cx, caller, session.id).await
+}
+
+/// Returns the key of the identity's user. A new identity is linked to the user with its address, who is created with
+/// `new_id` if there is none.
+async fn user_of(cx: &Cx, identity: &Identity, new_id: String, session_id: &str) -> Result<String> {
+    let Found { key } = inner::call(cx, ResolveRequest { name: identity.name.clone() }).await?;
+    if !key.is_empty() {
+        return Ok(key);
+    }
+    if identity.email.is_empty() {
+        return Err(EMAIL_NOT_VERIFIED.because("the provider gave no email address that it has verified"));
+    }
+    let Found { mut key } = inner::call(cx, ResolveRequest { name: email::key(&identity.email) }).await?;
+    if key.is_empty() {
+        key = keys::of_id(&new_id);
+        inner::call(cx, InsertVerifiedRequest { id: new_id, email: identity.email.clone() }).await?;
+    }
+    inner::call(cx, LinkRequest { key: key.clone(), identity: identity.clone(), session: keys::digest(session_id) })
+        .await?;
+    Ok(key)
+}
+
+pub fn recall(view: &View, _: RecallRequest) -> Result<Identity> {
+    view.get_or_default(&EXCHANGED)
+}
+
+pub fn remember(tx: &mut Tx, req: RememberRequest) -> Result<Drawn> {
+    tx.put_until(&EXCHANGED, &req.identity, tx.now().plus(state::LIFETIME))?;
+    Ok(Drawn { id: tx.new_id(), salt: String::new() })
+}
+
+/// This is a command so that a retried sign-in gets the same reply, and then makes the same writes.
+pub fn resolve(tx: &mut Tx, _: ResolveRequest) -> Result<Found> {
+    Ok(Found { key: sdk::names::holder(tx)?.unwrap_or_default() })
+}
+
+fn escape(text: &str) -> String {
+    utf8_percent_encode(text, ESCAPED).to_string()
+}
+
+/// Encodes a query string or the body of a form.
+fn form(fields: &[(&str, &str)]) -> String {
+    fields.iter().map(|(name, value)| format!("{name}={}", escape(value))).collect::<Vec<_>>().join("&")
+}

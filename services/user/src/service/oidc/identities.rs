@@ -1,0 +1,85 @@
+//! The links between users and their identities at providers.
+//!
+//! An identity is an issuer and a subject, and is a unique name like an email address. The address matters only at the
+//! first sign-in, when both the provider and the user's account must have verified it. Otherwise somebody could claim
+//! another person's address on one side, and so get into that person's account on the other. A user who has a
+//! password must also be signed in.
+
+use super::state;
+use crate::api::{internal::Admitted, internal_oidc::*, *};
+use crate::service::accounts::{self, UserNames};
+use crate::service::keys;
+use crate::service::{email, passwords, second_factor, sessions};
+use sdk::names::{self, Claimed};
+use sdk::prelude::*;
+
+/// The prefix of the entity keys of identities.
+pub const KEY_PREFIX: &str = "identity:";
+const IDENTITIES_MAX: usize = 32;
+
+/// The names of the user's identities.
+pub static IDENTITIES: Table<String, ()> = Table::new("identities");
+/// The sign-ins that have opened a session, until their state has expired.
+pub static FINISHED: Table<String, ()> = Table::new("oidc_finished").expiring();
+
+/// An issuer contains no space, so different identities have different names.
+pub fn name(issuer: &str, subject: &str) -> String {
+    format!("{KEY_PREFIX}{}", keys::digest(&format!("{issuer} {subject}")))
+}
+
+pub fn link(tx: &mut Tx, req: LinkRequest) -> Result<Done> {
+    if !accounts::named(tx, &email::key(&req.identity.email))?.is_some_and(|account| account.verified) {
+        return Err(EMAIL_TAKEN.because(
+            "a user has this email address and has not verified it: sign in with a password and verify it first",
+        ));
+    }
+    // A mail scanner can verify an address, so whoever chose the password need not be the owner of the address.
+    let has_password = tx.get(&passwords::PASSWORD)?.is_some_and(|password| !password.hash.is_empty());
+    if has_password && sessions::end_of(tx, &req.session)?.is_none() {
+        return Err(EMAIL_TAKEN.because(
+            "a user has this email address and a password: sign in with the password first, and then with the provider",
+        ));
+    }
+    if tx.scan(&IDENTITIES).take(IDENTITIES_MAX)?.len() == IDENTITIES_MAX {
+        return Err(EMAIL_TAKEN.because(format!("the user with this address has {IDENTITIES_MAX} identities already")));
+    }
+    tx.put_at(&IDENTITIES, &req.identity.name, &())?;
+    names::take::<UserNames>(tx, &req.identity.name)?;
+    Ok(Done {})
+}
+
+/// Removes an identity that another user was granted first.
+pub fn forget(tx: &mut Tx, name: &str) -> Result<()> {
+    tx.delete_at(&IDENTITIES, &name.to_owned())
+}
+
+pub fn unlink_all(tx: &mut Tx) -> Result<()> {
+    for (name, ()) in tx.scan(&IDENTITIES).take(IDENTITIES_MAX)? {
+        names::give_up::<UserNames>(tx, &name)?;
+        forget(tx, &name)?;
+    }
+    Ok(())
+}
+
+pub fn admit(tx: &mut Tx, req: AdmitIdentityRequest) -> Result<Admitted> {
+    if names::claimed(tx, &req.name)? != Some(Claimed::Granted) {
+        return Err(in_flight());
+    }
+    if tx.get_at(&FINISHED, &req.attempt)?.is_some() {
+        return Err(BAD_AUTHORIZATION_CODE.because("code: this sign-in is finished already"));
+    }
+    let account = accounts::need(tx)?;
+    if account.suspended {
+        return Err(SUSPENDED.because("user is suspended"));
+    }
+    if !second_factor::passes(tx, req.code)? {
+        return Ok(Admitted::default());
+    }
+    tx.put_at_until(&FINISHED, &req.attempt, &(), tx.now().plus(state::LIFETIME))?;
+    let session = sessions::open(tx, account.id, req.device, String::new())?;
+    Ok(Admitted { session: Some(session), ..Admitted::default() })
+}
+
+pub fn in_flight() -> Error {
+    IN_FLIGHT.because("another call is changing the user of this identity").retry_after_ms(100)
+}

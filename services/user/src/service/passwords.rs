@@ -1,0 +1,199 @@
+//! Logins and password changes.
+//!
+//! A handler checks a password between two commands, and the second command decides. After five failures it refuses
+//! right and wrong passwords alike, however many were being checked at once. It also refuses a password that was
+//! changed between the two commands.
+
+use super::keys;
+use super::limits::Rate;
+use super::oidc::identities;
+use super::{accounts, email, hashes, second_factor, sessions, tokens};
+use crate::api::{internal::*, *};
+use sdk::prelude::*;
+use service_otp::draw;
+use service_support_common::inner;
+use std::time::Duration;
+
+const CHARS_MIN: usize = 8;
+
+pub static PASSWORD: Row<Password> = Row::new("password");
+/// Unknown names are limited too. Otherwise the limit would reveal which users exist.
+pub static FAILURES: Rate = Rate {
+    row: Row::new("failures").expiring(),
+    most: 5,
+    window: Duration::from_secs(60),
+    refusal: (TOO_MANY_LOGINS, "too many failed logins: at most 5 a minute"),
+};
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Password {
+    pub hash: String,
+    /// Changes with the password. Rehashing the same password keeps it.
+    stamp: String,
+}
+
+pub async fn login(cx: Cx, req: LoginRequest) -> Result<LoginResponse> {
+    let LoginRequest { username, email, password, code, device, ip } = req;
+    let name = keys::of_either(&username, &email).ok_or_else(|| MISSING_FIELD.because("missing username or email"))?;
+    let Found { key } = inner::call(&cx, FindRequest { name: name.clone() }).await?;
+    let asked = ChallengeRequest { key: key.clone(), name, password: password.clone() };
+    let Challenge { hash, stamp, salt } = inner::call(&cx, asked).await?;
+    let prepare = prepare_for_hashing(&cx);
+    let check = move || {
+        let matched = hashes::matching_form(&password, &hash);
+        // The new hash is made for a wrong password too. Otherwise the time would reveal whether a guess was right even
+        // when the rate limit refuses it.
+        let form = matched.as_deref().unwrap_or(&password);
+        let rehash = hashes::is_outdated(&hash).then(|| hashes::make(&prepare(form), &salt));
+        let rehash = rehash.filter(|_| hashes::covers_whole(form, &hash)).unwrap_or_default();
+        matched.map(|_| (stamp, rehash))
+    };
+    let (stamp, rehash) = cx.compute(check).await?.unwrap_or_default();
+    let session = open_session(&cx, AdmitRequest { key, stamp, rehash, code, device, ip }).await?;
+    Ok(LoginResponse { session })
+}
+
+/// Logs in a user who has just signed up with this password hash, without hashing the password again.
+pub async fn first_session(cx: &Cx, key: String, hash: &str) -> Result<Session> {
+    let current = inner::call(cx, ChallengeRequest { key: key.clone(), ..ChallengeRequest::default() }).await?;
+    let stamp = if current.hash == hash { current.stamp } else { String::new() };
+    open_session(cx, AdmitRequest { key, stamp, ..AdmitRequest::default() }).await
+}
+
+async fn open_session(cx: &Cx, req: AdmitRequest) -> Result<Session> {
+    match inner::call(cx, req).await? {
+        Admitted { session: Some(session), .. } => Ok(session),
+        Admitted { password_fits: true, .. } => Err(SECOND_FACTOR.because(second_factor::NEEDED)),
+        Admitted { .. } => Err(wrong_credentials()),
+    }
+}
+
+pub async fn update_password(cx: Cx, req: UpdatePasswordRequest) -> Result<Done> {
+    let UpdatePasswordRequest { user_id, old_password, new_password, confirm_password } = req;
+    check_new(&new_password, &confirm_password)?;
+    let key = keys::of_id(&user_id);
+    let asked = ChallengeRequest { key: key.clone(), name: String::new(), password: old_password.clone() };
+    let Challenge { hash, stamp, salt } = inner::call(&cx, asked).await?;
+    let new_password = prepare_for_hashing(&cx)(&new_password);
+    // The new hash is made whether or not the old password is right, as in `login`.
+    let check =
+        move || (hashes::matching_form(&old_password, &hash).map(|_| stamp), hashes::make(&new_password, &salt));
+    let (stamp, hash) = cx.compute(check).await?;
+    let Verdict { accepted } = inner::call(&cx, RekeyRequest { key, stamp: stamp.unwrap_or_default(), hash }).await?;
+    if accepted { Ok(Done {}) } else { Err(wrong_credentials()) }
+}
+
+pub async fn reset_password(cx: Cx, req: ResetPasswordRequest) -> Result<Done> {
+    check_new(&req.new_password, &req.confirm_password)?;
+    let Found { key } = inner::call(&cx, FindRequest { name: email::key(&req.email) }).await?;
+    let Drawn { salt, .. } = inner::call(&cx, DrawRequest {}).await?;
+    let hash = hash(&cx, req.new_password, salt).await?;
+    let Verdict { accepted } = inner::call(&cx, ResetRequest { key, code: req.code, hash }).await?;
+    if accepted { Ok(Done {}) } else { Err(BAD_TOKEN.because("code is wrong, used or expired")) }
+}
+
+pub async fn hash(cx: &Cx, password: String, salt: String) -> Result<String> {
+    let password = prepare_for_hashing(cx)(&password);
+    cx.compute(move || hashes::make(&password, &salt)).await
+}
+
+/// Returns the function that gives the text to hash for a password. Nodes that predate format 4 check a password only
+/// as it was typed, so it is normalized only once that format is active.
+fn prepare_for_hashing(cx: &Cx) -> fn(&str) -> String {
+    if cx.is_active(sdk::Format::V4) { hashes::normalize } else { str::to_owned }
+}
+
+/// Checks that a new user has either a valid password or a valid hash.
+pub fn check_first(password: &str, hash: &str) -> Result<()> {
+    match (password, hash) {
+        (password, "") => check_length("password", password),
+        ("", hash) => hashes::check_import(hash),
+        _ => Err(BAD_HASH.because("give password or password_hash, not both")),
+    }
+}
+
+fn check_new(password: &str, again: &str) -> Result<()> {
+    if hashes::normalize(password) != hashes::normalize(again) {
+        return Err(PASSWORDS_DIFFER.because("confirm_password does not match new_password"));
+    }
+    check_length("new_password", password)
+}
+
+fn check_length(field: &str, password: &str) -> Result<()> {
+    if password.chars().count() < CHARS_MIN {
+        return Err(SHORT_PASSWORD.because(format!("{field} is too short: at least {CHARS_MIN} characters")));
+    }
+    Ok(())
+}
+
+fn wrong_credentials() -> Error {
+    WRONG_CREDENTIALS.because("unauthorized: unknown user or wrong password")
+}
+
+fn salt(tx: &mut Tx) -> String {
+    draw::code(tx, keys::ALPHANUMERIC, 22)
+}
+
+pub fn draw(tx: &mut Tx, _: DrawRequest) -> Result<Drawn> {
+    Ok(Drawn { id: tx.key().into(), salt: salt(tx) })
+}
+
+pub fn challenge(tx: &mut Tx, req: ChallengeRequest) -> Result<Challenge> {
+    FAILURES.check(tx)?;
+    let Password { hash, stamp } = accounts::named(tx, &req.name)?.and(tx.get(&PASSWORD)?).unwrap_or_default();
+    Ok(Challenge { hash, stamp, salt: salt(tx) })
+}
+
+/// Returns whether the checked password is still the user's, and counts a failure if not.
+fn is_proved(tx: &mut Tx, stamp: &str) -> Result<bool> {
+    FAILURES.check(tx)?;
+    let fits = tx.get(&PASSWORD)?.is_some_and(|password| password.stamp == stamp);
+    if !fits {
+        FAILURES.count(tx)?;
+    }
+    Ok(fits)
+}
+
+pub fn admit(tx: &mut Tx, req: AdmitRequest) -> Result<Admitted> {
+    if !is_proved(tx, &req.stamp)? {
+        return Ok(Admitted { password_fits: false, session: None });
+    }
+    let account = accounts::need(tx)?;
+    if account.suspended {
+        return Err(SUSPENDED.because("user is suspended"));
+    }
+    if !req.rehash.is_empty() {
+        tx.put(&PASSWORD, &Password { hash: req.rehash, stamp: req.stamp })?;
+    }
+    let session = second_factor::passes(tx, req.code)?.then(|| sessions::open(tx, account.id, req.device, req.ip));
+    Ok(Admitted { password_fits: true, session: session.transpose()? })
+}
+
+pub fn rekey(tx: &mut Tx, req: RekeyRequest) -> Result<Verdict> {
+    if is_proved(tx, &req.stamp)? { replace(tx, req.hash) } else { Ok(Verdict { accepted: false }) }
+}
+
+pub fn reset(tx: &mut Tx, req: ResetRequest) -> Result<Verdict> {
+    if !tokens::try_code(tx, req.code.trim())? {
+        return Ok(Verdict { accepted: false });
+    }
+    // An unverified address may belong to somebody else, who now takes the account and must not share it.
+    if !accounts::need(tx)?.verified {
+        identities::unlink_all(tx)?;
+    }
+    replace(tx, req.hash)
+}
+
+/// Sets a new password, ends all sessions and cancels every token that allows a login.
+fn replace(tx: &mut Tx, hash: String) -> Result<Verdict> {
+    sessions::end_all(tx);
+    tokens::void_logins(tx)?;
+    tx.delete(&FAILURES.row)?;
+    store(tx, hash)?;
+    Ok(Verdict { accepted: true })
+}
+
+pub fn store(tx: &mut Tx, hash: String) -> Result<()> {
+    let stamp = tx.new_id();
+    tx.put(&PASSWORD, &Password { hash, stamp })
+}

@@ -1,0 +1,42 @@
+//! Authenticator apps as a second factor. This module runs the rules of the `otp` service, including its limit on wrong
+//! codes, on the user's own entity. A code is therefore used up in the commit that opens the session, and the app is
+//! deleted with its user.
+
+use super::accounts;
+use super::keys;
+use crate::api::*;
+use sdk::prelude::*;
+use service_otp::{self as otp, apps};
+
+pub const NEEDED: &str = "code: must be the current one of the user's authenticator app, or a recovery code";
+
+pub fn enroll(tx: &mut Tx, req: EnrollTotpRequest) -> Result<EnrollResponse> {
+    let Account { id, username, email, .. } = accounts::need(tx)?;
+    let account = if username == keys::generated_username(&id) { email } else { username };
+    apps::enroll(tx, otp::EnrollRequest { id: req.user_id, issuer: req.issuer, account })
+}
+
+pub fn verify(tx: &mut Tx, req: VerifyTotpRequest) -> Result<VerifyResponse> {
+    accounts::need(tx)?;
+    check(tx, req.code)
+}
+
+pub fn disable(tx: &mut Tx, req: DisableTotpRequest) -> Result<Done> {
+    accounts::need(tx)?;
+    apps::unenroll(tx, otp::UnenrollRequest { id: req.user_id })?;
+    Ok(Done {})
+}
+
+/// Returns true if the user has no app or if the code is right.
+pub fn passes(tx: &mut Tx, code: String) -> Result<bool> {
+    Ok(tx.get(&apps::APP)?.is_none() || check(tx, code)?.success)
+}
+
+/// An empty code does not count as a wrong one, because a login without a code is how an application learns that it
+/// needs one.
+fn check(tx: &mut Tx, code: String) -> Result<VerifyResponse> {
+    if code.trim().is_empty() {
+        return Ok(VerifyResponse::default());
+    }
+    apps::verify(tx, otp::VerifyRequest { id: tx.key().into(), code })
+}

@@ -1,0 +1,200 @@
+//! The rows that are stored for a wallet.
+
+use crate::api::audit::Remedy;
+use crate::api::{Account, DEFAULT_ID, HOLDS_MAX, Hold, InFlight, Transaction};
+use sdk::prelude::*;
+use std::collections::BTreeMap;
+
+/// The wallet itself.
+pub static WALLET: Row<Wallet> = Row::new("wallet").version(2);
+/// Its transactions by number. Numbers are dense and shared by both tables, so together they are the order of commits;
+/// apart, a page of the visible ones reads nothing else.
+pub static SHOWN: Table<u64, Entry> = Table::new("shown");
+/// Those kept for audit only.
+pub static HIDDEN: Table<u64, Entry> = Table::new("hidden");
+/// Open holds by id.
+pub static HOLDS: Table<String, Held> = Table::new("holds").expiring();
+/// Transfers from this wallet that are not known to have arrived, by id.
+pub static SENT: Table<String, Sent> = Table::new("sent");
+/// Replies under the caller's idempotency keys: operation, key.
+pub static KEYS: Table<(String, String), KeyRecord> = Table::new("keys").version(2).expiring();
+/// When a wallet with this id and with transfers was last deleted. It exists since format 5.
+pub static DELETED: Row<Time> = Row::new("deleted").expiring();
+/// What audits have done about transfers, by transfer id. It exists since format 5.
+pub static REPAIRS: Table<String, Repaired> = Table::new("repairs");
+
+/// A wallet's settings, balance and counters.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wallet {
+    pub name: String,
+    pub description: String,
+    pub currency: String,
+    /// The balance, the overdraft limit and the amount in flight together fit an int64, so neither the available amount
+    /// nor a refund can overflow.
+    pub overdraft_limit: i64,
+    /// The sum of all entries; never below the overdraft.
+    pub balance: i64,
+    /// The sum of all credits.
+    pub credited: u128,
+    /// Number of the next entry.
+    pub entries: u64,
+    /// The latest expiry of any hold. After it, the table of holds need not be read.
+    pub holds_until: Time,
+    /// The sum of all that was sent and is not known to have arrived, and how many transfers that is.
+    pub in_flight: i64,
+    pub transfers: u32,
+}
+
+/// The wallet that exists without a row.
+impl Default for Wallet {
+    fn default() -> Wallet {
+        Wallet::new("Default account".into(), String::new(), String::new(), 0)
+    }
+}
+
+impl Wallet {
+    pub fn new(name: String, description: String, currency: String, overdraft_limit: i64) -> Wallet {
+        let holds_until = wire::Rfc3339(0);
+        let (balance, credited, entries, in_flight, transfers) = (0, 0, 0, 0, 0);
+        Wallet {
+            name,
+            description,
+            currency,
+            overdraft_limit,
+            balance,
+            credited,
+            entries,
+            holds_until,
+            in_flight,
+            transfers,
+        }
+    }
+
+    pub fn account(self, id: &str) -> Account {
+        let Wallet { name, description, currency, overdraft_limit, balance, .. } = self;
+        Account { id: id.to_string(), name, description, balance, currency, overdraft_limit }
+    }
+
+    /// What may be taken while so much is held.
+    pub fn available(&self, held: i64) -> i64 {
+        // In an order in which no step leaves an int64: what is held was available once.
+        self.balance + self.overdraft_limit - held
+    }
+
+    /// Whether the balance can grow by `amount` without overflowing.
+    pub fn has_room_for(&self, amount: i64) -> bool {
+        let most = i64::MAX - self.overdraft_limit - self.in_flight;
+        self.balance.checked_add(amount).is_some_and(|balance| balance <= most)
+    }
+}
+
+/// A transaction.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    pub id: String,
+    pub created: Time,
+    /// Above 0 a credit, below 0 a debit.
+    pub amount: i64,
+    pub reference: String,
+    pub metadata: BTreeMap<String, String>,
+    /// The wallet's sums with this entry: a statement is the difference of two of them.
+    pub balance: i64,
+    pub credited: u128,
+}
+
+impl Entry {
+    pub fn transaction(self, visible: bool) -> Transaction {
+        let Entry { id, created, amount, reference, metadata, balance, .. } = self;
+        Transaction { id, created, amount, reference, metadata, balance, visible }
+    }
+}
+
+/// An open hold.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Held {
+    pub amount: i64,
+    pub reference: String,
+    pub visible: bool,
+    pub metadata: BTreeMap<String, String>,
+    pub created: Time,
+    pub expires: Time,
+}
+
+impl Held {
+    pub fn hold(&self, id: String) -> Hold {
+        let Held { amount, reference, created, expires, .. } = self.clone();
+        Hold { id, amount, reference, created, expires }
+    }
+}
+
+/// A transfer that left and is not known to have arrived.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sent {
+    pub to_id: String,
+    pub amount: i64,
+    pub reference: String,
+    pub visible: bool,
+    pub created: Time,
+    /// Its idempotency key, if it has one.
+    pub key: String,
+}
+
+impl Sent {
+    pub fn in_flight(self, transfer_id: String) -> InFlight {
+        let Sent { to_id, amount, reference, created, .. } = self;
+        InFlight { transfer_id, to_id, amount, reference, created }
+    }
+}
+
+/// The remedies that audits have applied to a transfer in one wallet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Repaired {
+    pub count: u64,
+    pub last: Remedy,
+}
+
+/// The request and the result that are stored under an idempotency key. The result is `None` while a transfer is in
+/// flight.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyRecord {
+    pub asked: Fingerprint,
+    pub answer: Option<Answer>,
+}
+
+/// The part of a request that must be the same when its idempotency key comes again.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fingerprint {
+    pub amount: i64,
+    /// Of a capture: its hold.
+    pub reference: String,
+    pub ttl: i64,
+    pub metadata: BTreeMap<String, String>,
+    /// Of a transfer: who receives.
+    pub to_id: String,
+}
+
+/// What a call that moves or holds money answers: the balance, or what is available beside a hold.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Answer {
+    pub amount: i64,
+    pub hold: Option<Hold>,
+}
+
+/// The wallet this call is about, if there is one; `default` always is.
+pub fn find(rows: &impl Read) -> Result<Option<Wallet>> {
+    let stored = rows.get(&WALLET)?;
+    Ok(stored.or_else(|| (rows.key() == DEFAULT_ID).then(Wallet::default)))
+}
+
+/// The open holds of a wallet.
+pub fn open_holds(rows: &impl Read, wallet: &Wallet) -> Result<Vec<(String, Held)>> {
+    if wallet.holds_until <= rows.now() {
+        return Ok(vec![]);
+    }
+    rows.scan(&HOLDS).take(HOLDS_MAX)
+}
+
+/// How much they hold.
+pub fn held(rows: &impl Read, wallet: &Wallet) -> Result<i64> {
+    Ok(open_holds(rows, wallet)?.iter().map(|(_, held)| held.amount).sum())
+}
