@@ -59,11 +59,11 @@ impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Fault::Replay { wallet, transaction } => {
-                write!(f, "wallet {wallet}: its transactions up to {transaction} do not add up to the balance there")
+                write!(f, "wallet {wallet}: its transactions up to {transaction} do not add up to its recorded balance")
             }
             Fault::Twice { transfer } => write!(f, "transfer {transfer} happened twice"),
-            Fault::Unequal { transfer } => write!(f, "transfer {transfer} has two sides that differ"),
-            Fault::NeverLeft { transfer } => write!(f, "transfer {transfer} came back and never left"),
+            Fault::Unequal { transfer } => write!(f, "the debit and the credit of transfer {transfer} differ"),
+            Fault::NeverLeft { transfer } => write!(f, "transfer {transfer} was refunded but never debited"),
         }
     }
 }

@@ -117,7 +117,7 @@ pub async fn check(cx: Cx) -> Result<String> {
     if !IDEAL_POSTCODES.is_configured(&cx)?
         && let Some(found) = DATA.get::<Record>(&cx, "").await?
     {
-        return Ok(format!("the data set from {} answers, and no provider is set", found.source));
+        return Ok(format!("lookups use the data set from {}, and no provider is set", found.source));
     }
     send(&cx, request(FREE_POSTCODE)).await?;
     Ok("ideal-postcodes accepted the key".into())

@@ -40,7 +40,7 @@ impl Prompt {
         let most = cx.settings().number(&MAX_TOKENS)?;
         let max_tokens = u64::try_from(max_tokens).ok().filter(|tokens| *tokens > 0).unwrap_or(most);
         if max_tokens > most {
-            return Err(TOO_LONG.because(format!("max_tokens: at most {most}, which ai.max_tokens sets")));
+            return Err(TOO_LONG.because(format!("max_tokens: must be at most {most}, the value of ai.max_tokens")));
         }
         let mut body = json!({"model": provider::model(cx, &model, &provider::MODEL)?, "messages": messages});
         // OpenAI's newer models refuse the old name, and some other servers ignore the new one.

@@ -47,7 +47,7 @@ pub fn add(tx: &mut Tx, at: Time, by: u64) -> Result<()> {
 pub fn query(view: &View, req: QueryRequest) -> Result<QueryResponse> {
     let to = if req.to == Time::default() { Time(i64::MAX) } else { req.to };
     if to < req.from {
-        return Err(BAD_TIME.because("to: is before from"));
+        return Err(BAD_TIME.because("to: must not be before `from`"));
     }
     found(view)?;
     let first @ (secs, _) = req.step.bucket(req.from);

@@ -24,7 +24,7 @@ impl Total {
 
 pub fn track(tx: &mut Tx, req: TrackRequest) -> Result<TrackResponse> {
     if req.name.contains(char::is_control) {
-        return Err(BAD_NAME.because("name: no control characters"));
+        return Err(BAD_NAME.because("name: must not contain control characters"));
     }
     let at = if req.timestamp == Time::default() { tx.now() } else { req.timestamp };
     if at < Time(0) || at > tx.now().plus(AHEAD_MAX) {

@@ -32,9 +32,9 @@ pub fn add(tx: &mut Tx, property: String, value: String, by: u64) -> Result<()> 
 fn make_room(tx: &mut Tx, property: &String) -> Result<Counter> {
     let counters = tx.get_at(&PROPERTIES, property)?.unwrap_or(0);
     if counters == 0 && tx.scan(&PROPERTIES).take(PROPERTIES_MAX)?.len() == PROPERTIES_MAX {
-        return Err(
-            TOO_MANY_PROPERTIES.because(format!("properties: the event has {PROPERTIES_MAX} others than {property}"))
-        );
+        return Err(TOO_MANY_PROPERTIES.because(format!(
+            "properties: cannot add {property}, because the event already has {PROPERTIES_MAX} properties"
+        )));
     }
     if counters < COUNTERS_MAX {
         tx.put_at(&PROPERTIES, property, &(counters + 1))?;

@@ -14,7 +14,7 @@ pub static AVATAR: Route = Route::shared("avatar");
 
 pub async fn generate(cx: Cx, req: GenerateRequest) -> Result<GenerateResponse> {
     if req.upload && req.format == "svg" {
-        return Err(BAD_OPTION.because("upload: not of an svg"));
+        return Err(BAD_OPTION.because("upload: an SVG avatar cannot be uploaded"));
     }
     let seed = match (req.username.is_empty(), req.upload) {
         (false, _) => req.username.clone(),
@@ -75,7 +75,7 @@ fn file_name(username: &str, extension: &str) -> String {
 pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
     let named = visit.path.rsplit_once('.').filter(|(_, format)| *format == "svg" || Format::parse("", format).is_ok());
     let (username, format) =
-        named.ok_or_else(|| BAD_OPTION.because("the address ends in .png, .jpg, .webp or .svg"))?;
+        named.ok_or_else(|| BAD_OPTION.because("the URL must end in .png, .jpg, .webp or .svg"))?;
     let size = match visit.param("size") {
         "" => 0,
         size => size.parse().map_err(|_| BAD_OPTION.because("size: must be a number of pixels"))?,
@@ -83,7 +83,7 @@ pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
     let style = match visit.param("style") {
         "" => Style::default(),
         word => serde_json::from_value(word.into())
-            .map_err(|_| BAD_OPTION.because("style: face, initials, identicon or rings"))?,
+            .map_err(|_| BAD_OPTION.because("style: must be face, initials, identicon or rings"))?,
     };
     let [username, format, gender, background] =
         [username, format, visit.param("gender"), visit.param("background")].map(String::from);

@@ -11,7 +11,7 @@ const CONCURRENT_READS: usize = 16;
 
 pub async fn get_many(cx: Cx, req: GetManyRequest) -> Result<GetManyResponse> {
     let reads: Vec<GetRequest> = req.keys.into_iter().map(|key| GetRequest { key }).collect();
-    let full = || ANSWER_FULL.because("the values before this one fill the answer: ask for it by itself");
+    let full = || ANSWER_FULL.because("the earlier values fill the response: request this key separately");
     let (mut results, mut bytes) = (Vec::with_capacity(reads.len()), 0);
     for reads in reads.chunks(CONCURRENT_READS) {
         let answers = if bytes > RESPONSE_BYTES_MAX { vec![] } else { cx.call_all(reads).await };
@@ -32,7 +32,7 @@ pub async fn get_many(cx: Cx, req: GetManyRequest) -> Result<GetManyResponse> {
 pub async fn set_many(cx: Cx, req: SetManyRequest) -> Result<SetManyResponse> {
     let mut keys = BTreeSet::new();
     if let Some(n) = req.entries.iter().position(|entry| !keys.insert(&entry.key)) {
-        return Err(KEY_TWICE.because(format!("entries[{n}].key: it is there twice")));
+        return Err(KEY_TWICE.because(format!("entries[{n}].key: appears twice in the request")));
     }
     let answers = cx.call_all(&req.entries).await.into_iter();
     let results = answers.zip(req.entries).map(|(answer, SetRequest { key, .. })| match answer {

@@ -134,7 +134,7 @@ fn each_field_out_of_its_limits() {
 #[test]
 fn each_error_in_order() {
     let (min, max) = (i64::MIN.to_string(), i64::MAX.to_string());
-    let contradiction = "if_absent and if_version cannot both be met";
+    let contradiction = "if_absent and if_version cannot be combined";
     let rows = [
         ("1", set_if("k", "v", 1, true), "cache.set", CONTRADICTION, contradiction),
         ("1", set_if("absent", "v", 1, true), "cache.set", CONTRADICTION, contradiction),

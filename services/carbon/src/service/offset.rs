@@ -44,7 +44,7 @@ fn answer(row: ReadResponse) -> Result<OffsetResponse> {
             ..Error::default()
         }),
         None => {
-            let detail = format!("purchase {id} may have been made, which only the account at Ecologi shows: {error}");
+            let detail = format!("purchase {id} may have been made; check the account at Ecologi: {error}");
             Err(PURCHASE_UNKNOWN.refuse(detail).with_outcome(Outcome::Unknown))
         }
     }

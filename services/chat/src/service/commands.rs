@@ -139,7 +139,7 @@ pub fn send(tx: &mut Tx, req: SendRequest) -> Result<SendResponse> {
     if !client.is_empty()
         && let Some(seq) = tx.get_at(&CLIENTS, &by_client)?
     {
-        let stored = tx.get_at(&MESSAGES, &seq)?.ok_or_else(|| DELETED.because("the message was deleted meanwhile"))?;
+        let stored = tx.get_at(&MESSAGES, &seq)?.ok_or_else(|| DELETED.because("the message has been deleted"))?;
         return Ok(SendResponse { message: message(&group_id, stored) });
     }
     let mut log = log(tx)?;

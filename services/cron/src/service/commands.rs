@@ -87,7 +87,7 @@ pub fn jobs() -> Listing<JobsRequest, StoredJob> {
 pub fn trigger(tx: &mut Tx, _: TriggerRequest) -> Result<TriggerResponse> {
     let mut job = need(tx)?;
     if runs::is_running(tx)? {
-        return Err(STILL_RUNNING.because("the last run has not ended"));
+        return Err(STILL_RUNNING.because("the previous run has not finished"));
     }
     let fire = tx.now();
     runs::start(tx, &mut job, fire, 0, None)?;

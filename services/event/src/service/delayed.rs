@@ -36,7 +36,7 @@ pub fn publish_batch(tx: &mut Tx, req: PublishBatchV2Request) -> Result<PublishB
     let PublishBatchV2Request { topic, events, delay_ms, at } = req;
     let after = |ms: i64| tx.now().plus(Duration::from_millis(ms.unsigned_abs()));
     let due = match at {
-        Some(_) if delay_ms != 0 => return Err(BAD_DELAY.because("delay_ms and at: give one of them")),
+        Some(_) if delay_ms != 0 => return Err(BAD_DELAY.because("delay_ms and at: give only one of them")),
         Some(at) if at > after(PUBLISH_DELAY_MS_MAX) => {
             return Err(BAD_DELAY.because(format!("at: {at} is more than 365 days ahead")));
         }
@@ -62,7 +62,7 @@ pub fn publish_batch(tx: &mut Tx, req: PublishBatchV2Request) -> Result<PublishB
         ids.push(show_id(id));
     }
     if delays.bytes > BYTES_MAX {
-        return Err(TOO_MANY_DELAYED.because(format!("a topic can have {BYTES_MAX} bytes of delayed events")));
+        return Err(TOO_MANY_DELAYED.because(format!("a topic can have at most {BYTES_MAX} bytes of delayed events")));
     }
     tx.put(&DELAYS, &delays)?;
     Ok(PublishBatchResponse { ids })

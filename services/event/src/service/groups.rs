@@ -226,7 +226,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         }
         if ends.is_none() {
             if self.progress.members >= MEMBERS_MAX {
-                return Err(GROUP_FULL.because(format!("{MEMBERS_MAX} consumers are in this group")));
+                return Err(GROUP_FULL.because(format!("the group has reached its limit of {MEMBERS_MAX} consumers")));
             }
             self.progress.members += 1;
         }

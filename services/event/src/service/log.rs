@@ -150,7 +150,7 @@ fn first_not_before(rows: &impl Read, log: &Log, before: impl Fn(&Event) -> bool
 /// Returns the sequence number of the last event before a consumer's starting position.
 pub fn start(rows: &impl Read, offset: Time, after: &str) -> Result<u64> {
     if offset != Time::default() && !after.is_empty() {
-        return Err(TWO_STARTS.because("offset and after: give one of them"));
+        return Err(TWO_STARTS.because("offset and after: give only one of them"));
     }
     let log = rows.get_or_default(&TOPIC)?;
     let first = if !after.is_empty() {

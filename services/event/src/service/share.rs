@@ -234,7 +234,7 @@ pub fn nack(tx: &mut Tx, req: NackRequest) -> Result<NackResponse> {
 
 pub fn nack_v2(tx: &mut Tx, req: NackV2Request) -> Result<NackResponse> {
     let next = match (req.give_up, req.delay_ms) {
-        (true, Some(_)) => return Err(BAD_DELAY.because("delay_ms and give_up: give one of them")),
+        (true, Some(_)) => return Err(BAD_DELAY.because("delay_ms and give_up: give only one of them")),
         (true, None) => NextAttempt::Never,
         (false, Some(ms)) => NextAttempt::After(Duration::from_millis(ms.unsigned_abs().into())),
         (false, None) => NextAttempt::BackOff,

@@ -46,7 +46,7 @@ pub fn set(tx: &mut Tx, req: SetWebhookRequest) -> Result<SetWebhookResponse> {
     let mut hooked = tx.get_or_default(&HOOKED)?;
     if !hooked.contains(&req.group) {
         if hooked.len() >= WEBHOOKS_MAX {
-            return Err(TOO_MANY_WEBHOOKS.because(format!("a topic can have {WEBHOOKS_MAX} webhooks")));
+            return Err(TOO_MANY_WEBHOOKS.because(format!("a topic can have at most {WEBHOOKS_MAX} webhooks")));
         }
         hooked.push(req.group.clone());
         tx.put(&HOOKED, &hooked)?;
@@ -79,7 +79,7 @@ fn choose_key(tx: &mut Tx, req: &SetWebhookRequest, old: Option<&[u8]>) -> Resul
             tx.fill(&mut key);
             Ok(key)
         }
-        (_, true, _) => Err(BAD_WEBHOOK.because("secret and rotate_secret: give one of them")),
+        (_, true, _) => Err(BAD_WEBHOOK.because("secret and rotate_secret: give only one of them")),
         (secret, false, _) => {
             let key = secret.strip_prefix(SECRET_PREFIX).and_then(|text| BASE64.decode(text.as_bytes()).ok());
             key.filter(|key| (24..=64).contains(&key.len()))

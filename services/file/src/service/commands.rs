@@ -135,7 +135,9 @@ pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
                 tx.delete_at(&PUBLIC, &path)?;
             }
         }
-        None if req.if_version != 0 => return Err(BAD_PATH.because("if_version is for one file, not for a folder")),
+        None if req.if_version != 0 => {
+            return Err(BAD_PATH.because("if_version applies only to a single file, not to a folder"));
+        }
         None => {
             tx.delete_range(&FILES, &first, &end);
             tx.delete_range(&PUBLIC, &first, &end);
@@ -156,7 +158,7 @@ pub fn upload(tx: &mut Tx, req: UploadRequest) -> Result<UploadResponse> {
     let version = match req.last {
         true if at + req.content.0.len() as u64 != bytes || upload.ended.is_some() => {
             return Err(
-                blob::WRONG_PLACE.refuse(format!("last: {bytes} bytes of the upload are there, or it has ended"))
+                blob::WRONG_PLACE.refuse(format!("last: the upload has received {bytes} bytes, or has already ended"))
             );
         }
         true => end_upload(tx, &path, &req, &upload)?,

@@ -21,7 +21,9 @@ fn checked(project: &str, path: &str) -> Result<String> {
     }
     let bad = |segment: &str| segment == ".." || segment.len() > 255;
     if path.contains(['\0', '\\']) || path.split('/').any(bad) {
-        return Err(BAD_PATH.because("invalid path: no \"..\", no backslash, up to 255 bytes between slashes"));
+        return Err(
+            BAD_PATH.because("invalid path: must not contain \"..\", a backslash, or a segment of more than 255 bytes")
+        );
     }
     let mut whole = String::with_capacity(path.len() + 1);
     for segment in path.split('/').filter(|segment| !segment.is_empty()) {
@@ -36,7 +38,7 @@ fn checked(project: &str, path: &str) -> Result<String> {
 
 pub fn file(project: &str, path: &str) -> Result<File> {
     match checked(project, path)? {
-        folder if folder.ends_with('/') => Err(BAD_PATH.because("invalid path: a file's does not end in a slash")),
+        folder if folder.ends_with('/') => Err(BAD_PATH.because("invalid path: a file's path must not end in a slash")),
         path => Ok(File(path)),
     }
 }

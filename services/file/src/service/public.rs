@@ -16,7 +16,8 @@ const CACHED_SECS: u32 = 3600;
 /// Makes this version of a file public, and returns its URL.
 pub fn publish(tx: &mut Tx, path: &String, version: i64, content: &[u8]) -> Result<String> {
     if !Route::carries(path) {
-        return Err(BAD_PATH.because("invalid path: a public file's has no segment \".\" and no control character"));
+        return Err(BAD_PATH
+            .because("invalid path: a public file's path must not contain a \".\" segment or a control character"));
     }
     tx.put_at(&PUBLIC, path, &(version, service_support_common::media::sniff(content, path, "").into()))?;
     url(tx, path, version)

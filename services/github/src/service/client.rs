@@ -66,7 +66,7 @@ async fn send(cx: &Cx, request: ProviderRequest, token: &str) -> Result<Fetched>
         200..300 => Ok(response),
         403 if is_limited => Err(PROVIDER_LIMITED.refuse("the rate limit at github is used up").retry_after_ms(60_000)),
         status @ (401 | 403) => Err(NOT_ACCESSIBLE.because(format!("GitHub rejected the token with status {status}"))),
-        404 | 422 => Err(NOT_FOUND.because("GitHub has no such repository, or your link does not reach it")),
+        404 | 422 => Err(NOT_FOUND.because("GitHub has no such repository, or your link has no access to it")),
         _ => Err(status_error(GITHUB.name(), &response, cx.node_context().now())),
     }
 }

@@ -29,7 +29,7 @@ pub async fn authorize(cx: Cx, req: AuthorizeRequest) -> Result<AuthorizeRespons
             let user: User = client::json(&cx, GITHUB.get("/user"), token).await?;
             Link { id: TOKEN_LINK.into(), owner: user.login, token: token.into(), ..Link::default() }
         }
-        (_, "", "") => return Err(BAD_AUTHORIZATION.because("token: it may hold only printable ASCII without blanks")),
+        (_, "", "") => return Err(BAD_AUTHORIZATION.because("token: must be printable ASCII without spaces")),
         _ => return Err(BAD_AUTHORIZATION.because("give either token, or code and installation_id")),
     };
     inner::call(&cx, link).await

@@ -33,7 +33,7 @@ pub fn list(_: &NodeContext, req: ListRequest) -> Result<ListResponse> {
 
 fn known_type(name: &str) -> Result<&'static str> {
     let known = TYPES.into_iter().find(|known| known.eq_ignore_ascii_case(name));
-    known.ok_or_else(|| INVALID_TYPE.because(format!("types must be among {}, not {name:?}", TYPES.join(", "))))
+    known.ok_or_else(|| INVALID_TYPE.because(format!("each type must be one of {}, not {name:?}", TYPES.join(", "))))
 }
 
 pub fn next(here: &NodeContext, req: NextRequest) -> Result<ListResponse> {

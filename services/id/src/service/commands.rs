@@ -32,7 +32,8 @@ pub fn types(_: &NodeContext, _: TypesRequest) -> Result<TypesResponse> {
 
 pub fn sequence(tx: &mut Tx, _: SequenceRequest) -> Result<SequenceResponse> {
     let last = tx.get_or_default(&LAST)?;
-    let value = last.checked_add(1).ok_or_else(|| SEQUENCE_ENDED.because("the sequence is at its end"))?;
+    let value =
+        last.checked_add(1).ok_or_else(|| SEQUENCE_ENDED.because("the sequence has reached its largest value"))?;
     tx.put(&LAST, &value)?;
     Ok(SequenceResponse { value })
 }
@@ -51,10 +52,10 @@ fn prefix(given: &str) -> Result<String> {
 fn nanoid_options(kind: Kind, req: &GenerateRequest) -> Result<NanoidOptions<'_>> {
     let nanoid = kind == Kind::Nanoid;
     if !nanoid && req.length != 0 {
-        return Err(BAD_LENGTH.because("length is for nanoid"));
+        return Err(BAD_LENGTH.because("length applies only to nanoid"));
     }
     if !nanoid && !req.alphabet.is_empty() {
-        return Err(BAD_ALPHABET.because("alphabet is for nanoid"));
+        return Err(BAD_ALPHABET.because("alphabet applies only to nanoid"));
     }
     let len = if req.length == 0 { text::NANOID_LEN } else { req.length as usize };
     let alphabet = if req.alphabet.is_empty() { text::NANOID } else { req.alphabet.as_bytes() };

@@ -11,7 +11,7 @@ pub fn parse(_: &NodeContext, req: ParseRequest) -> Result<ParseResponse> {
         name => Some(Kind::named(name).ok_or_else(|| UNSUPPORTED_TYPE.because(UNSUPPORTED_TYPE_DETAIL))?),
     };
     let (prefix, kind, parts) = find(&req.id, named).ok_or_else(|| {
-        let what = named.map_or("id of a type that shows".to_string(), |kind| format!("{} id", kind.name()));
+        let what = named.map_or("id of a recognisable type".to_string(), |kind| format!("{} id", kind.name()));
         NOT_AN_ID.because(format!("not a valid {what}"))
     })?;
     Ok(ParseResponse {

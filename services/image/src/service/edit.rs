@@ -54,7 +54,7 @@ impl Edit {
             90 => Some(Orientation::Rotate90),
             180 => Some(Orientation::Rotate180),
             270 => Some(Orientation::Rotate270),
-            _ => return Err(BAD_EDIT.because("rotate: 0, 90, 180 or 270")),
+            _ => return Err(BAD_EDIT.because("rotate: must be 0, 90, 180 or 270")),
         };
         let flip = match req.flip {
             Flip::None => None,

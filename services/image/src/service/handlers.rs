@@ -101,7 +101,7 @@ pub async fn resize(cx: Cx, req: ResizeRequest) -> Result<ResizeResponse> {
 
 pub async fn resize_as(cx: &Cx, req: ResizeRequest, terms: Option<Writable>) -> Result<ResizeResponse> {
     if Edit::of(&req)?.is_empty() {
-        return Err(BAD_EDIT.because("width: give it, a height, cropOptions or another change"));
+        return Err(BAD_EDIT.because("width: give a width, a height, cropOptions or another change"));
     }
     change(cx, req, terms).await
 }

@@ -74,7 +74,9 @@ pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
     };
     let fit = match visit.param("fit") {
         "" => Fit::default(),
-        word => serde_json::from_value(word.into()).map_err(|_| BAD_EDIT.because("fit: fill, cover or contain"))?,
+        word => {
+            serde_json::from_value(word.into()).map_err(|_| BAD_EDIT.because("fit: must be fill, cover or contain"))?
+        }
     };
     let (name, format) = (visit.path.clone(), visit.param("format").into());
     Ok(ServeRequest { name, at: visit.at, w: side("w")?, h: side("h")?, fit, format })
@@ -109,7 +111,9 @@ async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details }: Piece) -
     match (is_variant(&req), details.variants) {
         (false, _) => Ok(served),
         (true, true) => variant(cx, req, served).await,
-        (true, false) => Err(BAD_EDIT.because("w, h, format: only for a picture that was uploaded with variants")),
+        (true, false) => {
+            Err(BAD_EDIT.because("w, h, format: allowed only for a picture that was uploaded with variants"))
+        }
     }
 }
 
@@ -124,7 +128,7 @@ async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
     while (file.len() as u64) < first.size {
         let next = piece(cx, &req.name, file.len() as i64).await?.served;
         if next.etag != first.etag {
-            return Err(REPLACED.because("the picture was replaced meanwhile"));
+            return Err(REPLACED.because("the picture was replaced during the call"));
         }
         file.extend(next.content.0);
     }

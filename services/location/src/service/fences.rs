@@ -29,7 +29,7 @@ pub fn fence(tx: &mut Tx, req: FenceRequest) -> Result<FenceResponse> {
     if !remove {
         let center = circle(center.as_ref(), radius)?.clone();
         if fences.len() >= FENCES_MAX {
-            return Err(TOO_MANY_FENCES.because(format!("an entity has {FENCES_MAX} fences at most")));
+            return Err(TOO_MANY_FENCES.because(format!("an entity can have at most {FENCES_MAX} fences")));
         }
         let inside = tx.get(&POSITION)?.is_some_and(|known| globe::metres(&center, &known.point) <= radius);
         let topic = if topic.is_empty() { "location".into() } else { topic };

@@ -15,10 +15,10 @@ pub fn listing() -> Listing<SearchRequest, Position> {
 
 fn among(req: &SearchRequest) -> Result<(&'static CurveIndex<Position>, String)> {
     if matches!(req.polygon.len(), 1 | 2) {
-        return Err(BAD_AREA.because("polygon: needs three corners at least"));
+        return Err(BAD_AREA.because("polygon: needs at least three corners"));
     }
     if req.bounds.as_ref().is_some_and(|bounds| bounds.south > bounds.north) {
-        return Err(BAD_AREA.because("bounds: south is above north"));
+        return Err(BAD_AREA.because("bounds: south must not be greater than north"));
     }
     if boxes(req).next().is_none() {
         fences::circle(req.center.as_ref(), req.radius)?;

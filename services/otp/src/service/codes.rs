@@ -87,7 +87,7 @@ fn count(tx: &mut Tx) -> Result<()> {
     made.at.retain(|at| at.plus(MINUTE) > now);
     if let Some(oldest) = made.at.first().filter(|_| made.at.len() >= PER_MINUTE) {
         let wait = now.until(oldest.plus(MINUTE)).as_nanos();
-        let error = TOO_MANY.because(format!("too many codes, the next in {} s", wait.div_ceil(1_000_000_000)));
+        let error = TOO_MANY.because(format!("too many codes: retry after {} s", wait.div_ceil(1_000_000_000)));
         // Nothing was decided: under the same request id the call may be made again.
         let error = error.with_outcome(wire::Outcome::NotRun);
         return Err(error.retry_after_ms(wait.div_ceil(1_000_000) as u32));

@@ -62,12 +62,12 @@ fn classes(req: &GenerateRequest) -> Result<(Classes, usize)> {
     for ((name, signs), _) in named.into_iter().zip(asked).filter(|(_, asked)| all || *asked) {
         let left: Vec<char> = signs.chars().filter(|sign| !out(sign)).collect();
         if left.is_empty() {
-            return Err(NOTHING_LEFT.because(format!("nothing is left of {name}")));
+            return Err(NOTHING_LEFT.because(format!("the exclusions leave no character of the class {name}")));
         }
         classes.push(left);
     }
     if classes.iter().map(Vec::len).sum::<usize>() < 2 {
-        return Err(NOTHING_LEFT.because("a single character is left"));
+        return Err(NOTHING_LEFT.because("only one character is left to choose from"));
     }
     let length = usize::try_from(req.length).ok().filter(|length| *length > 0).unwrap_or(LENGTH_DEFAULT);
     // If no class was requested explicitly, a password shorter than four characters has fewer classes.

@@ -57,22 +57,22 @@ fn each_error_in_order() {
         (
             error(generate(|r| (r.length, r.exclude) = (1, "0123456789".into()))),
             NOTHING_LEFT,
-            "nothing is left of numbers",
+            "the exclusions leave no character of the class numbers",
         ),
         (
             error(generate(|r| (r.symbols, r.exclude, r.special) = ("#".into(), "#".into(), true))),
             NOTHING_LEFT,
-            "nothing is left of special",
+            "the exclusions leave no character of the class special",
         ),
         (
             error(generate(|r| (r.numbers, r.exclude, r.exclude_ambiguous) = (true, "2345678 9".into(), true))),
             NOTHING_LEFT,
-            "nothing is left of numbers",
+            "the exclusions leave no character of the class numbers",
         ),
         (
             error(generate(|r| (r.numbers, r.exclude) = (true, "012345678".into()))),
             NOTHING_LEFT,
-            "a single character is left",
+            "only one character is left to choose from",
         ),
         (
             error(generate(|r| {

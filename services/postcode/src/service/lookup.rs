@@ -105,7 +105,7 @@ async fn random_from_provider(cx: &Cx) -> Result<Reply<Place>> {
 
 pub async fn check(cx: Cx) -> Result<String> {
     if let Some(found) = DATA.get::<u64>(&cx, COUNT_KEY).await? {
-        return Ok(format!("the data set from {} answers, so no provider is called", found.source));
+        return Ok(format!("lookups use the data set from {}, so no provider is called", found.source));
     }
     Ok(format!("postcodes.io returned {}", random_from_provider(&cx).await?.value.0))
 }

@@ -79,7 +79,9 @@ pub fn add(tx: &mut Tx, request: AddRequest) -> Result<AddResponse> {
     if version == 0 {
         let count = tx.get_or_default(&COUNT)?;
         if count >= PRICES_MAX as u64 {
-            return Err(TOO_MANY_PRICES.because(format!("an account can have {PRICES_MAX} prices: delete one first")));
+            return Err(
+                TOO_MANY_PRICES.because(format!("an account can have at most {PRICES_MAX} prices: delete one first"))
+            );
         }
         tx.put(&COUNT, &(count + 1))?;
     }
@@ -138,7 +140,7 @@ pub fn report(tx: &mut Tx, request: ReportRequest) -> Result<ReportResponse> {
     let today = Day::at(tx.now());
     let filed = tx.scan(&REPORTS).only(&today.0).take(REPORTS_PER_DAY)?.len();
     if filed == REPORTS_PER_DAY {
-        let error = TOO_MANY_REPORTS.because(format!("an account can file {REPORTS_PER_DAY} reports a day"));
+        let error = TOO_MANY_REPORTS.because(format!("an account can file at most {REPORTS_PER_DAY} reports a day"));
         return Err(error.retry_after_ms(tx.now().until(start_of(today.plus(1))).as_millis() as u32));
     }
     tx.put_at_until(&REPORTS, &(today.0, filed as u64), &report, tx.now().plus(KEPT))?;

@@ -46,7 +46,7 @@ async fn shorten(cx: &Cx, address: &str) -> Result<String> {
     match cx.call(ShortenRequest { destination_url: address.into() }).await {
         Ok(made) => Ok(made.short_url),
         Err(error) if error.code == 400 => {
-            Err(BAD_CONTENT.because(format!("text: of a dynamic code, as {}", error.detail)))
+            Err(BAD_CONTENT.because(format!("text: a dynamic code needs a valid URL: {}", error.detail)))
         }
         Err(error) => Err(as_own(error)),
     }

@@ -18,7 +18,7 @@ pub fn of(req: &GenerateRequest) -> Result<String> {
     match (given.next(), given.next()) {
         (None, _) => Err(MISSING_TEXT.because("Missing parameter text")),
         (Some(text), None) => text,
-        _ => Err(BAD_CONTENT.because("text, wifi, contact, event, payment: only one of them")),
+        _ => Err(BAD_CONTENT.because("text, wifi, contact, event, payment: give only one of them")),
     }
 }
 
@@ -57,7 +57,7 @@ fn payment(Payment { name, iban, cents, reference }: &Payment) -> Result<String>
         return Err(BAD_CONTENT.because("payment.iban: its length or check digits are wrong"));
     }
     if name.contains(char::is_control) || reference.contains(char::is_control) {
-        return Err(BAD_CONTENT.because("payment: name and reference are one line each"));
+        return Err(BAD_CONTENT.because("payment: name and reference must each be a single line"));
     }
     let amount = if *cents > 0 { format!("EUR{}.{:02}", cents / 100, cents % 100) } else { String::new() };
     Ok(format!("BCD\n002\n1\nSCT\n\n{name}\n{iban}\n{amount}\n\n\n{reference}").trim_end().into())

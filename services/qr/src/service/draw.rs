@@ -49,7 +49,7 @@ impl RenderOptions {
             _ => return Err(BAD_SIZE.because("size: 64–2048")),
         };
         if !req.logo.is_empty() && req.format != Format::Png {
-            return Err(BAD_CONTENT.because("logo: only in a png"));
+            return Err(BAD_CONTENT.because("logo: allowed only in a png"));
         }
         Ok(RenderOptions {
             format: req.format,
@@ -75,7 +75,7 @@ impl RenderOptions {
     fn png(&self, modules: &Modules, memory: &WorkMemory) -> Result<Vec<u8>> {
         let (scale, border) = (self.size / modules.side, self.size % modules.side / 2);
         if scale == 0 {
-            return Err(BAD_SIZE.because(format!("size: this text needs {} pixels at least", modules.side)));
+            return Err(BAD_SIZE.because(format!("size: this text needs at least {} pixels", modules.side)));
         }
         let is_dark =
             |x: u32, y: u32| modules.is_dark(x.saturating_sub(border) / scale, y.saturating_sub(border) / scale);

@@ -236,7 +236,7 @@ pub async fn verses(cx: &Cx, request: &VersesRequest, paging: Paging, verses: &[
         .query("per_page", paging.limit);
     send(cx, "content", call, |body: Body| {
         if !body.verses.iter().map(|item| &item.verse_key).eq(verses.iter().map(|verse| &verse.key)) {
-            return Err(odd("has other verses than the requested ones"));
+            return Err(odd("does not contain the requested verses"));
         }
         Ok(body.verses.into_iter().zip(verses).map(|(item, verse)| item.extend(verse.clone(), request.words)).collect())
     })

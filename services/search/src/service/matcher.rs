@@ -226,7 +226,7 @@ impl<'a> Matcher<'a> {
             })?;
             words += usize::from(is_visible);
             if words > EXPANSION_MAX {
-                return Err(TOO_BROAD.because(format!("query: a pattern stands for more than {EXPANSION_MAX} words")));
+                return Err(TOO_BROAD.because(format!("query: a pattern matches more than {EXPANSION_MAX} words")));
             }
             self.sought.insert(term);
         }

@@ -111,7 +111,7 @@ fn text_fields(view: &View, names: &[String]) -> Result<Vec<FieldId>> {
 }
 
 pub fn record(view: &View, id: &String) -> Result<JsonObject> {
-    view.get_at(&RECORDS, id)?.ok_or_else(|| STORAGE.refuse("the index names a record that is not there"))
+    view.get_at(&RECORDS, id)?.ok_or_else(|| STORAGE.refuse("the index refers to a record that does not exist"))
 }
 
 /// Each match with its place in the order. Of several values in the field, the one that comes first counts.

@@ -43,7 +43,7 @@ pub fn read_rules(view: &View, _: ReadRulesRequest) -> Result<ReadRulesResponse>
 /// Returns the query for the records that `user` may read, or `None` if they may read all. An index that does not exist
 /// gets the same error as a closed one.
 pub fn for_user(view: &View, user: &str) -> Result<Option<Query>> {
-    let rule = view.need(&READ_RULE, NOT_ALLOWED, "no rule opens this index to end users")?;
+    let rule = view.need(&READ_RULE, NOT_ALLOWED, "no rule allows end users to search this index")?;
     Ok(parse(&rule, user)?.map(|written| query::compile_rule(&written, !user.is_empty())))
 }
 

@@ -33,7 +33,7 @@ pub fn set(text: &str, names: &[String], value: &str) -> Result<String> {
     for (n, name) in names.iter().enumerate() {
         let rest = &names[n + 1..];
         let Some(inside) = Container::of(text, at) else {
-            return Err(NOT_AN_OBJECT.because(format!("path: what is at {} is not an object", names[..n].join("/"))));
+            return Err(NOT_AN_OBJECT.because(format!("path: the value at {} is not an object", names[..n].join("/"))));
         };
         let Some(part) = inside.find(name) else {
             let made = rest.iter().rev().fold(value, |made, name| format!("{{{}:{made}}}", quoted(name)));
@@ -136,10 +136,8 @@ impl Container {
         if name == "-" || position(name) == Some(self.parts.len()) {
             return Ok(format!("{comma}{value}"));
         }
-        Err(BAD_PATH.because(format!(
-            "path: {name} is neither a position in an array of {} nor the next one",
-            self.parts.len()
-        )))
+        Err(BAD_PATH
+            .because(format!("path: {name} is not a valid position in an array of length {}", self.parts.len())))
     }
 }
 

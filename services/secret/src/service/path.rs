@@ -12,10 +12,10 @@ pub fn names(path: &str) -> Result<Vec<String>> {
         None => path.split(['/', '.']).map(String::from).collect(),
     };
     if !path.starts_with('/') && names.iter().any(String::is_empty) {
-        return Err(BAD_PATH.because("path: there is nothing between two of its separators, or at an end"));
+        return Err(BAD_PATH.because("path: must not contain an empty name"));
     }
     if names.len() > NAMES_MAX {
-        return Err(BAD_PATH.because(format!("path: at most {NAMES_MAX} names, it has {}", names.len())));
+        return Err(BAD_PATH.because(format!("path: must have at most {NAMES_MAX} names, but has {}", names.len())));
     }
     Ok(names)
 }

@@ -119,10 +119,10 @@ fn each_error_in_order() {
         refused("1", &set(key, "a//b", "v"), "secret.set", BAD_KEY, &dots(key));
         refused("1", &delete(key, "a//b"), "secret.delete", BAD_KEY, &dots(key));
     }
-    let gap = "path: there is nothing between two of its separators, or at an end";
+    let gap = "path: must not contain an empty name";
     let tilde = "path: in a JSON Pointer ~ is written ~0 and / is written ~1";
     let deep = vec!["a"; 65].join("/");
-    let too_deep = "path: at most 64 names, it has 65";
+    let too_deep = "path: must have at most 64 names, but has 65";
     let not_json = "value is not a JSON object";
     let (full, too_big) = (format!("{{\"a\":\"{}\"}}", "v".repeat(65_500)), "value is too big: over 65536 bytes");
     let on_absent = Call::Set(SetRequest { key: "new".into(), path: "a".into(), if_version: 1, ..Default::default() });
@@ -140,7 +140,7 @@ fn each_error_in_order() {
         ("1", set("k", "/a~2", "v"), "secret.set", BAD_PATH, tilde),
         ("1", set("k", "/a~", "v"), "secret.set", BAD_PATH, tilde),
         ("1", set("k", &deep, "v"), "secret.set", BAD_PATH, too_deep),
-        ("1", clash, "secret.set", CONTRADICTION, "if_absent and if_version cannot both be met"),
+        ("1", clash, "secret.set", CONTRADICTION, "if_absent and if_version cannot be combined"),
         ("1", set_if("k", "v", 0, true), "secret.set", NOT_ABSENT, "the key has a value"),
         ("1", on_absent, "secret.set", OTHER_VERSION, "there is no such key"),
         ("1", set_if("k", "v", 7, false), "secret.set", OTHER_VERSION, "the version is 1, not 7"),
@@ -148,21 +148,21 @@ fn each_error_in_order() {
         ("[1]", set("k", "0", "v"), "secret.set", NOT_AN_OBJECT, not_json),
         ("{} {}", set("k", "a", "v"), "secret.set", NOT_AN_OBJECT, not_json),
         ("bar", delete("k", "a"), "secret.delete", NOT_AN_OBJECT, not_json),
-        ("{\"a\":1}", set("k", "a/b", "v"), "secret.set", NOT_AN_OBJECT, "path: what is at a is not an object"),
-        ("{\"a\":null}", set("k", "a/b/c", "v"), "secret.set", NOT_AN_OBJECT, "path: what is at a is not an object"),
+        ("{\"a\":1}", set("k", "a/b", "v"), "secret.set", NOT_AN_OBJECT, "path: the value at a is not an object"),
+        ("{\"a\":null}", set("k", "a/b/c", "v"), "secret.set", NOT_AN_OBJECT, "path: the value at a is not an object"),
         (
             "{\"a\":[1]}",
             set("k", "a/2", "v"),
             "secret.set",
             BAD_PATH,
-            "path: 2 is neither a position in an array of 1 nor the next one",
+            "path: 2 is not a valid position in an array of length 1",
         ),
         (
             "{\"a\":[1]}",
             set("k", "a/b", "v"),
             "secret.set",
             BAD_PATH,
-            "path: b is neither a position in an array of 1 nor the next one",
+            "path: b is not a valid position in an array of length 1",
         ),
         (&full, set("k", "b", &"v".repeat(40)), "secret.set", VALUE_TOO_BIG, too_big),
         ("1", get("absent", ""), "secret.get", NOT_FOUND, "not found"),

@@ -40,7 +40,7 @@ pub fn compose(req: &SendRequest) -> Result<Message> {
     let text = format!("{}  Sent from {}", req.message, req.from);
     let (length, most, note) = match septets(&text) {
         Some(septets) => (septets, SEPTETS_MAX, ""),
-        None => (text.encode_utf16().count(), UCS2_UNITS_MAX, " once one is outside the GSM alphabet"),
+        None => (text.encode_utf16().count(), UCS2_UNITS_MAX, " if any of them is outside the GSM alphabet"),
     };
     if length > most {
         let detail = format!("message is too long: with the sender it has {length} characters, and {most} fit{note}");
@@ -61,11 +61,11 @@ pub fn septets(text: &str) -> Option<usize> {
 pub fn refuse_blocked(settings: &Settings, req: &SendRequest) -> Result<()> {
     let from = req.from.to_lowercase();
     if let Some(name) = entries(settings, &BLOCKED_SENDERS)?.iter().find(|name| from.contains(*name)) {
-        return Err(BLOCKED.because(format!("sender blocked: {} has {name:?}", BLOCKED_SENDERS.key)));
+        return Err(BLOCKED.because(format!("sender blocked: {} lists {name:?}", BLOCKED_SENDERS.key)));
     }
     let message = words(&req.message);
     if let Some(word) = entries(settings, &BLOCKED_WORDS)?.iter().find(|word| message.contains(&words(word))) {
-        return Err(BLOCKED.because(format!("message blocked: {} has {word:?}", BLOCKED_WORDS.key)));
+        return Err(BLOCKED.because(format!("message blocked: {} lists {word:?}", BLOCKED_WORDS.key)));
     }
     Ok(())
 }

@@ -54,7 +54,7 @@ fn replaced(tx: &Tx, terms: &Terms) -> Result<Option<Object>> {
 fn matching(tx: &Tx, if_match: &str) -> Result<Option<Object>> {
     let object = tx.get(&OBJECT)?;
     if !if_match.is_empty() && object.as_ref().is_none_or(|object| object.etag != if_match.trim_matches('"')) {
-        return Err(CHANGED.because("if_match: the object has changed meanwhile"));
+        return Err(CHANGED.because("if_match: the object has changed"));
     }
     Ok(object)
 }
@@ -76,7 +76,9 @@ pub fn part(tx: &mut Tx, req: PartRequest) -> Result<Served> {
         return Ok(Served { size, ..Served::default() });
     }
     if end != size {
-        return Err(WRONG_PLACE.refuse(format!("the upload has {size} bytes: it cannot end before them")));
+        return Err(
+            WRONG_PLACE.refuse(format!("the upload already has {size} bytes, and cannot end at a smaller size"))
+        );
     }
     tx.end_upload(&CONTENT, &req.etag, ONLY, &upload, None)?;
     tx.delete_at(&PENDING, &req.etag)?;
@@ -89,7 +91,7 @@ fn ended(tx: &Tx, req: &PartRequest) -> Result<Served> {
     match tx.get(&OBJECT)?.filter(|object| object.etag == req.etag) {
         Some(_) if req.last || !req.content.0.is_empty() => Err(ALREADY_EXISTS.because("Object already exists")),
         Some(object) => Ok(Served { size: object.blob.bytes, etag: object.etag, ..Served::default() }),
-        None => Err(UPLOAD_ENDED.because("the upload has ended, or its name was deleted meanwhile")),
+        None => Err(UPLOAD_ENDED.because("the upload has ended, or its object was deleted")),
     }
 }
 

@@ -52,7 +52,8 @@ pub fn is_public(visibility: &str) -> Result<bool> {
 /// An invalid name is refused and never normalised, so that no two spellings mean the same object.
 pub fn check_name(name: &str) -> Result<()> {
     if !Route::carries(name) || name.contains('\\') || name.split('/').any(str::is_empty) {
-        let rule = "Invalid name: no empty segment, \".\" or \"..\", no backslash, no control character";
+        let rule =
+            "Invalid name: must not contain an empty, \".\" or \"..\" segment, a backslash or a control character";
         return Err(BAD_NAME.because(rule));
     }
     Ok(())

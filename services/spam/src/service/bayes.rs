@@ -59,9 +59,9 @@ pub fn built_in(words: &BTreeSet<String>) -> Vec<Rule> {
     let seen: Vec<_> = words.iter().filter_map(|word| BUILT_IN.get(word.as_str()).cloned()).collect();
     let chance = chance(&BUILT_IN[ALL], &seen);
     vec![
-        (chance >= 0.99, "BAYES_99", 4.5, "Its words are those of spam (built-in model)"),
-        ((0.8..0.99).contains(&chance), "BAYES_80", 2.5, "Its words are like those of spam (built-in model)"),
-        (chance <= 0.01, "BAYES_01", -1.5, "Its words are those of wanted mail (built-in model)"),
+        (chance >= 0.99, "BAYES_99", 4.5, "The wording is typical of spam (built-in model)"),
+        ((0.8..0.99).contains(&chance), "BAYES_80", 2.5, "The wording resembles spam (built-in model)"),
+        (chance <= 0.01, "BAYES_01", -1.5, "The wording is typical of wanted mail (built-in model)"),
     ]
 }
 
@@ -69,9 +69,9 @@ pub fn built_in(words: &BTreeSet<String>) -> Vec<Rule> {
 pub fn trained(all: &Counts, seen: &[Counts]) -> Vec<Rule> {
     let chance = chance(all, seen);
     vec![
-        (chance >= 0.99, "TRAINED_99", 5.0, "Its words are those of your spam"),
-        ((0.8..0.99).contains(&chance), "TRAINED_80", 3.0, "Its words are like those of your spam"),
-        (chance <= 0.01, "TRAINED_01", -3.0, "Its words are those of your wanted mail"),
+        (chance >= 0.99, "TRAINED_99", 5.0, "The wording is typical of your spam"),
+        ((0.8..0.99).contains(&chance), "TRAINED_80", 3.0, "The wording resembles your spam"),
+        (chance <= 0.01, "TRAINED_01", -3.0, "The wording is typical of your wanted mail"),
     ]
 }
 

@@ -76,7 +76,7 @@ fn sender(mail: &Mail) -> Vec<Rule> {
     let results = results.next().unwrap_or_default().1.to_ascii_lowercase();
     let failed = ["spf=fail", "dkim=fail", "dmarc=fail"].iter().any(|result| results.contains(result));
     vec![
-        (diverts, "REPLY_TO_DIFFERS", 0.9, "Reply-To is of another domain than From"),
+        (diverts, "REPLY_TO_DIFFERS", 0.9, "Reply-To and From have different domains"),
         (poses, "FROM_NAME_SPOOF", 1.5, "The name in From holds another address"),
         (is_gibberish(user), "FROM_GIBBERISH", 1.0, "The sender's address looks random"),
         (failed, AUTH_FAILED, 2.0, "The receiving server noted a failure of SPF or DKIM or DMARC"),

@@ -57,7 +57,7 @@ pub fn send(tx: &mut Tx, req: SendMessageRequest) -> Result<SendMessageResponse>
     if stored.pace.1 > PER_SECOND_MAX {
         let left_ms = 1000 - (tx.now().0 / 1_000_000 % 1000) as u32;
         return Err(TOO_FAST
-            .because(format!("a channel takes {PER_SECOND_MAX} messages a second"))
+            .because(format!("a channel accepts at most {PER_SECOND_MAX} messages a second"))
             .retry_after_ms(left_ms));
     }
     let (text, metadata) = truncate(req.text);

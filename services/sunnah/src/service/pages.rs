@@ -87,7 +87,7 @@ fn without_markup(text: &str) -> String {
 
 pub async fn check(cx: Cx) -> Result<String> {
     if let Some(found) = DATA.get::<i32>(&cx, &count_key("collections")).await? {
-        return Ok(format!("the data set from {} answers, so no provider is called", found.source));
+        return Ok(format!("lookups use the data set from {}, so no provider is called", found.source));
     }
     provider::check(&cx).await
 }

@@ -33,7 +33,7 @@ pub fn this_second(rows: &impl Read) -> Time {
 /// Returns the version after `held`, if `held` is the one that the caller `wanted`. 0 accepts any version.
 pub fn next_version(what: &str, held: i64, wanted: i64) -> Result<i64> {
     if wanted != 0 && wanted != held {
-        return Err(STALE_VERSION.because(format!("{what} changed meanwhile: its version is {held}, not {wanted}")));
+        return Err(STALE_VERSION.because(format!("{what} has changed: its version is {held}, not {wanted}")));
     }
     Ok(held + 1)
 }

@@ -13,7 +13,7 @@ pub const OTHER_VERSION: Reason = Reason::conflict("other_version");
 /// Checks the conditions of a write against the key's version `held`. An `if_version` of 0 accepts any version.
 pub fn check(held: Option<i64>, if_absent: bool, if_version: i64) -> Result<()> {
     match (held, if_absent, if_version) {
-        (_, true, 1..) => Err(CONTRADICTION.because("if_absent and if_version cannot both be met")),
+        (_, true, 1..) => Err(CONTRADICTION.because("if_absent and if_version cannot be combined")),
         (Some(_), true, _) => Err(NOT_ABSENT.because("the key has a value")),
         (None, _, 1..) => Err(OTHER_VERSION.because("there is no such key")),
         (Some(held), _, wanted @ 1..) if held != wanted => {

@@ -54,7 +54,8 @@ impl WorkMemory {
     pub fn hold_input(&self, bytes: u64) -> Result<Reservation> {
         let mut used = lock(&self.inputs.used);
         if bytes > self.inputs.bytes_max - *used {
-            let detail = format!("{} MiB of files wait to be processed on this node: try again shortly", *used >> 20);
+            let detail =
+                format!("{} MiB of files are waiting to be processed on this node: try again shortly", *used >> 20);
             return Err(reasons::OVERLOADED.refuse(detail).retry_after_ms(500));
         }
         *used += bytes;

@@ -165,7 +165,7 @@ impl SortKey {
         }
         let bytes = URL_SAFE_NO_PAD.decode(cursor).unwrap_or_default();
         let key = bytes.strip_prefix(&stamp(field, direction).0[..]).map(|key| SortKey(key.to_vec()));
-        key.ok_or_else(|| BAD_CURSOR.because("cursor: not one that a page in this order gave"))
+        key.ok_or_else(|| BAD_CURSOR.because("cursor: was not returned by a page with this sort order"))
     }
 }
 

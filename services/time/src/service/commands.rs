@@ -136,7 +136,7 @@ pub fn moment(here: &NodeContext, at: &str) -> Result<Timestamp> {
     match ParsedTime::read(at) {
         Ok(ParsedTime::Moment(at)) => within("at", at),
         Ok(ParsedTime::Nothing) => Timestamp::from_nanosecond(here.now().0.into())
-            .map_err(|_| INVALID_TIME.because("the node's clock shows no time of this era")),
+            .map_err(|_| INVALID_TIME.because("the node's clock is outside the supported range")),
         Ok(ParsedTime::Local(_)) | Err(_) => {
             Err(INVALID_TIME.because("at must be RFC 3339 with an offset, such as 2026-07-01T12:00:00Z"))
         }

@@ -1,7 +1,7 @@
 //! The extensions that also find UK postcodes and IP addresses, by calling the `postcode` and `ip` services.
 
 use super::commands::{batch_of, convert_between, moment, now_in, zone_of};
-use super::locate::{Location, at_point, locate};
+use super::locate::{Location, NEEDS_POSTCODE_SERVICE, at_point, locate};
 use super::zone::Zone;
 use crate::api::*;
 use core::net::IpAddr;
@@ -42,7 +42,7 @@ async fn find(cx: &Cx, text: &str) -> Result<Location> {
         Err(error) if error.is(&LOCATION_NOT_FOUND) => match service_postcode::normalize(text) {
             Some(postcode) => of_postcode(cx, postcode).await,
             None if text.parse::<IpAddr>().is_ok() => of_address(cx, text).await,
-            None if error.detail.contains("postcodes") => Err(not_found("only full UK postcodes are known")),
+            None if error.detail == NEEDS_POSTCODE_SERVICE => Err(not_found("only full UK postcodes are known")),
             None => Err(error),
         },
         result => result,

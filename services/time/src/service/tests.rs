@@ -125,8 +125,8 @@ fn each_error_in_order() {
 
 const SOON: &str = "at must be RFC 3339 with an offset, such as 2026-07-01T12:00:00Z";
 const BEYOND: &str = "invalid location: latitude must be -90 to 90, longitude -180 to 180";
-const POSTCODES: &str = "location not found: postcodes come with the postcode service";
-const ADDRESSES: &str = "location not found: IP addresses come with the ip service";
+const POSTCODES: &str = "location not found: looking up a postcode requires the postcode service";
+const ADDRESSES: &str = "location not found: looking up an IP address requires the ip service";
 const MAYBE: &str = "pick must be earlier, later or reject, not \"maybe\"";
 const LIKE: &str = "time must be like 2026-07-01 12:00, or RFC 3339 with an offset; from 1900 to 9999-12-30";
 

@@ -127,10 +127,10 @@ impl Zone {
         let zone = &self.name;
         match (ambiguity, pick) {
             (Ambiguity::Gap, Disambiguation::Reject) => {
-                Err(NO_SUCH_TIME.because(format!("clocks of {zone} skip {local}")))
+                Err(NO_SUCH_TIME.because(format!("{local} does not exist in {zone}, because the clocks skip it")))
             }
             (Ambiguity::Fold, Disambiguation::Reject) => {
-                Err(AMBIGUOUS_TIME.because(format!("clocks of {zone} show {local} twice")))
+                Err(AMBIGUOUS_TIME.because(format!("{local} occurs twice in {zone}, because the clocks go back")))
             }
             _ => moment
                 .disambiguate(pick)

@@ -37,13 +37,13 @@ pub struct Stored {
 pub fn make(tx: &mut Tx, req: MakeRequest) -> Result<URLPair> {
     let is_fine = |c: u8| ALPHABET.contains(&c);
     if req.id.is_empty() || !req.id.bytes().all(is_fine) {
-        return Err(BAD_ID.because("id: only A–Z a–z 0–9 _ - may be in it"));
+        return Err(BAD_ID.because("id: may contain only A–Z, a–z, 0–9, _ and -"));
     }
     if RESERVED.contains(&req.id.to_ascii_lowercase().as_str()) {
         return Err(BAD_ID.because(format!("id: {} is reserved", req.id)));
     }
     if due(req.expires_at).is_some_and(|due| due <= tx.now()) {
-        return Err(BAD_EXPIRY.because("expiresAt: is over already"));
+        return Err(BAD_EXPIRY.because("expiresAt: is in the past"));
     }
     if tx.get(&LINK)?.is_some() {
         return Err(ALREADY_EXISTS.because("id already exists"));

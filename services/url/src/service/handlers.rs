@@ -52,7 +52,9 @@ async fn visit(cx: &Cx, id: String) -> Result<Link> {
 
 fn destination_of(link: Result<Link>) -> Result<String> {
     match link.map_err(as_own)? {
-        Link { used_up: true, .. } => Err(NOT_FOUND.because("not found: it has led there as often as it should")),
+        Link { used_up: true, .. } => {
+            Err(NOT_FOUND.because("not found: the link has reached its maximum number of visits"))
+        }
         Link { pair, .. } => Ok(pair.destination_url),
     }
 }

@@ -56,10 +56,10 @@ fn each_refusal_names_what_is_wrong() {
     bad(create_to(&links, "x", "http://LOCALHOST:8080/u/mine"), "is a short link itself");
     create_to(&links, "elsewhere", "http://localhost:8080/v1").unwrap();
     refused(create(&links, "mine"), "url.create", ALREADY_EXISTS, "id already exists");
-    refused(create(&links, "a/b"), "url.create", BAD_ID, "id: only A–Z a–z 0–9 _ - may be in it");
+    refused(create(&links, "a/b"), "url.create", BAD_ID, "id: may contain only A–Z, a–z, 0–9, _ and -");
     refused(create(&links, "API"), "url.create", BAD_ID, "id: API is reserved");
     let over = CreateRequest { destination_url: LONG.into(), expires_at: Rfc3339(-1), ..Default::default() };
-    refused(links.call(over), "url.create", BAD_EXPIRY, "expiresAt: is over already");
+    refused(links.call(over), "url.create", BAD_EXPIRY, "expiresAt: is in the past");
     refused(resolve(&links, ""), "url.resolve", MISSING_ID, "missing id or short url");
     refused(resolve(&links, "nobodys"), "url.resolve", NOT_FOUND, "not found");
     refused(update(&links, "", LONG), "url.update", MISSING_ID, "missing id or short url");
@@ -142,7 +142,7 @@ fn a_link_leads_there_as_often_as_it_should() {
     links.call(twice).unwrap();
     resolve(&links, "twice").unwrap();
     resolve(&links, "twice").unwrap();
-    let detail = "not found: it has led there as often as it should";
+    let detail = "not found: the link has reached its maximum number of visits";
     refused(resolve(&links, "twice"), "url.resolve", NOT_FOUND, detail);
     assert_eq!(list(&links), [("twice".to_string(), 2)], "its owner still sees it");
 }

@@ -113,7 +113,9 @@ fn names_of(account: &Account) -> [String; 2] {
 pub fn check_own_profile(profile: &BTreeMap<String, String>) -> Result<()> {
     let bytes: usize = profile.iter().map(|(name, value)| name.len() + value.len()).sum();
     if bytes > OWN_PROFILE_BYTES_MAX {
-        return Err(PROFILE_TOO_LARGE.because(format!("profile: has {bytes} bytes, at most {OWN_PROFILE_BYTES_MAX}")));
+        return Err(
+            PROFILE_TOO_LARGE.because(format!("profile: has {bytes} bytes, and the limit is {OWN_PROFILE_BYTES_MAX}"))
+        );
     }
     Ok(())
 }

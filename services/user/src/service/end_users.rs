@@ -94,7 +94,10 @@ async fn send_verification_email(cx: Cx, user: EndUser, req: SendVerificationEma
 async fn send_password_reset_email(cx: Cx, _: EndUser, req: SendPasswordResetEmailV2Request) -> Result<Done> {
     match inner::call(&cx, SendPasswordResetEmailV2Request::default().email(req.email)).await {
         Err(error) if error.is(&MAIL_NOT_SENT) => {
-            tracing::warn!(error = error.detail, "an end user's password reset mail failed, and they were not told");
+            tracing::warn!(
+                error = error.detail,
+                "an end user's password reset mail failed, and the failure was not reported to them"
+            );
             Ok(Done {})
         }
         Err(error) if error.is(&UNKNOWN_EMAIL) || error.is(&TOO_MANY_MAILS) => Ok(Done {}),

@@ -82,7 +82,7 @@ pub fn check_import(hash: &str) -> Result<()> {
         }),
     };
     let rule =
-        "password_hash must be bcrypt of cost 13 at most, or Argon2 of 100 MiB at most and 256 MiB over all passes";
+        "password_hash must be bcrypt of cost 13 or less, or Argon2 of up to 100 MiB and 256 MiB over all passes";
     if is_fine { Ok(()) } else { Err(BAD_HASH.because(rule)) }
 }
 

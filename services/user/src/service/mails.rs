@@ -84,7 +84,7 @@ pub fn check_text(from_name: &str, subject: &str, text: &str) -> Result<()> {
         }
     }
     if text.matches(LINK).count() > LINKS_MAX {
-        return Err(BAD_MAIL.because(format!("text_content: at most {LINKS_MAX} times {LINK}")));
+        return Err(BAD_MAIL.because(format!("text_content: may contain {LINK} at most {LINKS_MAX} times")));
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use service_otp::{self as otp, apps};
 
-pub const NEEDED: &str = "code: must be the current one of the user's authenticator app, or a recovery code";
+pub const NEEDED: &str = "code: must be the current code of the user's authenticator app, or a recovery code";
 
 pub fn enroll(tx: &mut Tx, req: EnrollTotpRequest) -> Result<EnrollResponse> {
     let Account { id, username, email, .. } = accounts::need(tx)?;

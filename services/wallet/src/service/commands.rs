@@ -68,7 +68,7 @@ pub fn debit(tx: &mut Tx, req: DebitRequest) -> Result<DebitResponse> {
 /// Refuses the key `transfer_id`. A caller who could set it could make an audit miscount the money in flight.
 pub fn check_metadata(metadata: &BTreeMap<String, String>) -> Result<()> {
     match metadata.contains_key("transfer_id") {
-        true => Err(RESERVED_METADATA.because("metadata: transfer_id is for transfers alone")),
+        true => Err(RESERVED_METADATA.because("metadata: transfer_id is reserved for transfers")),
         false => Ok(()),
     }
 }
@@ -135,7 +135,8 @@ pub fn answered(tx: &Tx, key: &(String, String), asked: &Fingerprint) -> Result<
         return Err(KEY_REUSED.because("key reused"));
     }
     // Neither "done" nor "refused" is true yet.
-    let in_flight = || IN_FLIGHT.because("the transfer under this key is in flight: try again").retry_after_ms(1000);
+    let in_flight =
+        || IN_FLIGHT.because("the transfer with this idempotency key is in flight: try again").retry_after_ms(1000);
     before.answer.ok_or_else(in_flight).map(Some)
 }
 

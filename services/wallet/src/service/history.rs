@@ -62,7 +62,7 @@ pub fn statement(view: &View, req: StatementRequest) -> Result<StatementResponse
     let (mut at, mut first) = (from, all.start);
     while req.period != Period::Whole && at < to {
         if periods.len() == PERIODS_MAX {
-            return Err(TOO_MANY_PERIODS.because(format!("these are more than {PERIODS_MAX} periods")));
+            return Err(TOO_MANY_PERIODS.because(format!("the statement would have more than {PERIODS_MAX} periods")));
         }
         let end = calendar::next(req.period, at).min(to);
         let last = if end == to { all.end } else { first_at(view, first..all.end, end)? };

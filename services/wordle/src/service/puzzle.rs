@@ -30,7 +30,10 @@ impl Puzzle {
     /// Returns the puzzle that a request's fields select.
     pub fn of(view: &dyn Read, date: &str, challenge: &str) -> Result<Puzzle> {
         if !challenge.is_empty() {
-            let invalid = || INVALID_CHALLENGE.because("challenge must be one that Challenge made, without a date");
+            let invalid = || {
+                INVALID_CHALLENGE
+                    .because("challenge must come from wordle.Challenge, and cannot be combined with a date")
+            };
             let answer = reveal(view, challenge).filter(|_| date.is_empty()).ok_or_else(invalid)?;
             return Ok(Puzzle { name: challenge.into(), answer, is_todays: false });
         }

@@ -55,7 +55,11 @@ fn each_error_of_the_whole_call() {
             BAD_FIELD,
             "entries[0].ttl: must be at most 315,619,200, it is 9,223,372,036,854,775,807",
         ),
-        (vec![entry("a", "v"), entry("b", "v"), entry("a", "w")], KEY_TWICE, "entries[2].key: it is there twice"),
+        (
+            vec![entry("a", "v"), entry("b", "v"), entry("a", "w")],
+            KEY_TWICE,
+            "entries[2].key: appears twice in the request",
+        ),
     ];
     for (entries, reason, detail) in rows {
         let error = set_many(&cache, entries).unwrap_err();

@@ -104,9 +104,7 @@ pub fn page_size(offset: i32, limit: i32) -> Result<i32> {
         return Err(BAD_PAGE.because(format!("limit over {LIMIT_MAX} is invalid, you specified {limit}")));
     }
     if offset > REACH_MAX - limit {
-        return Err(
-            BAD_PAGE.because(format!("offset and limit are over {REACH_MAX} together: continue with the cursor"))
-        );
+        return Err(BAD_PAGE.because(format!("offset plus limit exceeds {REACH_MAX}: use the cursor to read further")));
     }
     Ok(limit)
 }
@@ -148,7 +146,7 @@ async fn aggregate_as(cx: &Cx, user: Option<&str>, req: AggregateV2Request) -> R
     if totals.sum.is_finite() {
         Ok(totals)
     } else {
-        Err(OVERFLOW.because("field: its sum is more than a double holds"))
+        Err(OVERFLOW.because("field: the sum is too large for a 64-bit float"))
     }
 }
 

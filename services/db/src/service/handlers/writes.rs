@@ -53,7 +53,7 @@ pub fn check_all(cx: &Cx, writes: &mut [Write]) -> Result<()> {
             need_format_4(cx, "an integer beyond 64 bits")?;
         }
         if !write.id.is_empty() && !ids.insert(write.id.clone()) {
-            return Err(of_write(BAD_ID.because(format!("id {} is there twice", write.id)), at, count));
+            return Err(of_write(BAD_ID.because(format!("id {} appears twice in the batch", write.id)), at, count));
         }
     }
     Ok(())
@@ -136,7 +136,7 @@ pub async fn create_index(cx: Cx, req: CreateIndexRequest) -> Result<CreateIndex
     let field = field::canonical(&field)?;
     check_supported(&cx, &field)?;
     if field == "id" {
-        return Err(ALREADY_EXISTS.because("field id has an index in every table"));
+        return Err(ALREADY_EXISTS.because("the field id is always indexed"));
     }
     call(&cx, AddIndexRequest { table: open(&cx, table).await?, field, unique }).await
 }

@@ -109,7 +109,9 @@ impl Watcher {
         if is_other_table && self.position.take().is_some() && !self.req.existing {
             // A closed table must look like one that does not exist.
             self.filter().await?;
-            return Err(CHANGES_GONE.because("after: this version is of a table that no longer has this name").into());
+            return Err(CHANGES_GONE
+                .because("after: this version belongs to a table that no longer has this name")
+                .into());
         }
         if !self.table.is_empty() {
             return Ok(());
@@ -254,7 +256,9 @@ fn item(Logged { version, op, id }: Logged, effect: Option<Effect>, reads_all: b
     let op = match (effect.before, effect.after) {
         (_, None) | (Some(false), Some(false)) => return Ok(None),
         (None, Some(false)) if !reads_all => {
-            return Err(CHANGES_GONE.because(format!("after: the record that change {version} replaced is not kept")));
+            return Err(
+                CHANGES_GONE.because(format!("after: the record that change {version} replaced is no longer stored"))
+            );
         }
         (_, Some(false)) => "delete",
         (Some(false), Some(true)) => "create",

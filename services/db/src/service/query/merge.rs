@@ -49,7 +49,7 @@ pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -
         }
     }
     Err(NEEDS_INDEX
-        .because(format!("the query looks at over {budget} rows: narrow it, or make an index with CreateIndex")))
+        .because(format!("the query reads more than {budget} rows: narrow it, or add an index with CreateIndex")))
 }
 
 /// Takes one step in each of several parts, and waits for those that lag behind their head.

@@ -32,7 +32,7 @@ pub fn canonical(text: &str) -> Result<String> {
     let parsed = (|input: &mut &str| field(input, |c| c == ' ' || continues_name(c))).parse(text).ok();
     parsed.filter(|_| is_plausible).ok_or_else(|| {
         BAD_PATH.because(format!(
-            "field {text} is invalid: names of letters, digits and _, joined by dots; put any other name in backticks"
+            "field {text} is invalid: join names of letters, digits and _ with dots; put other names in backticks"
         ))
     })
 }
@@ -41,9 +41,9 @@ pub fn canonical(text: &str) -> Result<String> {
 pub fn canonical_path(text: &str) -> Result<String> {
     let field = canonical(text)?;
     match instant_path(&field) {
-        Some(_) => {
-            Err(BAD_PATH.because(format!("field {text} is invalid: instant() is for queries, orders and indexes")))
-        }
+        Some(_) => Err(BAD_PATH.because(format!(
+            "field {text} is invalid: instant() is allowed only in queries, sort orders and indexes"
+        ))),
         None => Ok(field),
     }
 }

@@ -168,10 +168,12 @@ impl Commit<'_> {
             None => self.store_remote(tx, Stub { part: self.spill_to, version, sizes: BTreeMap::new() }, patch)?,
         };
         if bytes > RECORD_BYTES_MAX && self.guard.is_some() {
-            return Err(BAD_RECORD.because(format!("record: would have over {RECORD_BYTES_MAX} bytes")));
+            return Err(BAD_RECORD.because(format!("record: would be larger than {RECORD_BYTES_MAX} bytes")));
         }
         if bytes > RECORD_BYTES_MAX {
-            return Err(BAD_RECORD.because(format!("record: would have {bytes} bytes, of at most {RECORD_BYTES_MAX}")));
+            return Err(
+                BAD_RECORD.because(format!("record: would have {bytes} bytes, and the limit is {RECORD_BYTES_MAX}"))
+            );
         }
         self.bytes += bytes;
         if self.bytes > BATCH_BYTES_MAX {

@@ -132,9 +132,7 @@ pub fn add_index(tx: &mut Tx, req: AddIndexRequest) -> Result<CreateIndexRespons
         return Err(FULL.because(format!("a table has at most {INDEXES_MAX} indexes")));
     }
     if req.unique && state.is_spread() {
-        return Err(
-            SPREAD.because("unique: the table has spread over several parts; such an index must come before that")
-        );
+        return Err(SPREAD.because("unique: a unique index cannot be added once the table has grown to several parts"));
     }
     state.head.indexes_made += 1;
     let mut index = FieldIndex { unique: req.unique, ..FieldIndex::new(state.head.indexes_made, req.field) };

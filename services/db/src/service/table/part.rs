@@ -52,7 +52,7 @@ impl Record {
 
 /// Parses the JSON of a stored record.
 pub fn object(json: &str) -> Result<Map<String, Value>> {
-    exact::parse_object(json).map_err(|why| STORAGE.refuse(format!("a record does not decode: {why}")))
+    exact::parse_object(json).map_err(|why| STORAGE.refuse(format!("a stored record cannot be decoded: {why}")))
 }
 
 /// The key of a record. Records are stored in the order of their creation.
@@ -62,7 +62,8 @@ pub fn place(created: i64) -> SortKey {
 
 /// The record that an entry of an index leads to.
 pub fn record_at(rows: &impl Read, created: i64) -> Result<Record> {
-    rows.get_at(&RECORDS, &place(created))?.ok_or_else(|| STORAGE.refuse("an index names a record that is not there"))
+    rows.get_at(&RECORDS, &place(created))?
+        .ok_or_else(|| STORAGE.refuse("an index refers to a record that does not exist"))
 }
 
 pub fn record(rows: &impl Read, id: &str) -> Result<Option<Record>> {
@@ -74,7 +75,7 @@ impl Part {
     pub fn load(rows: &impl Read) -> Result<Part> {
         match rows.get(&PART)? {
             Some(part) => Ok(part),
-            None if rows.get(&DROPPED)?.is_some() => Err(NO_TABLE.because("the table was dropped meanwhile")),
+            None if rows.get(&DROPPED)?.is_some() => Err(NO_TABLE.because("the table was dropped during the call")),
             None => Ok(Part::default()),
         }
     }

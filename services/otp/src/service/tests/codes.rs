@@ -143,17 +143,17 @@ fn ten_codes_a_minute_and_the_error_says_when() {
         // Not decided: kept under no request id, so that the same call may come again.
         assert!(!error.is_refusal() && error.outcome == wire::Outcome::NotRun);
     };
-    refused(42_000, "too many codes, the next in 42 s");
+    refused(42_000, "too many codes: retry after 42 s");
     assert_eq!(otp.dump(), before, "a refused call voids nothing");
     make(&otp, "b");
     otp.advance(secs(42) - 2 * NS);
-    refused(1, "too many codes, the next in 1 s");
+    refused(1, "too many codes: retry after 1 s");
     otp.advance(NS);
     make(&otp, "a");
-    refused(1, "too many codes, the next in 1 s");
+    refused(1, "too many codes: retry after 1 s");
     otp.advance(NS);
     make(&otp, "a");
-    refused(2_000, "too many codes, the next in 2 s");
+    refused(2_000, "too many codes: retry after 2 s");
     assert!(!validates(&otp, "a", &last));
 }
 

@@ -90,7 +90,9 @@ pub fn check_bytes(file: &[u8]) -> Result<()> {
 
 pub(crate) fn check_size(width: u32, height: u32) -> Result<()> {
     if u64::from(width) * u64::from(height) > PIXELS_MAX || width.max(height) > SIDE_MAX {
-        return Err(TOO_LARGE.because(format!("image over 65 megapixels, or {SIDE_MAX} a side: {width} × {height}")));
+        return Err(TOO_LARGE.because(format!(
+            "image has more than 65 megapixels, or a side of more than {SIDE_MAX} pixels: {width} × {height}"
+        )));
     }
     Ok(())
 }

@@ -47,7 +47,7 @@ fn a_time_that_clocks_skip() {
     check(("2026-03-29 01:30", "London", "UTC", "earlier"), "2026-03-29 00:30:00", before, "gap");
     let error = converted("2026-03-29 01:30", "London", "", "reject").unwrap_err();
     assert!(error.is(&NO_SUCH_TIME), "{error}");
-    assert_eq!(error.detail, "clocks of Europe/London skip 2026-03-29T01:30:00");
+    assert_eq!(error.detail, "2026-03-29T01:30:00 does not exist in Europe/London, because the clocks skip it");
     // Both edges exist.
     check(
         ("2026-03-29 00:59:59", "London", "UTC", "reject"),

@@ -61,7 +61,7 @@ fn token_request(started: &Started, req: &FinishOidcRequest) -> Fetch {
 async fn user_info(cx: &Cx, client: &OidcClient, tokens: &Value, subject: &Value) -> Result<Value, String> {
     let bearer = format!("Bearer {}", tokens["access_token"].as_str().unwrap_or_default());
     let claims = get_json(cx, Fetch::get(&client.userinfo_endpoint).header("authorization", bearer)).await?;
-    if claims["sub"] == *subject { Ok(claims) } else { Err("describes another subject than the ID token".into()) }
+    if claims["sub"] == *subject { Ok(claims) } else { Err("describes a different subject from the ID token".into()) }
 }
 
 /// Some providers write `email_verified` as a string.

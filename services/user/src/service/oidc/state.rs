@@ -20,7 +20,8 @@ const VERIFIER_CHARS_MIN: usize = 43;
 
 pub fn start(view: &View, req: StartOidcRequest) -> Result<StartOidcResponse> {
     let client = providers::get(view, &req.provider)?;
-    let client = client.ok_or_else(|| UNKNOWN_PROVIDER.because("provider: the account has none of this name"))?;
+    let client =
+        client.ok_or_else(|| UNKNOWN_PROVIDER.because("provider: the account has no provider with this name"))?;
     if !client.redirect_urls.contains(&req.redirect_url) {
         return Err(BAD_REDIRECT_URL.because("redirect_url: must equal one of the provider's redirect_urls"));
     }

@@ -148,7 +148,10 @@ fn periods_begin_at_midnight_on_mondays_and_on_the_first() {
     assert_eq!(periods(Period::Day, "2026-02-10T00:00:00Z").len(), 11);
     let request = StatementRequest { period: Period::Day, from: moment("2025-10-01T00:00:00Z"), ..Default::default() };
     let error = wallets.call(request).unwrap_err();
-    assert!(error.is(&TOO_MANY_PERIODS) && error.detail == "these are more than 100 periods", "{error:?}");
+    assert!(
+        error.is(&TOO_MANY_PERIODS) && error.detail == "the statement would have more than 100 periods",
+        "{error:?}"
+    );
 }
 
 #[test]
