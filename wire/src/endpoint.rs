@@ -8,7 +8,7 @@ use crate::codec;
 use crate::error::{Error, reasons};
 use crate::format::Format;
 use crate::limits::{self, Limits};
-use crate::unknown::has_destructive_verb;
+use crate::names::has_destructive_verb;
 use convert::{bad_body, from_json, to_json};
 use schemars::{JsonSchema, generate::SchemaSettings};
 use serde::{Serialize, de::DeserializeOwned};

@@ -16,6 +16,7 @@ pub mod frame;
 mod growable;
 pub mod ids;
 pub mod limits;
+mod names;
 pub mod rpc;
 pub mod slot;
 #[doc(hidden)]

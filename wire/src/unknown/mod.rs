@@ -13,18 +13,17 @@
 //! schema, so a service does not declare them. Free-form JSON has no unknown fields. The entry point is
 //! [`Versions::unknown_fields`](crate::extension::Versions::unknown_fields).
 
-mod names;
 mod targets;
 #[cfg(test)]
 mod tests;
 
 #[doc(hidden)]
-pub use names::has_destructive_verb;
+pub use crate::names::has_destructive_verb;
 
 use crate::coerce::Coercer;
 use crate::coerce::shape::{Message, Shape};
 use crate::error::reasons;
-use crate::{Endpoint, Error};
+use crate::{Endpoint, Error, names};
 use serde_json::{Map, Value};
 use targets::Targets;
 

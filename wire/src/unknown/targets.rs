@@ -1,9 +1,9 @@
 //! Finding the targets and filters that a request leaves out, and deciding whether an unknown field stands for one.
 
 use super::Object;
-use super::names::{self, has, words};
 use crate::coerce::Coercer;
 use crate::coerce::shape::{Field, Shape};
+use crate::names::{self, has, words};
 use crate::{Endpoint, Kind};
 use serde_json::Value;
 

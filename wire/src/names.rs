@@ -1,4 +1,4 @@
-//! Comparing field names: splitting them into words, misspellings, and the names that other APIs use.
+//! Comparing the names of fields and endpoints: splitting them into words, misspellings, and the names that other APIs use.
 //!
 //! Every list here is a string of lower-case singular words, separated by spaces.
 
