@@ -93,13 +93,13 @@ impl Likeness {
 }
 
 pub fn parse(query: &str, params: &Params) -> sdk::Result<Written> {
-    syntax::parse(query, params, Mixing::Refused, comparison, None)
+    syntax::parse(query, params, Mixing::Refused, comparison)
 }
 
 /// Parses a rule for the caller with the id `user`, which is empty if they are not signed in.
 pub fn parse_rule(rule: &str, user: &str) -> sdk::Result<Written> {
     let params = Params::from_iter([("user".into(), user.into())]);
-    syntax::parse(rule, &params, Mixing::Refused, rule_comparison, Some(|input| path(input, "=<>!(),")))
+    syntax::parse_with_any(rule, &params, Mixing::Refused, rule_comparison, Some(|input| path(input, "=<>!(),")))
 }
 
 /// In a rule, `$user` can also stand in the place of a field, as in `$user != ""`.

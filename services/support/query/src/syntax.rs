@@ -82,8 +82,13 @@ pub enum Mixing {
     Refused,
 }
 
-/// Reads a whole query. Positions in errors count characters from 1. A language without `array` has no `any(…)`.
-pub fn parse<T>(
+/// Reads a whole query. Positions in errors count characters from 1.
+pub fn parse<T>(query: &str, params: &Params, mixing: Mixing, comparison: ParseComparison<T>) -> sdk::Result<Expr<T>> {
+    parse_with_any(query, params, mixing, comparison, None)
+}
+
+/// Like [`parse`], for a language that has `any(…)`. `array` reads the path of the array.
+pub fn parse_with_any<T>(
     query: &str,
     params: &Params,
     mixing: Mixing,

@@ -57,7 +57,7 @@ pub enum Test {
 pub fn parse(id: &str, query: &str, params: &Params) -> Result<Query> {
     match (id, query.trim()) {
         ("", "") => Ok(ALWAYS),
-        ("", _) => syntax::parse(query, params, Mixing::AndFirst, comparison, Some(field::parse_path)),
+        ("", _) => syntax::parse_with_any(query, params, Mixing::AndFirst, comparison, Some(field::parse_path)),
         _ => Ok(is("id", Test::In(vec![id.into()]))),
     }
 }
@@ -72,7 +72,7 @@ pub fn parse_as(user: &str, query: &str, params: &Params) -> Result<Query> {
 pub fn parse_unsimplified(user: &str, query: &str, params: &Params) -> Result<Query> {
     let mut params = params.clone();
     params.insert("user".into(), if user.is_empty() { NOBODY } else { user }.into());
-    syntax::parse(query, &params, Mixing::AndFirst, user_comparison, Some(field::parse_path))
+    syntax::parse_with_any(query, &params, Mixing::AndFirst, user_comparison, Some(field::parse_path))
 }
 
 fn user_comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
