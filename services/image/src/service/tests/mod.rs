@@ -208,7 +208,7 @@ fn an_address_shows_the_last_whole_upload_and_nothing_is_left_behind() {
 
 #[test]
 fn the_blurhash_is_that_of_pythons_package() {
-    let file = Bytes(include_bytes!("../../../support/picture/src/processing/tests/files/square.png").into());
+    let file = Bytes(include_bytes!("../../../../support/picture/src/processing/tests/files/square.png").into());
     let found = Sandbox::new(service()).call(DetectRequest { file, ..Default::default() }).unwrap();
     assert_eq!(found.blurhash, "L~LN[Jl}jHpYoU[=o1J*o0o1fQa|");
 }
@@ -251,7 +251,7 @@ fn a_private_picture_has_variants_only_if_it_was_uploaded_with_them() {
 #[test]
 fn metadata_is_stripped_only_on_request() {
     let (sandbox, photo) =
-        (Sandbox::new(service()), include_bytes!("../../../support/picture/src/processing/tests/files/gps.jpeg"));
+        (Sandbox::new(service()), include_bytes!("../../../../support/picture/src/processing/tests/files/gps.jpeg"));
     let stored = |strip: bool| {
         let reply = sandbox.call_json("Upload", json!({"file": Bytes(photo.into()), "strip_metadata": strip})).unwrap();
         sandbox.public_get(reply["url"].as_str().unwrap()).unwrap().content.0
@@ -264,7 +264,7 @@ fn metadata_is_stripped_only_on_request() {
 #[test]
 fn resize_convert_and_detect_apply_the_colour_profile() {
     let sandbox = Sandbox::new(service());
-    let file = Bytes(include_bytes!("../../../support/picture/src/processing/tests/files/linear.png").into());
+    let file = Bytes(include_bytes!("../../../../support/picture/src/processing/tests/files/linear.png").into());
     let resized = sandbox.call(ResizeRequest { file: file.clone(), width: 4, ..Default::default() }).unwrap().base64;
     let converted = sandbox.call(ConvertRequest { file: file.clone(), ..Default::default() }).unwrap().base64;
     for (file, base64) in [(file, String::new()), (Bytes::default(), resized), (Bytes::default(), converted)] {
