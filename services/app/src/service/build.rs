@@ -89,7 +89,7 @@ async fn try_module(
     let (base, path) = (ids::addressed(cx, loaded.app.clone())?.url, &layout.health);
     let origin = base.splitn(4, '/').take(3).collect::<Vec<_>>().join("/");
     let request = HttpRequest::default().method("GET".into()).url(origin + path);
-    let ran = guest.run(cx, &Context::default(), request, &Default::default()).await;
+    let ran = guest.run(cx, &Context::default(), request).await;
     logged.extend(ran.logs.into_iter().map(|line| (line.level, line.text)));
     match ran.result?.status {
         status @ 500.. => Err(FAILED.because(format!("Failed to start: GET {path} answered with status {status}"))),
