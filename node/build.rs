@@ -7,7 +7,8 @@ mod commit;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Folds functions with equal code, of which generics make many (lld); packs relocations (glibc 2.36).
+/// The first flag merges functions with identical code, of which generics produce many (lld). The second packs
+/// relocations (glibc 2.36).
 const FLAGS: [&str; 2] = ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -25,7 +26,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     if std::env::var("ROCKSDB_LIB_DIR").is_ok_and(|dir| dir.contains("/commons/tools/")) {
         println!("cargo::warning=this build links the development copy of RocksDB; ship `cargo xtask build` instead");
     }
-    // The probe says nothing about another machine, or about a linker that flags select.
+    // The test link below proves nothing when cross-compiling, or when the Rust flags select another linker.
     let flags = std::env::var("CARGO_ENCODED_RUSTFLAGS")?;
     let sets_linker = flags.split('\x1f').any(|flag| flag.trim_start_matches("-C").starts_with("link"));
     if std::env::var("HOST")? != std::env::var("TARGET")? || sets_linker {

@@ -34,7 +34,7 @@ pub enum Answer {
     Reply(Bytes),
     /// A reply from rows that may be out of date. Only a call with `stale_ok` gets one.
     Stale(Bytes),
-    /// The items of a live stream. Dropping them ends the stream's code.
+    /// The items of a live stream. Dropping this value stops the code that produces the stream.
     Items(RawItems),
 }
 
@@ -45,8 +45,8 @@ pub trait Dispatch: Send + Sync + 'static {
     /// Runs a call. Every error says whether the call ran.
     fn call(&self, call: Call) -> Pending;
 
-    /// Runs a call whose `key` is already known, so that its body need not be decoded for routing. The key must be the
-    /// one of this body.
+    /// Runs a call whose `key` is already known, so that its body need not be decoded for routing. `key` must match the
+    /// key in the body.
     fn call_with_key(&self, call: Call, _key: Key) -> Pending {
         self.call(call)
     }

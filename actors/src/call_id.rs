@@ -21,10 +21,10 @@ use std::borrow::Cow;
 use std::time::Duration;
 use wire::rpc::RequestId;
 
-/// The tags, which start with a character that no key has.
+/// The prefixes that tag an id with its origin. They start with a character that no key contains.
 const TAGS: [(&str, Origin); 2] = [("\tsession", Origin::Session), ("\tjob", Origin::Job)];
 
-/// Who made a request id, and so who may retry under it.
+/// Who created a request id, and therefore who may retry a call with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
     /// The holder of an ordinary token chose it.
@@ -101,8 +101,8 @@ impl<'a> CallId<'a> {
         CallId { origin, key: format!(" guest {digest}").into() }
     }
 
-    /// Moves `id` into the name space of one end user, so that nobody can read or block the reply of another. Callers
-    /// who are not signed in cannot be told apart, so for them only the same `body` counts as a retry.
+    /// Moves `id` into the namespace of one end user, so that no user can read or block another user's reply. Callers
+    /// who are not signed in cannot be distinguished, so for them only a call with the same `body` counts as a retry.
     pub fn end_user(user: &sdk::EndUser, body: &[u8], id: &RequestId) -> Option<CallId<'static>> {
         let digest = |bytes: &[u8]| sdk::hex(&Sha256::digest(bytes)[..20]);
         let id = digest(describe(id)?.as_bytes());
@@ -124,7 +124,7 @@ impl<'a> CallId<'a> {
         self.key.split(' ').next().filter(|_| self.origin == Origin::Caller)
     }
 
-    /// Returns whether the key alone would give the id another origin.
+    /// Returns whether the id needs a tag, because its key alone would imply a different origin.
     pub(crate) fn is_tagged(&self) -> bool {
         self.origin != Origin::of_key(&self.key)
     }
@@ -156,9 +156,9 @@ mod tests {
         RequestId::Caller(text.into())
     }
 
-    /// The keys are those that `db3261c` stores.
+    /// The expected keys are those that the release at commit `db3261c` stores.
     #[test]
-    fn keys_are_as_released_and_origins_survive_the_wire_and_inner_calls() {
+    fn keys_match_the_release_and_origins_survive_encoding_and_inner_calls() {
         let (ann, session) = (sdk::EndUser::default().id("ann".into()), RequestId::Session { client: 7, n: 3, low: 1 });
         let end_user = |user| CallId::end_user(user, b"body", &caller("k")).unwrap();
         let (anonymous, client) = (sdk::EndUser::default(), " 00000000000000000000000000000007");

@@ -70,7 +70,8 @@ impl Delivery {
                 }
                 Target::Remote(node) => {
                     let Ok(bytes) = cluster.peers.call(node, encode_batch(batch.clone()).ok()?, deadline).await else {
-                        // The node may be dead. Trying another one is safe, because a message is taken only once.
+                        // The node may be dead. Trying another node is safe, because the receiver processes each
+                        // message only once.
                         cluster.clear_leader_hint(group, node);
                         search.record_failure(node, None);
                         continue;

@@ -7,8 +7,8 @@ use wire::Format;
 
 /// Reads the active format from this node's copy of the cluster's metadata.
 ///
-/// The value only rises, and nodes see a rise a moment apart. A leader may therefore lag behind the node that admitted
-/// a call, and so never rejects a call because of its format.
+/// The value only increases, and nodes see an increase at slightly different times. A leader may therefore lag behind
+/// the node that admitted a call, so a leader never rejects a call because of its format.
 #[derive(Clone)]
 pub(crate) struct ActiveFormat(watch::Receiver<Arc<Meta>>);
 

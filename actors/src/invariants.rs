@@ -28,7 +28,8 @@ pub fn own_rows(account: &str, ops: &[Op]) -> Result<(), String> {
     Err(format!("a command of {account} changes a row of another account"))
 }
 
-/// It compares the escaped name without allocating, because it runs for every key that is written.
+/// Returns whether `account` may write `key`. The escaped account name is compared without allocating, because this
+/// runs for every key that is written.
 fn is_open_to(account: &str, key: &[u8]) -> bool {
     let mut key = key.iter().copied();
     if !key.next().is_some_and(|tag| OF_ACCOUNTS.contains(&tag)) {
@@ -44,7 +45,7 @@ mod tests {
     use sdk::runtime::keys;
 
     #[test]
-    fn keys_are_open_to_their_account_and_shared_ones_to_all() {
+    fn an_account_may_write_only_its_own_keys_and_shared_keys() {
         let accounts = ["", "a", "ab", "a\0", "a\0\u{1}"];
         for owner in accounts {
             for key in keys::stored_by(owner).into_iter().chain([keys::once_of(owner)]) {

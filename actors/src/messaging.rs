@@ -2,7 +2,8 @@
 //!
 //! A *channel* leads from one shard to another. The HTTP API and the CLI call it a *lane*. Its messages are numbered 1,
 //! 2, 3 and so on, and stay in the sender's outbox rows until the receiver acknowledges them. The receiver stores a
-//! *high-water mark*, the number of the last message that it took, in the same log entry as that message's effects.
+//! *high-water mark*, the number of the last message that it has *taken* (processed), in the same log entry as that
+//! message's effects.
 //!
 //! This module defines the types. [`crate::delivery`] moves batches between nodes, and [`crate::shard`] stores and runs
 //! them.
@@ -69,13 +70,13 @@ pub struct MessageBatch {
 /// A receiver's cumulative acknowledgement. What it confirms is committed, and stays true.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Ack {
-    /// The receiver has taken all messages up to and including this number.
+    /// The receiver has processed all messages up to and including this number.
     pub received_up_to: u64,
-    /// Why the receiver cannot take the next message at the moment.
+    /// Why the receiver cannot process the next message at the moment.
     pub blocked_by: Option<Error>,
 }
 
-/// Receives the result of sending a batch. `None` means that it is unknown whether the receiver took any of it.
+/// Receives the result of sending a batch. `None` means that it is unknown whether the receiver processed any of it.
 pub type AckCallback = Box<dyn FnOnce(Option<Ack>) + Send>;
 
 /// A batch that has reached the receiving node.

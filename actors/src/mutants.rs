@@ -3,45 +3,45 @@
 //! Without the `mutants` feature, which is off by default and in the shipped binary, [`Mutants`] is empty and its
 //! checks cost nothing.
 
-/// One rule left out.
+/// A deliberate fault that disables one correctness rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Mutant {
-    /// What was staged in a lost view lies under the next one (P1).
+    /// Staged writes are kept when the speculative state closes, and are visible in the next epoch (P1).
     KeepStaged,
-    /// The reply kept under a request id goes with the entry after the command's (P5).
+    /// The idempotency record is written in the entry after the command's own entry (P5).
     DeferRequestRow,
-    /// What a command wrote before it panicked happens (P2).
+    /// The writes that a command made before it panicked take effect (P2).
     PanicKeepsOverlay,
-    /// A refusal does not wait for what it was computed from (P3).
+    /// An application error is returned before the state that it was computed from is committed (P3).
     RefuseAtOnce,
-    /// A message is forgotten when it leaves, not when its receiver has it (P7).
+    /// A message is deleted when it is sent, instead of when its receiver acknowledges it (P7).
     ForgetSent,
-    /// A message that arrives again happens again (P7).
+    /// A message that is delivered twice is processed twice (P7).
     TakeAgain,
-    /// Nobody undoes what sent a message that was refused (P8).
+    /// No undo is sent back for a rejected message (P8).
     NoUndo,
-    /// A reply does not wait for what its call has sent (P9).
+    /// A reply does not wait for the messages that its call has sent (P9).
     SettleAtOnce,
-    /// A timer rings up to a second early (P13).
+    /// A timer fires up to a second early (P13).
     RingEarly,
-    /// A timer that rang is still there (P13).
+    /// A timer is not deleted when it fires (P13).
     RingAgain,
     /// A query does not wait for its read index (P4).
     ReadAtOnce,
-    /// A call runs though its id has a tombstone (P6).
+    /// A call runs although its request id has a tombstone (P6).
     NoTombstone,
-    /// An overdue reservation frees its name, whatever the claimant says (P11).
+    /// An overdue name reservation is released, regardless of whether the claiming entity uses the name (P11).
     OverdueFrees,
     /// A handler's calls have no request ids (P12).
     NoInnerIds,
-    /// A new entity has another name at every retry (P12).
+    /// A new entity gets a different id on every retry (P12).
     RandomEntity,
-    /// A call that is sent on has five seconds more (P14).
+    /// A forwarded call gets five more seconds until its deadline (P14).
     HopAddsTime,
-    /// A sweep takes rows a second before they are due (P15).
+    /// A sweep deletes rows a second before they expire (P15).
     SweepEarly,
-    /// A node that is cut off answers queries from the rows it has (P22).
+    /// A node that is cut off from the cluster answers queries from its local rows (P22).
     CutOffReads,
     /// Commands run on the rows of another account.
     WrongAccount,
@@ -49,7 +49,8 @@ pub enum Mutant {
     OvertakeOutbox,
     /// When local delivery stops within a chain, the remaining messages are not stored (P7).
     DropRestOfChain,
-    /// Several successors of a message take over its id, so the first of them ends the saga (P9).
+    /// Several messages that are sent by one message all reuse its saga id, so the first of them to finish ends the
+    /// saga (P9).
     ShareSagaId,
     /// An entry's range deletions also delete the rows that were written after them (P3).
     RangeDeletesLast,
@@ -65,7 +66,7 @@ pub struct Mutants {
 }
 
 impl Mutants {
-    /// Adds one; without the feature it changes nothing.
+    /// Enables `mutant`. Without the `mutants` feature this does nothing.
     #[cfg_attr(not(feature = "mutants"), allow(unused_mut))]
     pub fn with(mut self, mutant: Mutant) -> Mutants {
         #[cfg(feature = "mutants")]
@@ -76,7 +77,7 @@ impl Mutants {
         self
     }
 
-    /// Whether the rule is left out.
+    /// Returns whether `mutant` is enabled.
     #[inline]
     pub fn has(self, mutant: Mutant) -> bool {
         let _ = mutant;

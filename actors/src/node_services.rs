@@ -83,7 +83,7 @@ impl LocalNodeServices {
             loop {
                 let Some(has_lease) = Weak::upgrade(&node).map(|node| node.worker().is_ok()) else { return };
                 let wait = if has_lease { meta::LEASE / 4 } else { LEASE_ATTEMPT };
-                // tidy: sleep because a lease runs by the clock
+                // tidy: sleep because a lease expires with time, and must be renewed before then
                 tokio::time::sleep(wait).await;
                 let Some((node, leases)) = Weak::upgrade(&node).zip(leases.upgrade()) else { return };
                 node.renew(&leases).await;
@@ -134,7 +134,7 @@ impl NodeServices for LocalNodeServices {
     }
 
     fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp> {
-        // Stamps only increase, so one from a clock that is a day ahead would block all others for a day.
+        // Stamps only increase, so a stamp from a clock that is a day ahead would block all later stamps for a day.
         let unset =
             || reasons::CLOCK_OFF.refuse("no other node has agreed with this one's clock yet").retry_after_ms(100);
         let now = self.clock.now_after(wire::Rfc3339(0)).ok_or_else(unset)?;

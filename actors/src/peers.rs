@@ -22,8 +22,8 @@ pub trait Peers: Send + Sync + 'static {
         None
     }
 
-    /// The current time in nanoseconds, by the first wall clock of this incarnation that the peers agreed with. It is
-    /// `None` until they have agreed (P13).
+    /// The current time in nanoseconds, based on the first wall clock reading of this incarnation that the peers agreed
+    /// with. Returns `None` until they have agreed (P13).
     fn clock_agreed(&self, wall_ns: i64) -> Option<i64> {
         Some(wall_ns)
     }

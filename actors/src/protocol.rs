@@ -29,7 +29,8 @@ pub(crate) enum PeerRequest {
     Lease(Incarnation),
     /// Runs a stateless endpoint or a handler of a service that the sender does not run.
     Run(CallRequest),
-    /// Opens a stream of such a service. The response comes once the stream is live, and holds the stream's id.
+    /// Opens a stream of a service that the sender does not run. The response comes once the stream is live, and holds
+    /// the stream's id.
     OpenStream(CallRequest),
     /// Fetches the next items of a stream.
     FetchStream(u64),
@@ -42,9 +43,10 @@ pub(crate) enum PeerRequest {
     Unpark(Unpark, GroupsRequest),
     /// Runs a live query: responds when its reply differs from this body, or after this many milliseconds.
     Follow(CallRequest, Body, u32),
-    /// Passes publications to the receiver's subscribers. The response says for each whether it had any.
+    /// Passes publications to the receiver's subscribers. The response says for each publication whether it had a
+    /// subscriber.
     Publish(Vec<Publication>),
-    /// The sender now has a subscriber for a topic for which it reported none.
+    /// The sender now has a subscriber for a topic for which it earlier reported having none.
     Subscribed(Topic),
     /// The reader of a stream is still there, and has consumed this many items in total.
     StreamProgress(u64, u64),
@@ -152,7 +154,7 @@ pub(crate) enum GroupResult {
     Records(Vec<RecordedCall>),
     Fenced,
     Parked(ParkedPart),
-    /// The named messages that were still parked.
+    /// The ids of the requested messages that were still parked.
     Unparked(Vec<ParkedId>),
     AccountData(AccountStep),
     Audit(AuditStep),

@@ -66,7 +66,7 @@ type Queued = (Publication, oneshot::Sender<()>, OwnedSemaphorePermit);
 struct PeerQueue {
     sender: mpsc::Sender<Queued>,
     free_bytes: Arc<Semaphore>,
-    /// Set while the last frame has failed. Publishers do not wait for such a node.
+    /// Set if sending the last frame failed. Publishers do not wait for such a node.
     failing: Arc<AtomicBool>,
 }
 
@@ -139,7 +139,7 @@ impl PubSub {
             let mut local = self.local();
             let (subscriber, queue) = local.queues.channel();
             local.subscribers.entry(topic.clone()).or_default().push(subscriber);
-            // The entries stay, because another new subscriber has to wait for the same nodes.
+            // The entries are not removed, because another new subscriber has to wait for the same nodes.
             (local.muted_by.get(&topic).cloned().unwrap_or_default(), queue)
         };
         let subscription = Subscription { pubsub: self.clone(), topic: topic.clone(), queue };

@@ -45,7 +45,7 @@ impl<T: Clone> Ring<T> {
         inner.items.push_back(item);
     }
 
-    /// Up to `limit` items from `position` on; the first ever has position 0.
+    /// Returns up to `limit` items, starting at `position`. The first item that was ever pushed has position 0.
     pub fn read(&self, position: u64, limit: usize) -> Batch<T> {
         let inner = self.lock();
         let from = position.max(inner.first);
@@ -53,7 +53,7 @@ impl<T: Clone> Ring<T> {
         Batch { next: from + items.len() as u64, missed: from - position, items }
     }
 
-    /// The newest `limit` items that are `wanted`, newest first. Writers wait meanwhile.
+    /// Returns the newest `limit` items that match `wanted`, newest first. Writers are blocked while this runs.
     pub fn newest(&self, limit: usize, wanted: impl Fn(&T) -> bool) -> Vec<T> {
         self.lock().items.iter().rev().filter(|item| wanted(item)).take(limit).cloned().collect()
     }
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slow_reader_learns_how_much_it_missed() {
+    fn a_slow_reader_is_told_how_many_items_it_missed() {
         let ring = Ring::new(3);
         (0..5).for_each(|n| ring.push(n));
         assert_eq!(ring.read(1, 2), Batch { items: vec![2, 3], next: 4, missed: 1 });

@@ -17,7 +17,7 @@ use wire::frame::Trace;
 use wire::ids::{GroupId, Incarnation, NodeId};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// About 6 MiB when full.
+/// The most spans that a node keeps. They take about 6 MiB.
 const SPANS_MAX: usize = 16_384;
 const COMMITS_MAX: usize = 1024;
 /// The error of a span whose caller stopped waiting.
@@ -41,10 +41,11 @@ pub struct Span {
     pub attributes: Vec<(&'static str, String)>,
 }
 
-/// A log entry that carried a traced command. Replicas learn that it did only when they are sent this.
+/// A log entry that carried a traced command. Replicas learn that the entry was traced only when they are sent this
+/// record.
 #[derive(Clone, Debug)]
 pub struct Commit {
-    /// The span that waited for it.
+    /// The span that waited for the entry to commit.
     pub context: Trace,
     pub account: Arc<str>,
     pub group: GroupId,
@@ -92,7 +93,7 @@ impl Tracer {
         }
     }
 
-    /// A span below `parent`, not yet recorded.
+    /// Creates a child span of `parent`, without recording it yet.
     pub fn span(&self, parent: Trace, account: Arc<str>, name: Cow<'static, str>, began: Instant) -> Span {
         let n = self.next.fetch_add(1, Ordering::Relaxed);
         let span = xxh3_64_with_seed(&n.to_be_bytes(), self.seed).max(1).to_be_bytes();
@@ -134,14 +135,14 @@ impl OpenSpan<'_> {
         self.span.as_ref().map(|span| span.context).unwrap_or_default()
     }
 
-    /// Ends it, with the error of its step if there was one.
+    /// Ends the span, with the error of its step if there was one.
     pub(crate) fn end(mut self, error: Option<&Error>) {
         if let Some(span) = &mut self.span {
             span.error = error.map(|error| error.reason.clone()).unwrap_or_default();
         }
     }
 
-    /// Records a span for each stage that a command has reached. One that has not ended lasts until now.
+    /// Records a span for each stage that a command has reached. A stage that has not ended is recorded as ending now.
     pub(crate) fn stages(&self, group: GroupId, stages: Option<&Stages>) {
         let (Some(span), Some(stages)) = (&self.span, stages) else { return };
         let record = |name: &'static str, from: Instant, to: Option<&Instant>| {

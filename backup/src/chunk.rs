@@ -9,7 +9,7 @@ use std::ops::ControlFlow;
 use storage::state::{Order, View};
 
 const BYTES_MIN: usize = 32 << 10;
-/// Beyond the minimum, a chunk ends after this many bytes on average.
+/// Once a chunk has its minimum size, it ends after this many further bytes on average.
 const BYTES_MEAN: u64 = 64 << 10;
 const BYTES_MAX: usize = 512 << 10;
 const COMPRESSION_LEVEL: i32 = 1;

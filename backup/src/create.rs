@@ -1,4 +1,5 @@
-//! Copies a cut from a cluster to a store. This needs no secret, and holds a few chunks in memory at a time.
+//! Copies a *cut*, a consistent snapshot of all groups, from a cluster to a store. This needs no secret, and holds only
+//! a few chunks in memory at a time.
 
 use crate::api::{BackupCut, BackupGroup, BeginBackupRequest, Cluster, EndBackupRequest, ReadBackupRequest};
 use crate::keys::hash;
@@ -22,7 +23,7 @@ pub struct Options {
     pub name: String,
     /// Copies every chunk, even if an earlier backup has it.
     pub full: bool,
-    /// Whether the schedule makes it.
+    /// Whether the backup was started by the backup schedule.
     pub scheduled: bool,
 }
 
@@ -41,7 +42,7 @@ pub async fn create<C: Cluster>(
     options: &Options,
     progress: Progress<'_>,
 ) -> Result<Created, Error> {
-    // While the marker exists, no chunk is pruned, so it comes before the look at earlier backups.
+    // No chunk is pruned while the marker exists, so the marker is written before earlier backups are examined.
     let marker = format!("{RUNNING}/{}", options.name);
     store.put(&marker, "This backup is being written, or was interrupted.\n".into()).await?;
     let created = copy_and_commit(cluster, store, options, progress, &marker).await;
@@ -156,7 +157,8 @@ impl<C: Cluster> Copier<'_, C> {
         }
     }
 
-    /// Returns the stored chunk with this hash. Where reading is cheap, damage is not passed on to the new backup.
+    /// Returns the stored chunk with this hash. In a local store the chunk is verified first, so that the new backup
+    /// does not reuse a damaged chunk.
     async fn reusable(&self, wanted: &str) -> Result<Option<Chunk>, Error> {
         let Some(chunk) = self.known().get(wanted).cloned() else { return Ok(None) };
         let is_intact =

@@ -8,7 +8,7 @@ use data_encoding::HEXLOWER;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::{digest, hkdf, hmac};
 
-/// What is encrypted. It is the first byte of the result, and is authenticated.
+/// The kind of content that is encrypted. It is stored as the first byte of the result, and is authenticated.
 #[derive(Clone, Copy)]
 pub(crate) enum Content {
     Chunk = 1,
@@ -59,7 +59,7 @@ impl Keys {
         Some(text)
     }
 
-    /// Begins the tag of one group's chunks in one cut.
+    /// Starts computing the authentication tag for one group's chunks in one cut.
     pub(crate) fn tag(&self, cut: &str, group: u64) -> Tag {
         let mut tag = Tag(hmac::Context::with_key(&self.tags));
         tag.add(cut);

@@ -27,5 +27,6 @@ mod tests;
 
 pub use error::Error;
 
-/// Receives the bytes that are done, and the total. The total of a new backup is an estimate.
+/// A progress callback, which receives the number of bytes done and the total. For a new backup the total is an
+/// estimate.
 pub type Progress<'a> = &'a (dyn Fn(u64, u64) + Sync);

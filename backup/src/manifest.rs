@@ -24,13 +24,13 @@ pub struct Manifest {
     pub name: String,
     /// The id of the cluster.
     pub cluster: String,
-    /// The moment that the backup holds, in nanoseconds since 1970.
+    /// The point in time that the backup represents, in nanoseconds since 1970.
     pub taken_ns: i64,
     /// The id of the cluster secret that decrypts it.
     pub secret: String,
     /// The encrypted [`Header`].
     pub header: Bytes,
-    /// All groups in the order of their ids, which begin with the meta group's 0.
+    /// All groups, ordered by id. The first is the meta group, whose id is 0.
     pub groups: Vec<Group>,
 }
 
@@ -106,7 +106,7 @@ impl Manifest {
         if manifest.name != name {
             return Err(damaged("has another name inside; was the file renamed?"));
         }
-        // These become paths.
+        // These names are used in file paths, so they must be validated.
         if !manifest.chunks().all(|chunk| is_name(&chunk.backup) && is_name(&chunk.hash)) {
             return Err(damaged("names an invalid chunk"));
         }

@@ -38,7 +38,8 @@ pub struct Pruned {
 pub async fn prune(store: &dyn Store, options: &Options) -> Result<Pruned, Error> {
     // The manifests are listed first, so that all their chunks are in the listing that follows.
     let names = read::complete(store).await?;
-    // A backup that begins after the look at the markers below writes none of these.
+    // List the chunks before the markers are checked below. A backup that begins after that check writes none of the
+    // listed chunks.
     let mut unused = store.sizes(CHUNKS).await?;
     unused.retain(|path, _| is_chunk(path));
     let mut pruned = Pruned { removed: expired(store, &names, &unused, options).await?, ..Pruned::default() };

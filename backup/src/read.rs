@@ -20,7 +20,7 @@ async fn names(store: &dyn Store, folder: &str) -> Result<BTreeSet<String>, Erro
     Ok(names.filter(|name| is_name(name)).map(String::from).collect())
 }
 
-/// Returns the names of the backups that have a manifest, in the order of the seconds in which they began.
+/// Returns the names of the backups that have a manifest, ordered by start time to the nearest second.
 pub async fn complete(store: &dyn Store) -> Result<BTreeSet<String>, Error> {
     names(store, MANIFESTS).await
 }
@@ -45,8 +45,8 @@ pub async fn manifest(store: &dyn Store, name: &str) -> Result<Manifest, Error> 
     }
 }
 
-/// Reads the manifest of the newest complete backup. If that may be a damaged one, this fails instead of silently
-/// returning older data.
+/// Reads the manifest of the newest complete backup. If a damaged manifest may be the newest, this fails instead of
+/// silently returning older data.
 pub async fn newest(store: &dyn Store) -> Result<Manifest, Error> {
     let mut newest: Option<Manifest> = None;
     let second = |name: &str| name.split('-').next().map(String::from);

@@ -86,7 +86,7 @@ mod tests {
     use clap::Parser;
 
     #[test]
-    fn what_is_typed_is_understood_or_refused() {
+    fn valid_arguments_are_parsed_and_invalid_ones_are_rejected() {
         let parsed = |line: &str| Args::try_parse_from(["bench"].into_iter().chain(line.split(' ')));
         let args = parsed("w1 --quick --seconds 0.5 --writers 1,64").unwrap();
         assert!(args.has("w1") && !args.has("w3") && args.preload && args.caps);

@@ -1,4 +1,5 @@
-//! The table of comparisons. A case may have a floor and a goal for its ratio; those without are only informative.
+//! The table of comparisons. A case may have a floor (the lowest acceptable value) and a goal for its throughput ratio.
+//! Cases without them are only informative.
 
 use crate::load::{KEYS, VALUE_BYTES, Work};
 use crate::stores::Kind::{self, *};

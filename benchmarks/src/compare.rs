@@ -10,7 +10,7 @@ use crate::stores::{self, Store};
 use anyhow::{Context, Result};
 use std::time::{Duration, Instant};
 
-/// A round in which others used more of the machine than this is run again, at most `TRIES` times.
+/// A round in which other processes used more than this share of the machine is run again, at most `TRIES` times.
 const OTHERS_MAX: f64 = 0.08;
 const TRIES: usize = 3;
 /// The longest wait for the machine to become idle before a round.
@@ -77,7 +77,8 @@ pub async fn round(bench: &Bench, store: &Store, load: Load) -> Result<Round> {
     best.context("no round was run")
 }
 
-/// Runs one long round. Its CPU time is counted from a store without background work until it has none again.
+/// Runs one long round. CPU time is counted from a point when the store has no background work until it has finished
+/// all background work again.
 async fn long_round(bench: &Bench, store: &Store, load: Load) -> Result<Round> {
     let pids = match store {
         Store::Rpc(ours) => ours.pids(),

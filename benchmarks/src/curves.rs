@@ -36,8 +36,8 @@ pub async fn run(bench: &Bench) -> Result<Vec<Value>> {
     Ok(points)
 }
 
-/// Measures the CPU time of a write at ten times the keys, the writers and the value size. Each has a preloaded node, and
-/// the nodes alternate.
+/// Measures the CPU time of a write with ten times as many keys, ten times as many writers, and ten times the value
+/// size. Each variant has its own preloaded node, and the nodes are measured in alternation.
 pub async fn tenfold(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let keys = (bench.args.keys / 100).max(1000);
     let points =
@@ -66,7 +66,7 @@ async fn start(bench: &Bench, nodes: usize, groups: Option<u16>) -> Result<Store
     Commons::start_with(bench, &binary()?, nodes, groups, "").await.map(Store::Rpc)
 }
 
-/// One node, filled further for each point.
+/// Measures the curve over the number of keys, on one node that is filled with more keys before each point.
 async fn against_keys(bench: &Bench, usual: Load) -> Result<Vec<Value>> {
     let (store, mut filled, mut points) = (start(bench, 1, bench.args.groups).await?, 0_u64, Vec::new());
     while filled < bench.args.keys {

@@ -6,7 +6,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// The device under a folder.
+/// The block device that holds a directory.
 #[derive(Clone, Debug)]
 pub struct Device {
     numbers: (u64, u64),
@@ -16,7 +16,7 @@ pub struct Device {
 impl Device {
     pub fn of(folder: &Path) -> Result<Device> {
         let dev = fs::metadata(folder).with_context(|| format!("cannot inspect {}", folder.display()))?.dev();
-        // As glibc's gnu_dev_major and gnu_dev_minor.
+        // This decodes the device number like glibc's gnu_dev_major and gnu_dev_minor.
         let major = (dev >> 8 & 0xfff) | (dev >> 32 & !0xfff);
         let minor = (dev & 0xff) | (dev >> 12 & !0xff);
         let filesystem = filesystem(&folder.canonicalize()?)?;
@@ -26,9 +26,10 @@ impl Device {
         Ok(Device { numbers: (major, minor), filesystem })
     }
 
-    /// Flushes that reached the device since the machine started; `None` if the kernel does not count them.
+    /// Returns the number of flushes that have reached the device since boot, or `None` if the kernel does not count
+    /// them.
     ///
-    /// Neither store has to be asked: both are counted by the same means, one at a time.
+    /// This needs no support from the stores, so both are measured in the same way, one at a time.
     pub fn flushes(&self) -> Option<u64> {
         let text = fs::read_to_string("/proc/diskstats").ok()?;
         text.lines().find_map(|line| flushes_in(line, self.numbers))
@@ -41,14 +42,15 @@ impl Device {
     }
 }
 
-/// In a line of /proc/diskstats: major, minor, name, then 17 counters, the 16th of which are flushes.
+/// Returns the flush count from a line of /proc/diskstats, if the line is for this device. A line holds major, minor,
+/// name and 17 counters, of which the 16th counts flushes.
 fn flushes_in(line: &str, numbers: (u64, u64)) -> Option<u64> {
     let fields: Vec<&str> = line.split_whitespace().collect();
     let at = |n: usize| fields.get(n)?.parse::<u64>().ok();
     ((at(0)?, at(1)?) == numbers).then(|| at(18)).flatten()
 }
 
-/// The type of the mount with the longest path above the folder.
+/// Returns the filesystem type of the innermost mount that contains the directory.
 fn filesystem(folder: &Path) -> Result<String> {
     let mounts = fs::read_to_string("/proc/mounts").context("this benchmark needs Linux's /proc")?;
     let mounts = mounts.lines().filter_map(|line| {
@@ -59,7 +61,8 @@ fn filesystem(folder: &Path) -> Result<String> {
     Ok(above.max_by_key(|(path, _)| path.as_os_str().len()).map(|(_, kind)| kind).unwrap_or_default())
 }
 
-/// The median time of `write` and `fdatasync` of 4 KiB, into a file that grows and into one that was there.
+/// Returns the median time of a 4 KiB `write` and `fdatasync`, first when appending to a file and then when overwriting
+/// it.
 pub fn probe(folder: &Path) -> Result<(Duration, Duration)> {
     let path = folder.join("probe");
     let file = File::create(&path)?;
@@ -85,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn flushes_are_the_devices_own() {
+    fn the_flush_count_is_read_only_from_the_matching_device() {
         let line = " 254       0 vda 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 1581852 174842";
         assert_eq!(flushes_in(line, (254, 0)), Some(1_581_852));
         assert_eq!(flushes_in(line, (254, 1)), None);

@@ -54,7 +54,7 @@ async fn fail(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let (mut ours, mut longest) = (Commons::start(bench, binary, 3).await?, Duration::ZERO);
     for round in 0..bench.args.rounds {
         let mut writers = ours.rpc(256, &ours.token).await?;
-        // So many keys are in every group.
+        // With this many keys, every group gets some of the writes.
         let mut write = async || {
             try_join_all(writers.iter_mut().zip(0..).map(async |(writer, n)| writer.set(&format!("k{n}"), "v").await))
                 .await

@@ -18,10 +18,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Calls a second.
+/// The flooding account's quota, in calls per second.
 const QUOTA: u32 = 2000;
 
-/// Connections of the account that floods, and its callers on each: those that saturate the node, and ten times as many.
+/// The flooding account has `CLIENTS` connections. `PEAK` callers on each saturate the node, and `FLOOD` is ten times
+/// as many.
 const CLIENTS: usize = 10;
 const PEAK: usize = 26;
 const FLOOD: usize = 10 * PEAK;
@@ -40,7 +41,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let (greedy, modest) =
         (ours.create_account("greedy", json!([])).await?, ours.create_account("modest", json!([])).await?);
     load::fill(ours.rpc(256, &greedy).await?, 0..load::KEYS, VALUE_BYTES).await?;
-    // The control: the cost of sharing the machine without sharing any queue in Commons.
+    // The control measurement, which shows the cost of sharing the machine without sharing any queue in Commons.
     let apart = Arc::new(Commons::start(bench, binary, 1).await?);
     let other_cluster = apart.create_account("greedy", json!([])).await?;
     load::fill(apart.rpc(256, &other_cluster).await?, 0..load::KEYS, VALUE_BYTES).await?;
@@ -81,7 +82,8 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     Ok(figures)
 }
 
-/// On a thread of its own, or it would measure its wait for the flood's clients.
+/// Runs the other account's steady writes on a separate thread. Otherwise their latency would include time spent
+/// waiting for the flooding clients.
 async fn write_steadily(bench: &Bench, ours: &Arc<Commons>, token: &str, length: Duration) -> Result<Round> {
     let (ours, token, device) = (ours.clone(), token.to_string(), bench.device.clone());
     let load = Load { work: SET, workers: 8, length, rate: Some(200.0) };
@@ -93,7 +95,7 @@ async fn write_steadily(bench: &Bench, ours: &Arc<Commons>, token: &str, length:
     tokio::task::spawn_blocking(run).await?
 }
 
-/// Calls a second that were done, and refused, by so many `callers` on each connection.
+/// Floods the node with `callers` callers on each connection. Returns the completed and the rejected calls per second.
 async fn flood(ours: &Commons, token: &str, callers: usize, length: Duration) -> Result<(f64, f64)> {
     let flooders = try_join_all((0..CLIENTS).map(|_| ours.rpc(callers, token))).await?;
     let (began, rest) = (Instant::now(), || load::wait(Duration::from_millis(rand::random_range(0..200))));

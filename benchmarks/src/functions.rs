@@ -35,7 +35,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     for n in 0..COLD_STARTS {
         deploy(format!("cold{n}")).await?;
     }
-    // A deploy loads its script, and a restart unloads them all.
+    // Deploying a script loads it, so restart the node to unload all scripts.
     ours.nodes[0].process.kill();
     ours.nodes[0].process.restart()?;
     ours.settled().await?;

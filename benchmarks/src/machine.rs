@@ -6,10 +6,10 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-/// /proc counts time in these, whatever the kernel ticks at.
+/// The unit of the CPU times in /proc, regardless of the kernel's tick rate.
 const TICK: Duration = Duration::from_millis(10);
 
-/// CPU time of a process so far: its own code, and the kernel's for it.
+/// The CPU time that a process has used so far, in user mode and in kernel mode.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CpuTime {
     pub user: Duration,
@@ -21,7 +21,7 @@ impl CpuTime {
         CpuTime::read(pid, 14)
     }
 
-    /// Includes the children that have ended, such as those in which Redis rewrites its log.
+    /// Returns the CPU time of a process and of its exited children, such as those in which Redis rewrites its log.
     pub fn with_children(pid: u32) -> Result<Duration> {
         Ok(CpuTime::of(pid)?.all() + CpuTime::read(pid, 16)?.all())
     }
@@ -29,14 +29,14 @@ impl CpuTime {
     /// Reads this field of `/proc/PID/stat` and the next one.
     fn read(pid: u32, field: usize) -> Result<CpuTime> {
         let text = fs::read_to_string(format!("/proc/{pid}/stat")).with_context(|| format!("process {pid} is gone"))?;
-        // The name, in brackets, is the second field and may hold anything.
+        // The second field is the process name in parentheses, which may contain any character.
         let after_name = text.rsplit_once(')').context("/proc/PID/stat")?.1;
         let mut ticks = after_name.split_whitespace().skip(field - 3).map(|field| field.parse::<u32>());
         let mut next = || Ok::<_, anyhow::Error>(TICK * ticks.next().context("/proc/PID/stat ends early")??);
         Ok(CpuTime { user: next()?, system: next()? })
     }
 
-    /// Of those that are still there.
+    /// Returns the total CPU time of these processes, skipping any that have exited.
     pub fn together(pids: &[u32]) -> CpuTime {
         let each = pids.iter().filter_map(|&pid| CpuTime::of(pid).ok());
         each.fold(CpuTime::default(), |sum, used| CpuTime {
@@ -71,7 +71,7 @@ pub fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, |n| n.get())
 }
 
-/// For the report: where these numbers are from.
+/// Describes the machine on which the benchmark ran, for the report.
 pub fn described(folder: &Path, filesystem: &str, fsync: (Duration, Duration), versions: Value) -> Value {
     let line = |path: &str, starts: &str| {
         let text = fs::read_to_string(path).unwrap_or_default();
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_knows_what_it_used() {
+    fn the_cpu_time_of_the_current_process_is_measured() {
         let before = CpuTime::own().unwrap();
         let mut n = 1_u64;
         while CpuTime::own().unwrap().since(before).all() < TICK * 3 {

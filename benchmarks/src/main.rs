@@ -56,7 +56,7 @@ struct Bench {
     device: disk::Device,
 }
 
-// One thread for all workers of all stores: each store's workers get the same, and never more than one core.
+// All workers run on one thread, so the workers of every store get the same CPU capacity, and never more than one core.
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     let args = args::Args::parse();

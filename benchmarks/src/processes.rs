@@ -57,14 +57,14 @@ pub async fn until<T>(mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> 
     let deadline = Instant::now() + READY_WITHIN;
     loop {
         match attempt().await {
-            // tidy: sleep because another process tells nobody when it is ready; the loop has a deadline
+            // tidy: sleep because there is no notification when another process is ready; the loop has a deadline
             Err(_) if Instant::now() < deadline => tokio::time::sleep(Duration::from_millis(20)).await,
             ended => return ended,
         }
     }
 }
 
-/// A running store. Dropped, it is killed.
+/// A running store process. Dropping this value kills the process.
 #[derive(Debug)]
 pub struct Process {
     command: Command,
@@ -97,7 +97,7 @@ impl Process {
         self.child.id()
     }
 
-    /// Waits until something listens at `at`, or says why it never will.
+    /// Waits until the process listens at `at`, or returns an error that explains why it did not start.
     pub async fn listens(&mut self, at: SocketAddr) -> Result<()> {
         let ended = until(async || match self.child.try_wait()? {
             None => Ok(tokio::net::TcpStream::connect(at).await.map(|_| None)?),
@@ -112,7 +112,7 @@ impl Process {
         }
     }
 
-    /// `kill -9`.
+    /// Kills the process, like `kill -9`.
     pub fn kill(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();

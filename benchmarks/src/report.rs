@@ -9,21 +9,21 @@ pub struct Comparison {
     pub what: &'static str,
     pub workers: usize,
     pub peer: String,
-    /// The peer is as durable as we are.
+    /// Whether the peer gives the same durability guarantee as Commons, so that a ratio is meaningful.
     pub ranked: bool,
-    /// Floor and goal of the ratio.
+    /// The floor (the lowest acceptable value) and the goal for the ratio.
     pub target: Option<(f64, f64)>,
-    /// Ours, theirs.
+    /// The rounds of Commons, followed by those of the peer.
     pub rounds: [Vec<Round>; 2],
 }
 
-/// A number of ours alone.
+/// A measurement of Commons alone, without a comparison.
 pub struct Figure {
     pub id: &'static str,
-    /// Begins with its unit.
+    /// A description of the measurement, which begins with its unit.
     pub what: String,
     pub value: f64,
-    /// The most it may be, and should be.
+    /// The highest acceptable value, and the goal.
     pub target: Option<(f64, f64)>,
 }
 
@@ -35,12 +35,13 @@ impl Comparison {
     pub const HEAD: &str = "| id | work | workers | peer | Commons ops/s | peer ops/s | ratio | p99 ms, Commons : peer | CPU µs, Commons : peer | target |\n\
                             |---|---|--:|---|--:|--:|--:|--:|--:|---|";
 
-    /// Medians over the rounds: ours, theirs.
+    /// Returns the medians over the rounds, for Commons and for the peer.
     fn medians(&self, of: fn(&Round) -> f64) -> [f64; 2] {
         self.rounds.each_ref().map(|rounds| median(rounds.iter().map(of).collect()))
     }
 
-    /// The ratio of the medians, and how far the rounds' own ratios lie apart, as a part of it.
+    /// Returns the ratio of the median throughputs, and its spread: the range of the per-round ratios, as a fraction of
+    /// that ratio.
     fn ratio(&self) -> Option<(f64, f64)> {
         let [ours, theirs] = self.medians(|round| round.commands_per_second);
         let each =
@@ -142,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn results_are_ratios_of_medians_and_only_of_equals() {
+    fn results_are_ratios_of_medians_and_unranked_peers_get_no_ratio() {
         let round = |commands_per_second| Round { commands_per_second, ..Round::default() };
         let rounds = [[900.0, 500.0, 700.0], [1000.0; 3]].map(|rates| rates.map(round).to_vec());
         let of = Comparison {

@@ -1,12 +1,14 @@
-//! Measures what more nodes add. Every working node is capped to the same share of a core, so that one machine stands
-//! for several slow ones. The client is not capped, and sends each call directly to the node that runs it.
+//! Measures how throughput grows with more nodes. Every working node is capped to the same share of a core, so that one
+//! machine simulates several slow ones. The client is not capped, and sends each call directly to the node that runs
+//! it.
 //!
 //! `scale6` and `scale9` compare durable writes on six and nine nodes with three. `resize2` and `resize4` compare
-//! `image.Resize` on two and four nodes that have `--services image` with one, beside a node that runs no service.
+//! `image.Resize` on two and four nodes that have `--services image` with one such node. Those clusters also have a
+//! node that runs no service.
 //!
-//! The nodes share a disk and loopback, idling takes a part of each cap, and the clusters run one after another. Without
-//! control groups, the rate of a cluster is the number of calls for each second of its busiest node's CPU time, which is
-//! what it would reach with one core for each node.
+//! The nodes share a disk and the loopback interface, an idle node already uses part of its cap, and the clusters run
+//! one after another. Without control groups, the rate of a cluster is the number of calls per second of its busiest
+//! node's CPU time, which is what it would reach with one core for each node.
 
 use crate::Bench;
 use crate::cgroup::Cap;

@@ -10,7 +10,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// One reader pages through the keys of all groups. They were just written: none comes from a disk.
+/// Measures one reader that pages through the keys of all groups. The keys were just written, so none is read from
+/// disk.
 pub async fn gather(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let ours = Commons::start(bench, binary, 1).await?;
     ours.fill(0..KEYS).await?;
@@ -37,7 +38,8 @@ pub async fn gather(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     ])
 }
 
-/// Subscribers of one `mq` topic: no disk is involved. One thread reads them all, and its time counts; sockets' buffers do not.
+/// Measures many subscribers of one `mq` topic, which involves no disk. One thread reads all streams, and its time is
+/// included in the latency. Socket buffers are not included in the memory figure.
 pub async fn streams(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     const CONNECTIONS: usize = 50;
     const STREAMS: usize = 5000;
@@ -69,8 +71,9 @@ pub async fn streams(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     ])
 }
 
-/// Memory is mostly caches of a fixed size, so its figure falls with more keys (see `flat`). The newest rows are only in
-/// memory and in the log, so that of the state rises. The ballast is left out.
+/// Measures memory and disk use per million keys. Memory is mostly fixed-size caches, so the memory figure falls with
+/// more keys (see `flat`). The newest rows are only in memory and in the log, so the figure for the state on disk rises
+/// with more keys. The ballast file is not counted.
 pub async fn keys(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let keys = (bench.args.keys / 2).min(1_000_000);
     let ours = Commons::start(bench, binary, 1).await?;

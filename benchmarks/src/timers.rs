@@ -17,11 +17,11 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 
-/// Jobs that are due one by one within a second, and those that follow all at once.
+/// `SPREAD` jobs become due one by one within a second. After them, `BURST` jobs become due all at once.
 const SPREAD: u32 = 100;
 const BURST: u32 = 2000;
 
-/// By job: seconds since 1970.
+/// A time for each job, in seconds since 1970.
 type Times = BTreeMap<u32, f64>;
 
 pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
@@ -37,7 +37,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     ])
 }
 
-/// When the jobs of a new node were due, and when they called.
+/// Schedules the jobs on a new node. Returns when each job was due, and when its callback arrived.
 async fn fire(bench: &Bench, binary: &Path) -> Result<(Times, Times)> {
     let ours = Commons::start_with(bench, binary, 1, bench.args.groups, "--outbound private").await?;
     let (client, listener) = (ours.client(&ours.token).await?, TcpListener::bind("127.0.0.1:0").await?);
@@ -55,12 +55,12 @@ async fn schedule(client: &Client, job: u32, began: Instant, at: SocketAddr) -> 
     // The shortest interval that cron takes.
     let (name, interval, callback) = ("bench".into(), "@every 10s".into(), format!("http://{at}/{job}"));
     let made = client.call(ScheduleRequest { name, interval, callback, ..Default::default() }).await?;
-    // `next` is text, and this reply is one that reads such a time.
+    // `next` is a time as text. Deserializing it into this response type parses it.
     let next: TriggerResponse = serde_json::from_value(json!({"fire": made.job.next}))?;
     Ok((job, next.fire.0 as f64 / 1e9))
 }
 
-/// Until each job has called.
+/// Receives callbacks until every job has made one, and returns their arrival times.
 async fn hear(listener: TcpListener, jobs: u32) -> Result<Times> {
     let ((tell, mut told), mut called) = (mpsc::unbounded_channel::<(u32, f64)>(), Times::new());
     while called.len() < jobs as usize {

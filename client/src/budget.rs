@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn retries_are_a_tenth_of_calls_beside_a_trickle() {
+    fn the_budget_allows_a_tenth_of_the_calls_plus_a_fixed_rate() {
         let budget = Budget::new();
         let now = Instant::now();
         assert_eq!((0..500).filter(|_| budget.spend_at(now)).count(), 100);
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn waits_grow_and_respect_the_node() {
+    fn the_backoff_grows_and_includes_the_delay_that_the_node_requested() {
         assert!(wait(0, Duration::ZERO) < FIRST_WAIT);
         assert!((0..100).map(|n| wait(n, Duration::ZERO)).all(|wait| wait <= LONGEST_WAIT));
         assert!(wait(0, Duration::from_secs(2)) >= Duration::from_secs(2));

@@ -258,7 +258,7 @@ mod tests {
         let topology = Topology::of(&reply).unwrap();
         assert_eq!(topology.addresses(), ["a:1", "b:2"]);
         let target = |key: &str| Target { shared: false, service: "cache", key: Some(key.into()) };
-        // Slot 578 of 16,384 is the first group's, and nobody is known to lead the second.
+        // The key hashes to slot 578 of 16,384, which belongs to the first group. The second group has no known leader.
         assert_eq!(topology.node(&target("k"), 0), Some(2));
         let second = (0..).map(|n| n.to_string()).find(|key| owner(2, "local", "cache", key).0 == 2).unwrap();
         assert_eq!(topology.node(&target(&second), 0), None);

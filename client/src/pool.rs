@@ -37,7 +37,7 @@ pub struct Pool {
     /// The cluster's id, set by the first connection. The client talks to no other cluster after that.
     cluster: OnceLock<ClusterId>,
     current: RwLock<Option<Arc<Link>>>,
-    /// One caller connects, the others wait for it.
+    /// The lock that lets one caller reconnect while the others wait for it.
     reconnect: Mutex<Reconnect>,
 }
 
@@ -54,7 +54,7 @@ struct Reconnect {
     first: usize,
     failures: u32,
     not_before: Instant,
-    /// Why the last try failed.
+    /// Why the last connection attempt failed.
     why: Option<Error>,
 }
 
@@ -73,7 +73,7 @@ impl Pool {
         }
     }
 
-    /// All addresses as one name, for errors.
+    /// Returns the configured addresses as one string, for error messages.
     pub fn name(&self) -> String {
         self.nodes.join(", ")
     }
@@ -100,7 +100,7 @@ impl Pool {
                 }
                 sleep_until(reconnect.not_before).await;
                 match self.connect_any(&mut reconnect, deadline).await {
-                    // A node that is starting or stopping says so, and answers soon.
+                    // A node that is starting or stopping answers 503. That is temporary, so try again.
                     Err(Error::Answered(error)) if error.code == 503 => {}
                     // Retrying does not change a rejection.
                     Err(error @ (Error::Answered(_) | Error::Untrusted { .. })) => return Err(error),
@@ -115,7 +115,7 @@ impl Pool {
         }
     }
 
-    /// The connection, if it works.
+    /// Returns the shared connection, if it is alive.
     pub fn alive(&self) -> Option<Arc<Link>> {
         let current = self.current.read().unwrap_or_else(PoisonError::into_inner);
         current.as_ref().filter(|link| link.is_alive()).cloned()
@@ -196,7 +196,7 @@ impl Pool {
         Ok(Arc::new(link))
     }
 
-    /// Calls go over `link` from now on.
+    /// Makes `link` the shared connection.
     pub fn adopt(&self, link: Arc<Link>) {
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = Some(link);
     }
@@ -226,9 +226,9 @@ fn is_loopback(address: &str) -> bool {
     host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
 
-/// Chooses the error to report when every address failed. An authentication error comes first, because every node would
-/// return it. Next comes an unreachable node, with the other failures appended: an address that another host has taken
-/// over must not hide that.
+/// Chooses the error to report when every address failed. An authentication error is preferred, because every node
+/// would return it. The next choice is an "unreachable" error, with the other failures appended, so that an error from
+/// an address that another host has taken over does not hide the outage.
 fn error_to_report(mut failures: Vec<Error>) -> Option<Error> {
     let is_unauthenticated = |error: &Error| matches!(error, Error::Answered(error) if error.code == 401);
     let unreachable = |error: &Error| matches!(error, Error::Unreachable { .. });
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_token_goes_to_other_machines_only_under_tls() {
+    async fn a_token_is_sent_to_other_machines_only_over_tls() {
         let text = pool().connect("192.0.2.1:7070", Instant::now()).await.err().unwrap().to_string();
         assert!(text.contains("CA certificate is required to connect to another machine"), "{text}");
         let here = ["127.0.0.1:1", "[::1]:1", "localhost:1"].map(is_loopback);

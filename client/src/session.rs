@@ -53,7 +53,7 @@ impl Session {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        // Nothing in here panics half-way.
+        // Poisoning can be ignored, because no code that holds this lock panics in the middle of an update.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_dense_and_low_is_the_first_without_an_answer() {
+    fn call_numbers_have_no_gaps_and_low_is_the_first_unanswered_call() {
         let session = Session::new();
         let (one, two, three) = (session.ticket(), session.ticket(), session.ticket());
         let client = parts(&one).0;
@@ -108,13 +108,13 @@ mod tests {
     }
 
     #[test]
-    fn an_idle_session_is_left_for_a_new_one() {
+    fn an_idle_session_is_replaced_by_a_new_one() {
         let session = Session::new();
         let before = parts(&session.ticket()).0;
         let later = Instant::now() + IDLE + Duration::from_secs(1);
         let held = session.ticket_at(later);
         assert_eq!((parts(&held).1, parts(&held).0 == before), (1, false));
-        // A call in flight keeps its session.
+        // The session is not replaced while a call is in flight.
         let client = parts(&held).0;
         assert_eq!(parts(&session.ticket_at(later + IDLE * 2)).0, client);
     }

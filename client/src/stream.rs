@@ -14,8 +14,8 @@ use wire::{Outcome, Request};
 
 /// How many items may be in flight to a reader.
 const WINDOW: u32 = 64;
-/// The reader returns credit after consuming this many bytes, however few items that is. The node sends at most twice
-/// as much ahead.
+/// The reader returns credit after consuming this many bytes, even if they are only a few items. The node keeps at most
+/// twice this many bytes in flight.
 const TAKEN_BYTES: usize = 512 << 10;
 
 /// The node itself reports a stream that did not start before the deadline. If that report is this late, the node
@@ -186,7 +186,7 @@ impl Open {
             let opened = timeout_at(deadline, link.open(frame, WINDOW)).await;
             match opened {
                 Ok(Some((stream, events))) => return Ok(Open { link, stream, events }),
-                // The connection broke before the call was taken: the pool makes another.
+                // The connection broke before it accepted the call. Try again on a new connection from the pool.
                 Ok(None) => continue,
                 Err(_) => {
                     let node = client.inner.pool.name();

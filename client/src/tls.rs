@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_no_certificate_is_named_before_anything_is_sent() {
+    fn an_invalid_ca_certificate_is_reported_before_anything_is_sent() {
         for (pem, expected) in [
             ("", "begins with"),
             ("cms_0123", "begins with"),

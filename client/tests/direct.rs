@@ -156,10 +156,10 @@ async fn a_typed_call_goes_to_the_leader_and_follows_it() {
 }
 
 #[tokio::test]
-async fn a_leader_out_of_reach_costs_a_hop_and_no_call() {
+async fn calls_for_an_unreachable_leader_go_through_another_node() {
     let cluster = MockCluster::new();
     let (one, _) = cluster.node(1).await;
-    // Bound and given back: nobody listens there.
+    // The port is bound and released at once, so nothing listens at this address.
     let gone = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().to_string();
     cluster.set_leaders([2, 2], &[(1, one.clone()), (2, gone)]);
     let client = Client::connect(one).await.unwrap();
@@ -169,7 +169,7 @@ async fn a_leader_out_of_reach_costs_a_hop_and_no_call() {
 }
 
 #[tokio::test]
-async fn the_cluster_is_reached_when_the_node_that_was_named_is_gone() {
+async fn the_client_uses_other_nodes_when_its_initial_node_is_gone() {
     let cluster = MockCluster::new();
     let (one, named) = cluster.node(1).await;
     let (two, _) = cluster.node(2).await;
@@ -181,7 +181,7 @@ async fn the_cluster_is_reached_when_the_node_that_was_named_is_gone() {
 }
 
 #[tokio::test]
-async fn a_node_that_is_cut_off_is_left() {
+async fn the_client_switches_away_from_a_node_without_a_quorum() {
     let cluster = MockCluster::new();
     let (one, _) = cluster.node(1).await;
     let (two, _) = cluster.node(2).await;

@@ -1,6 +1,7 @@
-//! Decides which groups a node can still use, from the nodes that it hears (P22).
+//! Decides which groups a node can still use, based on which nodes it has recently received traffic from (P22).
 //!
-//! Each group is judged by itself, so a group that has lost its quorum stops no other. That includes the meta group.
+//! Each group is evaluated separately, so a group that has lost its quorum stops no other. That includes the meta
+//! group.
 
 use crate::meta::Meta;
 use crate::meta::eviction::Electorates;
@@ -11,16 +12,16 @@ use wire::ids::{GroupId, NodeId, ReplicaId};
 /// Why a node cannot use a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CutOff {
-    /// It hears too few of the group's voters, and can still use other groups.
+    /// The node is in contact with too few of the group's voters, but can still use other groups.
     Group,
-    /// It hears too few nodes to use any group, or to renew its lease (P29).
+    /// The node is in contact with too few nodes to use any group, or to renew its lease (P29).
     Node,
 }
 
 /// What a node knows about its contact with the others.
 pub struct Contact<'a> {
     pub meta: &'a Meta,
-    /// Whether a node was heard recently. A node always hears itself.
+    /// Whether traffic from a node arrived recently. It is always true for the local node.
     pub hears: &'a dyn Fn(NodeId) -> bool,
     /// The leader of a group, as far as the local replica knows.
     pub leader: &'a dyn Fn(GroupId) -> Option<ReplicaId>,
@@ -28,8 +29,8 @@ pub struct Contact<'a> {
 }
 
 impl Contact<'_> {
-    /// Whether the node hears the group's leader, or enough replicas to elect one. Meta records voters a moment late, so
-    /// a majority of all placed replicas is enough too.
+    /// Whether the node is in contact with the group's leader, or with enough replicas to elect one. Meta records
+    /// changes of voters with a short delay, so a majority of all placed replicas is enough too.
     pub fn reaches(&self, group: GroupId) -> bool {
         let topology = &self.meta.topology;
         let hears_most = |counts: &dyn Fn(&&Placement) -> bool| {
@@ -46,7 +47,7 @@ impl Contact<'_> {
     pub fn cut_off(&self, group: GroupId) -> Option<CutOff> {
         let can_renew = || Electorates::of(self.meta, &BTreeSet::new()).prevails(self.hears);
         if self.reaches(group) {
-            // A node that has just started is about to get its lease.
+            // A node that has just started is not cut off, because it is about to get its lease.
             return (!(self.has_lease)() && !can_renew()).then_some(CutOff::Node);
         }
         let reaches_any = self.meta.topology.owners().any(|other| self.reaches(other));

@@ -39,7 +39,7 @@ pub struct Entry {
 pub struct Fence {
     /// The service's name.
     pub writer: String,
-    /// Unique among all openings of this writer in this group, ever.
+    /// Identifies the view. No two views that this writer ever opens in this group have the same epoch.
     pub epoch: u64,
     /// The sequence number within the view. Entry 0 opens it.
     pub n: u64,
@@ -89,7 +89,7 @@ impl Entry {
         Some(ProposalId { epoch: rest.try_get_u64_le().ok()?, n: rest.try_get_u64_le().ok()? })
     }
 
-    /// Shares the bytes of `input`; copies only the writer's name.
+    /// Decodes an entry. The result shares the bytes of `input`, and only the writer's name is copied.
     pub fn decode(mut input: Bytes) -> Result<Entry, EntryError> {
         let version = input.try_get_u8().map_err(|_| EntryError::Malformed("version"))?;
         if version != VERSION {
@@ -118,7 +118,7 @@ impl Entry {
     }
 }
 
-/// Bytes an operation takes in an entry.
+/// Returns the encoded size of an operation in an entry, in bytes.
 pub fn op_size(op: &Op) -> usize {
     match op {
         Op::Put { key, value } => 9 + key.len() + value.len(),
@@ -163,14 +163,14 @@ mod tests {
     }
 
     #[test]
-    fn what_goes_in_comes_out() {
+    fn an_entry_survives_encoding_and_decoding() {
         assert_eq!(Entry::decode(entry().encode()).unwrap(), entry());
         let open = Entry { fence: Fence { n: 0, ..entry().fence }, ops: vec![], now_ns: 1 };
         assert_eq!(Entry::decode(open.encode()).unwrap(), open);
     }
 
     #[test]
-    fn a_cut_entry_is_malformed_or_shorter_but_never_a_panic() {
+    fn decoding_a_truncated_entry_fails_or_yields_fewer_ops_but_never_panics() {
         let whole = entry().encode();
         for end in 0..whole.len() {
             if let Ok(short) = Entry::decode(whole.slice(..end)) {

@@ -36,7 +36,7 @@ impl Exclusions {
         (before & bit != 0) != holds
     }
 
-    /// Whether there is any.
+    /// Whether any exclusion is set.
     pub fn any(&self) -> bool {
         self.0.load(Ordering::Relaxed) != 0
     }
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reasons_come_and_go_on_their_own() {
+    fn exclusions_are_set_and_cleared_independently() {
         let yields = Exclusions::default();
         let same = yields.clone();
         assert!(!yields.any());

@@ -25,10 +25,10 @@ pub type ReadDone = Box<dyn FnOnce(Result<(), NotLeading>) + Send>;
 pub trait Group: Send + Sync + 'static {
     fn id(&self) -> GroupId;
 
-    /// The term this node leads the group in, if it does.
+    /// Returns the term in which this node leads the group, or `None` if it is not the leader.
     fn leading(&self) -> Option<Term>;
 
-    /// The replica that leads, here or elsewhere, as far as this node's replica knows.
+    /// Returns the group's leader, whether local or remote, as far as this node's replica knows.
     fn leader(&self) -> Option<ReplicaId>;
 
     /// Like [`Group::leading`], but only if this node is also the only voter. Rows read before the call are then
@@ -38,6 +38,7 @@ pub trait Group: Send + Sync + 'static {
     /// Appends `entry` if this node still leads in `term`. Proposals of one caller keep their order.
     fn propose(&self, term: Term, entry: Entry, done: Done);
 
-    /// One ReadIndex round, begun after the call: `done` runs once everything committed by then is applied here.
+    /// Runs a ReadIndex round that begins after this call. `done` is called once everything committed by then is
+    /// applied on this node.
     fn read(&self, done: ReadDone);
 }

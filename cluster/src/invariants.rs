@@ -40,7 +40,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_may_stand_and_only_metas_may_fall() {
+    fn a_writers_clock_may_repeat_but_may_decrease_only_in_the_meta_group() {
         assert!(clock_never_falls(GroupId(1), "cache", 5, 5).is_ok());
         assert!(clock_never_falls(GroupId(1), "cache", 5, 4).is_err());
         assert!(clock_never_falls(GroupId::META, "meta", 5, 4).is_ok());

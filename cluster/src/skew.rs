@@ -13,8 +13,8 @@ use wire::ids::NodeId;
 pub const OFF_MS: i64 = 500;
 /// A clock that was off counts as correct again within this distance.
 const BACK_MS: i64 = 250;
-/// A starting node does not serve if it is this far from half of the nodes. It is half the time for which a session is
-/// remembered.
+/// A starting node does not serve if its clock is this far from those of half the nodes. The value is half the time for
+/// which a session is remembered.
 const FAR_MS: i64 = 300_000;
 /// The number of samples kept for each peer. The one with the shortest round trip is used.
 const SAMPLES_MAX: usize = 8;
@@ -104,7 +104,7 @@ impl Skew {
         match self.compare_with_median(others, now) {
             SkewStatus::Off(ms) => SkewStatus::Off(ms),
             _ if waits && heard == 0 => SkewStatus::Unknown,
-            // Of two halves that differ slightly, the one that is behind keeps serving.
+            // If the two halves of the cluster differ slightly, the half with the earlier clock keeps serving.
             SkewStatus::Unclear(ms) if (waits && ms > 0) || (is_new && ms.abs() > FAR_MS) => SkewStatus::Off(ms),
             standing => {
                 self.agreed = true;
@@ -186,7 +186,8 @@ mod tests {
         Duration::from_secs(seconds)
     }
 
-    /// A peer whose clock is `ahead` ms ahead of ours; `there` and `back` ms on the way.
+    /// Returns an exchange with a peer whose clock is `ahead` ms ahead of ours. The request takes `processing` ms to
+    /// arrive, and the response takes `back` ms.
     fn exchange(ahead: i64, processing: i64, back: i64) -> Exchange {
         let at = (1_000_000 + processing + ahead) * MS;
         Exchange {
@@ -197,7 +198,7 @@ mod tests {
         }
     }
 
-    /// Of this node, when its peers are so far ahead of it.
+    /// Returns this node's status when its peers' clocks are ahead of it by these amounts, in milliseconds.
     fn standing(peers: &[i64]) -> SkewStatus {
         let (mut skew, mut others) = (Skew::default(), vec![]);
         for (n, ahead) in peers.iter().enumerate() {
@@ -208,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn the_one_that_is_off_is_named_and_no_other() {
+    fn only_the_node_whose_clock_is_far_from_the_median_is_off() {
         assert_eq!(standing(&[]), SkewStatus::Fine);
         assert_eq!(standing(&[1, -1]), SkewStatus::Fine);
         assert_eq!(standing(&[490, 490]), SkewStatus::Fine);
@@ -220,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn with_as_many_on_either_side_nobody_yields_and_all_say_so() {
+    fn an_even_split_of_clocks_is_reported_as_unclear_and_stops_no_node() {
         for peers in [&[10_000][..], &[-10_000], &[10_000, 10_000, 0]] {
             assert!(matches!(standing(peers), SkewStatus::Unclear(_)), "{peers:?}: {:?}", standing(peers));
         }
@@ -228,13 +229,13 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_or_uneven_way_makes_no_clock_wrong() {
+    fn a_slow_or_asymmetric_link_does_not_make_a_clock_look_wrong() {
         let (mut skew, others) = (Skew::default(), [NodeId(1), NodeId(2)]);
         for peer in others {
             skew.heard(peer, exchange(0, 3_000, 0), s(1));
         }
         assert_eq!(skew.compare_with_median(&others, s(1)), SkewStatus::Fine);
-        // The shortest way counts, whatever comes later.
+        // The sample with the shortest round trip is used, even if a slower one is newer.
         for peer in others {
             skew.heard(peer, exchange(-2_000, 1, 1), s(2));
             skew.heard(peer, exchange(-2_000, 0, 3_000), s(3));
@@ -243,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_back_only_when_it_is_back_for_certain() {
+    fn a_clock_that_was_off_recovers_only_within_the_stricter_limit() {
         let (mut skew, others) = (Skew::default(), [NodeId(1), NodeId(2)]);
         let hear = |skew: &mut Skew, ahead: &[i64], at| {
             skew.jumped();
@@ -261,12 +262,12 @@ mod tests {
     }
 
     #[test]
-    fn old_samples_say_nothing_and_drift_is_followed() {
+    fn old_samples_are_ignored_and_gradual_drift_is_detected() {
         let (mut skew, others) = (Skew::default(), [NodeId(1), NodeId(2)]);
         let mut first = None;
         for second in 0..100 {
             for peer in others {
-                // Every third is lost.
+                // Every third sample is lost.
                 if second % 3 != 0 {
                     skew.heard(peer, exchange(-(second as i64) * 10, 1, 1), s(second));
                 }
@@ -280,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn p13_a_start_serves_only_once_it_is_ahead_of_nobody_or_has_nobody_to_wait_for() {
+    fn p13_a_starting_node_serves_only_if_not_ahead_of_its_peers_or_if_it_is_alone() {
         let (others, now) = ([NodeId(2), NodeId(3)], Duration::ZERO);
         assert_eq!(Skew::default().status(&others, false, now), SkewStatus::Unknown);
         assert_eq!(Skew::default().status(&others, true, now), SkewStatus::Fine);
@@ -299,9 +300,10 @@ mod tests {
         }
     }
 
-    /// A day behind, it kept replies until a moment that was over for its peers: what was done was not seen (storm 1885574682116214).
+    /// Found by storm seed 1885574682116214. A node that started a day behind stored replies with expiry times that had
+    /// already passed for its peers, so completed requests were not recognised.
     #[test]
-    fn p13_a_start_far_from_the_only_clock_it_hears_waits_and_a_running_node_goes_on() {
+    fn p13_a_large_offset_from_the_only_peer_blocks_a_starting_node_but_not_a_running_one() {
         let (peer, now) = (NodeId(2), Duration::ZERO);
         for (ahead_ms, alone) in [(86_400_000, false), (-86_400_000, false), (86_400_000, true), (-86_400_000, true)] {
             let (mut starting, mut running) = (Skew::default(), Skew::default());

@@ -16,7 +16,7 @@ pub struct Topology {
     pub version: u64,
     /// The number of groups that own slots. Their ids start at 1, and the number is fixed when the cluster is created.
     pub groups: u16,
-    /// Where every group's replicas are, meta's too; always in order of group and replica.
+    /// The placements of all replicas, including those of the meta group, sorted by group and replica.
     pub placed: Vec<Placement>,
     /// The next replica id; none is ever used twice (Raft §4).
     pub next_replica: ReplicaId,
@@ -50,7 +50,7 @@ pub struct Placement {
 }
 
 impl Topology {
-    /// A cluster of one: replica `n + 1` of group `n` on its only node.
+    /// Returns the topology of a one-node cluster, in which group `n` has the single replica `n + 1`.
     pub fn founded(node: NodeId, groups: u16) -> Topology {
         let placed = (0..=u64::from(groups)).map(|n| Placement {
             group: GroupId(n),
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_group_owns_an_even_share_and_meta_none() {
+    fn every_group_owns_an_even_share_of_the_slots_and_meta_owns_none() {
         let topology = Topology::founded(NodeId(1), GROUPS_DEFAULT);
         let mut owned = vec![0; 17];
         (0..16_000).for_each(|n| owned[topology.group_of("local", "cache", &n.to_string()).0 as usize] += 1);

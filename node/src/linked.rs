@@ -1,4 +1,4 @@
-//! The services linked into this program: the catalogue, and those of whoever built it.
+//! The services linked into this program: the built-in catalogue, and any that the program's author has added.
 
 use sdk::{Format, Service};
 use services::email::{Fallback, with_fallback};
@@ -6,7 +6,8 @@ use services::sms::without_outbox;
 use services::user::MailProvider;
 use std::sync::OnceLock;
 
-/// As much a fact of the program as its version, so the same for every node and command of a process.
+/// The program's own services. They are fixed for a program, like its version, so all nodes and commands of a process
+/// share them.
 static OWN: OnceLock<Vec<Service>> = OnceLock::new();
 
 /// Adds a program's own services, before anything asks for [`services`].
@@ -63,7 +64,7 @@ pub fn services_with_mail(provider: MailProvider) -> Vec<Service> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_name_of_the_catalogue_is_refused() {
+    fn a_service_with_the_name_of_a_built_in_one_is_rejected() {
         assert!(super::add(vec![sdk::Service::new("wallet", "Mine")]).unwrap_err().contains("two services"));
     }
 

@@ -9,13 +9,13 @@ pub type Id = u32;
 /// A city, town or capital.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Place<'a> {
-    /// As its people and English maps write it: `London`, `São Paulo`.
+    /// The name as it is written locally and on English maps, such as `London` or `São Paulo`.
     pub name: &'a str,
     /// The first-level division: `England`, `Texas`; empty where there is none.
     pub region: &'a str,
-    /// In English.
+    /// The country's name in English.
     pub country: &'a str,
-    /// ISO 3166-1, two letters.
+    /// The two-letter country code of ISO 3166-1.
     pub country_code: &'a str,
     pub latitude: f64,
     pub longitude: f64,
@@ -24,7 +24,7 @@ pub struct Place<'a> {
     pub timezone: &'a str,
 }
 
-/// Places by name and by latitude.
+/// All places, indexed by name and by latitude.
 pub struct Atlas {
     pub(crate) countries: Vec<Country>,
     pub(crate) regions: Vec<Region>,
@@ -32,9 +32,9 @@ pub struct Atlas {
     pub(crate) spots: Vec<StoredPlace>,
     pub(crate) names: Texts,
     pub(crate) by_latitude: Vec<Id>,
-    /// Folded names in order; places called so themselves before those with such another name.
+    /// The folded names, sorted. Among equal names, primary names come before alternative names.
     pub(crate) keys: Texts,
-    /// For each key: the place, twice, plus one for another name.
+    /// For each key, the place's id times two, plus one if the key is an alternative name.
     pub(crate) owners: Vec<u32>,
 }
 
@@ -75,7 +75,7 @@ impl Texts {
         &self.bytes[start..self.ends[n] as usize]
     }
 
-    /// Ends a text; the next one begins.
+    /// Ends the current string, so that further bytes start a new one.
     pub fn end(&mut self) {
         self.ends.push(u32::try_from(self.bytes.len()).expect("unpacked under 16 MiB"));
     }
@@ -127,7 +127,7 @@ impl Atlas {
         self.owners[low..end].iter().map(|owner| owner >> 1)
     }
 
-    /// The place with most people in this zone.
+    /// Returns the most populous place in this time zone.
     pub fn largest_in(&self, timezone: &str) -> Option<Place<'_>> {
         let zone = self.zones.iter().position(|name| name == timezone)?;
         let id = self.spots.iter().position(|spot| usize::from(spot.zone) == zone)?;
@@ -139,12 +139,12 @@ impl Atlas {
         self.spots.len()
     }
 
-    /// How many names lead to them, their own included.
+    /// Returns the number of indexed names, both primary and alternative.
     pub fn name_count(&self) -> usize {
         self.owners.len()
     }
 
-    /// Each place, those with most people first.
+    /// Iterates over all places in descending order of population.
     pub fn iter(&self) -> impl Iterator<Item = Place<'_>> {
         (0..self.spots.len()).map(|id| self.place(id as Id))
     }

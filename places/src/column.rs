@@ -3,7 +3,7 @@
 
 use thiserror::Error;
 
-/// The packed file is not what this program wrote.
+/// The error for a packed file that is damaged or has another format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("the packed places are damaged: {0}")]
 pub struct Damaged(pub &'static str);
@@ -12,7 +12,7 @@ pub struct Damaged(pub &'static str);
 pub struct Writer(pub Vec<u8>);
 
 impl Writer {
-    /// Seven bits a byte, the lowest first.
+    /// Writes a varint with seven bits per byte, starting with the lowest bits.
     pub fn number(&mut self, mut n: u32) {
         while n >= 0x80 {
             self.0.push(n as u8 | 0x80);
@@ -26,7 +26,8 @@ impl Writer {
         self.0.extend_from_slice(text.as_bytes());
     }
 
-    /// All lowest bytes, then all second ones, …: the high ones hardly differ.
+    /// Writes the lowest byte of every value, then the second byte of every value, and so on. The high bytes hardly
+    /// differ, so they compress well.
     pub fn planes(&mut self, values: &[u32], bytes: usize) {
         for byte in 0..bytes {
             self.0.extend(values.iter().map(|value| value.to_le_bytes()[byte]));
@@ -62,7 +63,8 @@ impl<'a> Reader<'a> {
         Err(Damaged("a number over 32 bits"))
     }
 
-    /// How many things follow, each at least one byte long: no more memory is asked for than the file can fill.
+    /// Reads the number of items that follow. Each takes at least one byte, so a count above the remaining length is
+    /// rejected, which bounds allocations.
     pub fn count(&mut self) -> Result<usize, Damaged> {
         let count = self.number()? as usize;
         if count > self.left.len() { Err(Damaged("a count beyond its end")) } else { Ok(count) }
@@ -93,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read() {
+    fn written_columns_are_read_back_unchanged() {
         let (numbers, values) = ([0, 1, 127, 128, 300, u32::MAX], [0, 255, 256, 0xff_ffff]);
         let mut writer = Writer::default();
         numbers.iter().for_each(|n| writer.number(*n));
@@ -109,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_and_texts_that_nobody_wrote() {
+    fn malformed_numbers_and_strings_are_reported_as_damaged() {
         assert_eq!(Reader::new(&[0xff; 5]).number(), Err(Damaged("a number over 32 bits")));
         assert_eq!(Reader::new(&[0xff, 0xff, 0xff, 0xff, 0x1f]).number(), Err(Damaged("a number over 32 bits")));
         assert_eq!(Reader::new(&[0x80]).number(), Err(Damaged("it ends early")));

@@ -2,13 +2,15 @@
 
 use unicode_normalization::UnicodeNormalization;
 
-/// `São Paulo` and `sao-paulo` are one: lower case, accents off, letters that no accent can be taken from spelled out, dots and
-/// apostrophes dropped, all other punctuation a single space. The packed file holds names folded by this very function.
+/// Normalises a name, so that `São Paulo` and `sao-paulo` are equal. It lowers the case, strips accents, spells out
+/// letters that have no unaccented form, drops dots and apostrophes, and turns all other punctuation into a single
+/// space. The names in the packed file were folded by this same function.
 pub fn fold(name: &str) -> String {
     let mut folded = String::with_capacity(name.len());
     let mut gap = false;
     for c in name.nfkd().flat_map(char::to_lowercase).nfkd() {
-        // Accents of Latin, Greek and Cyrillic. Marks of other scripts are vowels: they stay.
+        // Only the accents of Latin, Greek and Cyrillic are dropped. The combining marks of other scripts are vowels
+        // and are kept.
         if ('\u{300}'..='\u{36f}').contains(&c) || is_dropped(c) {
             continue;
         }
@@ -70,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn case_accents_and_punctuation_do_not_count() {
+    fn case_accents_and_punctuation_are_ignored() {
         let rows = [
             ("London", "london"),
             ("  São-Paulo ", "sao paulo"),
@@ -94,7 +96,7 @@ mod tests {
         }
     }
 
-    /// Or a packed name could not be found by itself.
+    /// Otherwise a search for a folded name from the packed file would not find that name.
     #[test]
     fn folding_twice_changes_nothing() {
         for code in 0..0x1_1000_u32 {

@@ -48,12 +48,12 @@ pub fn nearest(latitude: f64, longitude: f64, within_km: f64) -> Option<(Place<'
     ATLAS.nearest(latitude, longitude, within_km)
 }
 
-/// The place with most people in this time zone, by its IANA name as GeoNames writes it.
+/// Returns the most populous place in a time zone, which is given by its IANA name as GeoNames writes it.
 pub fn largest_in(timezone: &str) -> Option<Place<'static>> {
     ATLAS.largest_in(timezone)
 }
 
-/// Every place, those with most people first.
+/// Iterates over all places in descending order of population.
 pub fn all() -> impl Iterator<Item = Place<'static>> {
     ATLAS.iter()
 }

@@ -7,8 +7,8 @@ const KM_A_DEGREE: f64 = 111.19;
 const EARTH_RADIUS_KM: f64 = 6371.0;
 
 impl Atlas {
-    /// The place nearest to a point and how far it is in kilometres, if there is one `within_km`. Looks only at places of
-    /// about the same latitude: 20 µs at 50 km.
+    /// Returns the place nearest to a point and its distance in kilometres, if there is one within `within_km`. It
+    /// examines only places at about the same latitude, which takes 20 µs for a radius of 50 km.
     pub fn nearest(&self, latitude: f64, longitude: f64, within_km: f64) -> Option<(Place<'_>, f64)> {
         let reach = within_km / KM_A_DEGREE;
         let south = self.by_latitude.partition_point(|id| self.latitude(*id) < latitude - reach);
@@ -16,7 +16,7 @@ impl Atlas {
         let mut best: Option<(u32, f64)> = None;
         for id in band {
             let km = distance_km((latitude, longitude), (self.latitude(*id), self.longitude(*id)));
-            // At the same distance the one with more people, which has the smaller id.
+            // At equal distance the more populous place wins, which is the one with the smaller id.
             let is_nearer = best.is_none_or(|(other, least)| km < least || km == least && *id < other);
             if km <= within_km && is_nearer {
                 best = Some((*id, km));
@@ -26,7 +26,7 @@ impl Atlas {
     }
 }
 
-/// Along the surface of a sphere (haversine): within 0.6 % of the real earth.
+/// Returns the great-circle distance by the haversine formula, which is within 0.6 % of the distance on the real earth.
 fn distance_km(a: (f64, f64), b: (f64, f64)) -> f64 {
     let (lat_a, lat_b) = (a.0.to_radians(), b.0.to_radians());
     let (up, across) = ((lat_b - lat_a) / 2.0, (b.1 - a.1).to_radians() / 2.0);

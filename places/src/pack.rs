@@ -6,14 +6,15 @@ use crate::read::{LATITUDE_MAX, LONGITUDE_MAX, MAGIC};
 use flate2::{Compression, write::ZlibEncoder};
 use std::io::Write;
 
-/// What is packed; places in the order of their people, most first.
+/// The contents of the packed file. Places are in descending order of population.
 pub struct Packed {
     /// Two-letter code, three-letter code, English name.
     pub countries: Vec<(String, String, String)>,
     pub regions: Vec<PackedRegion>,
     pub zones: Vec<String>,
     pub places: Vec<PackedPlace>,
-    /// Folded names, each with its place and whether it is another name than its own; sorted by all three, `false` first.
+    /// Each folded name, whether it is an alternative name, and its place. The list is sorted by all three, with
+    /// `false` first.
     pub keys: Vec<(String, bool, Id)>,
 }
 
@@ -32,7 +33,7 @@ pub struct PackedPlace {
     pub zone: u32,
 }
 
-/// The file that [`Atlas::read`] reads.
+/// Returns the bytes of the file that [`Atlas::read`] reads.
 pub fn write(packed: &Packed) -> Vec<u8> {
     let mut to = Writer::default();
     let length = |n: usize| u32::try_from(n).expect("there are not so many places on earth");

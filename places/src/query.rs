@@ -3,7 +3,7 @@
 use crate::atlas::Id;
 use crate::{Atlas, Place, fold};
 
-/// Names of countries that people write and GeoNames does not have, folded; with the ISO code.
+/// Common country names that GeoNames lacks, in folded form, each with its ISO code.
 const ALSO_CALLED: &[(&str, &str)] = &[
     ("america", "US"),
     ("bosnia", "BA"),
@@ -34,7 +34,7 @@ impl Atlas {
     /// Finds the most likely place for a name, which may be followed by a region or a country after commas. A place's
     /// primary name ranks above an alternative name, and then the larger population wins.
     pub fn find(&self, text: &str) -> Option<Place<'_>> {
-        // `Washington, D.C.` is a name of its own.
+        // Try the whole text first, because a name such as `Washington, D.C.` contains a comma.
         if let Some(id) = self.ids(&fold(text)).next() {
             return Some(self.place(id));
         }
@@ -49,7 +49,8 @@ impl Atlas {
         self.ids(&fold(name)).map(|id| self.place(id))
     }
 
-    /// By name or code of the region, or by name, ISO code or nickname of the country.
+    /// Returns whether `folded` is the name or code of the place's region, or the name, ISO code or nickname of its
+    /// country.
     fn lies_in(&self, id: Id, folded: &str) -> bool {
         let (region, country) = self.within(id);
         let called = |name: &str| fold(name) == folded;

@@ -5,17 +5,18 @@ use crate::column::{Damaged, Reader};
 use flate2::bufread::ZlibDecoder;
 use std::io::Read;
 
-/// What a packed file begins with; the rest is one zlib stream, whose checksum says whether it is whole.
+/// The first bytes of a packed file. The rest is one zlib stream, whose checksum detects damage.
 pub const MAGIC: &[u8] = b"places 1\n";
-/// Added to hundred-thousandths of degrees before packing, so that no number is below 0.
+/// The offset that is added to a latitude, in hundred-thousandths of a degree, before packing, so that no number is
+/// negative.
 pub const LATITUDE_MAX: i32 = 9_000_000;
-/// As [`LATITUDE_MAX`].
+/// Like [`LATITUDE_MAX`], but for longitudes.
 pub const LONGITUDE_MAX: i32 = 18_000_000;
-/// More than the file unpacks to: a damaged one cannot fill the memory.
+/// A limit above the real unpacked size, which keeps a damaged file from exhausting memory.
 const UNPACKED_BYTES_MAX: u64 = 16 << 20;
 
 impl Atlas {
-    /// What [`pack::write`](crate::pack::write) wrote.
+    /// Reads a file that [`pack::write`](crate::pack::write) produced.
     pub fn read(file: &[u8]) -> Result<Atlas, Damaged> {
         // Allocate once. Growing the buffer in steps would leave three times as much memory in use.
         let mut plain = Vec::with_capacity((file.len() * 5 / 2).min(UNPACKED_BYTES_MAX as usize));
@@ -42,7 +43,7 @@ impl Atlas {
         Ok(atlas)
     }
 
-    /// Every number points at something, and the keys are in order.
+    /// Returns whether every index is in range and the keys are sorted.
     fn holds_together(&self) -> bool {
         self.regions.iter().all(|region| region.country < self.countries.len())
             && self.spots.iter().all(|spot| usize::from(spot.region) < self.regions.len())
@@ -80,7 +81,8 @@ fn read_names(from: &mut Reader, count: usize) -> Result<Texts, Damaged> {
     Ok(names)
 }
 
-/// Sorted, so each is packed as how many bytes it shares with the one before, and the rest.
+/// Reads the keys. They are sorted, so each is stored as the length of the prefix that it shares with the previous key,
+/// and its remaining bytes.
 fn read_keys(from: &mut Reader) -> Result<(Texts, Vec<u32>), Damaged> {
     let count = from.count()?;
     let owners = from.planes(count, 3)?;

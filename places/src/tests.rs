@@ -13,7 +13,7 @@ fn is(text: &str, wanted: (&str, &str, &str)) {
 }
 
 #[test]
-fn what_people_write() {
+fn typical_queries_find_the_intended_place() {
     let rows = [
         ("London", ("London", "England", "GB")),
         ("london", ("London", "England", "GB")),
@@ -31,23 +31,23 @@ fn what_people_write() {
         ("Portland, Maine", ("Portland", "Maine", "US")),
         ("Portland", ("Portland", "Oregon", "US")),
         ("Washington, D.C.", ("Washington", "District of Columbia", "US")),
-        // Without their accents, or with them.
+        // Names match with or without their accents.
         ("sao paulo", ("São Paulo", "São Paulo", "BR")),
         ("São Paulo", ("São Paulo", "São Paulo", "BR")),
         ("Zürich", ("Zürich", "Zurich", "CH")),
         ("zurich", ("Zürich", "Zurich", "CH")),
-        // Other names.
+        // Alternative names.
         ("New York", ("New York City", "New York", "US")),
         ("Bombay", ("Mumbai", "Maharashtra", "IN")),
         ("Calcutta, India", ("Kolkata", "West Bengal", "IN")),
-        // One that is called so itself comes first, however small: the rule of the page.
+        // As documented, a place with this primary name ranks first, however small it is.
         ("Calcutta", ("Calcutta", "Mpumalanga", "ZA")),
         ("Cologne", ("Köln", "North Rhine-Westphalia", "DE")),
         ("Koeln", ("Köln", "North Rhine-Westphalia", "DE")),
         ("東京", ("Tokyo", "Tokyo", "JP")),
         ("Москва", ("Moscow", "Moscow", "RU")),
         ("Wien", ("Vienna", "Vienna", "AT")),
-        // Codes of the air's, where GeoNames has them.
+        // Airport codes match if GeoNames has them.
         ("LAX", ("Los Angeles", "California", "US")),
         // Capitals under 15,000 people.
         ("Vaduz", ("Vaduz", "Vaduz", "LI")),
@@ -59,15 +59,15 @@ fn what_people_write() {
 }
 
 #[test]
-fn what_is_nowhere() {
+fn queries_that_match_no_place_find_nothing() {
     for text in ["", " ", ",", ",,,", "London, Texas, France", "Paris, Mars", "xyzzy", ", UK", "🎉", "\0"] {
         assert_eq!(find(text), None, "{text:?}");
     }
 }
 
-/// Several cities each: own names first, then people.
+/// Each of these names matches several cities.
 #[test]
-fn own_names_come_before_others_then_people_decide() {
+fn matches_rank_by_primary_name_and_then_by_population() {
     for name in ["Hyderabad", "San José", "Victoria", "Alexandria", "Naples"] {
         let all: Vec<_> = named(name).collect();
         let rank = |place: &Place| (fold(place.name) != fold(name), std::cmp::Reverse(place.population));
@@ -89,9 +89,9 @@ fn nearest_place() {
     }
 }
 
-/// The band of latitudes must lose nobody.
+/// Searching only a band of latitudes must not miss any place.
 #[test]
-fn nearest_is_the_nearest_of_all() {
+fn nearest_agrees_with_a_search_of_all_places() {
     let atlas = Atlas::read(FILE).unwrap();
     let mut random = SmallRng::seed_from_u64(7);
     for _ in 0..100 {
@@ -109,7 +109,7 @@ fn zones_of_points() {
         (28.6, 77.2, "Asia/Kolkata"),
         (-31.55, 159.08, "Australia/Lord_Howe"),
         (1.87, -157.4, "Pacific/Kiritimati"),
-        // The high seas, by longitude.
+        // On the high seas, the zone follows from the longitude.
         (0.0, 0.0, "Etc/GMT"),
         (0.0, -150.0, "Etc/GMT+10"),
         (-40.0, 80.0, "Etc/GMT-5"),
@@ -126,7 +126,7 @@ fn zones_of_points() {
 }
 
 #[test]
-fn every_place_is_whole_and_found_by_its_own_name() {
+fn every_place_has_valid_fields_and_is_found_by_its_primary_name() {
     let atlas = Atlas::read(FILE).unwrap();
     assert!(atlas.count() > 30_000 && atlas.name_count() > 150_000 && FILE.len() < 2 << 20);
     for place in atlas.iter() {
@@ -138,7 +138,7 @@ fn every_place_is_whole_and_found_by_its_own_name() {
     assert!(atlas.iter().is_sorted_by_key(|place| std::cmp::Reverse(place.population)));
 }
 
-/// Cut, with a flipped bit, or something else: an error, never a panic or half an atlas.
+/// A truncated file, a flipped bit or arbitrary bytes must give an error, and never a panic or a partial atlas.
 #[test]
 fn a_damaged_file_is_refused() {
     let mut random = SmallRng::seed_from_u64(3);
@@ -150,7 +150,7 @@ fn a_damaged_file_is_refused() {
     for at in 0..small.len() {
         let mut bent = small.clone();
         bent[at] ^= 1 << random.random_range(0..8);
-        // A bit of the zlib header may say nothing; all else must show.
+        // Some bits of the zlib header have no effect. A flip of any other bit must be detected.
         if let Ok(atlas) = Atlas::read(&bent) {
             assert_eq!((at < 12, atlas.count()), (true, 1), "at {at}");
         }

@@ -32,12 +32,12 @@ pub struct Piece {
 }
 
 impl Piece {
-    /// The payload of a row that holds `content`.
+    /// Encodes `content` as the payload of a row.
     pub(crate) fn pack(content: &[u8]) -> Result<Vec<u8>> {
         wire::endpoint::encode(&Piece { sum: xxh3_64(content), content: Bytes(content.to_vec()) })
     }
 
-    /// The content in a row's payload; 500 when it is damaged.
+    /// Decodes the content from a row's payload. A damaged payload is a 500 error.
     pub(crate) fn unpack(table: &str, payload: &[u8]) -> Result<Bytes> {
         let Piece { sum, content } = wire::codec::decode(payload).map_err(|why| broken_row(table, why))?;
         if xxh3_64(&content.0) == sum { Ok(content) } else { Err(broken_row(table, "a piece is damaged")) }

@@ -18,14 +18,15 @@ impl Cx {
     /// cancelled, so it must bound its own time and memory.
     pub async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T> {
         let (done, result) = oneshot::channel();
-        // Its caller may be gone.
+        // Sending fails if the caller has been cancelled, which is ignored.
         self.run_work(Box::new(move || drop(done.send(work())))).await?;
-        // The handler may have called others before.
+        // The outcome is unknown, because the handler may have called other endpoints before this.
         result.await.map_err(|_| reasons::PANICKED.refuse("the computation failed").with_outcome(Outcome::Unknown))
     }
 
     async fn run_work(&self, work: Work) -> Result<()> {
-        // The panic hook has said what it was; the caller learns of it by the result that never comes.
+        // The panic hook has already logged a panic. The caller detects it because the result channel closes without a
+        // value.
         self.caller().compute(Box::new(move || drop(catch_unwind(AssertUnwindSafe(work))))).await
     }
 }

@@ -118,7 +118,7 @@ impl Cx {
 
     /// Makes all calls concurrently, and returns their results in the order of the requests.
     pub async fn call_all<R: Request>(&self, requests: &[R]) -> Vec<Result<R::Response>> {
-        // Each is begun here, in order: the nth inner call of a retried handler is the same call (P12).
+        // The calls are started here in order, so that the nth inner call of a retried handler is the same call (P12).
         let begin = |request: &R| Ok(self.caller.call(Endpoint::of::<R>(), wire::endpoint::encode(request)?.into()));
         let begun: Vec<Result<_>> = requests.iter().map(begin).collect();
         let answers = begun.into_iter().map(|begun| async { wire::endpoint::decode(&begun?.await?) });

@@ -31,7 +31,7 @@ impl<V, I: TableKey> Index<V, I> {
     }
 }
 
-/// An [`Index`] without the type of what it finds by.
+/// An [`Index`] with the type of its sort key erased.
 pub(crate) trait Sorts<V>: Sync {
     fn name(&self) -> &'static str;
     fn key(&self, value: &V) -> Option<Vec<u8>>;
@@ -50,7 +50,7 @@ impl<V, I: TableKey> Sorts<V> for Index<V, I> {
     }
 }
 
-/// A row as it was and as it will be.
+/// A row's value before and after a write.
 pub(crate) struct Change<'v, V> {
     pub(crate) old: Option<V>,
     pub(crate) new: Option<&'v V>,
@@ -58,7 +58,7 @@ pub(crate) struct Change<'v, V> {
 }
 
 impl Tx<'_> {
-    /// Brings the indexes of a row up to what becomes of it.
+    /// Updates a row's index entries to match a change of the row.
     pub(crate) fn reindex<V: Stored>(
         &mut self,
         layout: &Layout<V>,

@@ -219,11 +219,11 @@ fn name<N: Names>(tx: &mut Tx, req: NameRequest<N>) -> Result<Ack> {
             if since.plus(OVERDUE_AFTER) <= tx.now() =>
         {
             tx.send(to_claimant::<N>(&claimant, &name, &claim, ClaimWord::Asked))?.or_parked();
-            // Twice as long each time: what answers wrong for a mistake of its author's answers so for ever.
+            // The delay doubles each time, because a claimant that answers wrongly due to a bug will keep doing so.
             let again = tx.now().plus(since.until(tx.now()));
             tx.set_timer(OVERDUE, again, check::<N>(&name))?;
         }
-        // Free, another claim's, confirmed or not overdue.
+        // There is nothing to do if the name is free, held by another claim, already confirmed or not overdue.
         (NameWord::Confirm | NameWord::Release | NameWord::Check, _) => {}
     }
     Ok(Ack {})
@@ -238,7 +238,7 @@ fn claim<N: Names>(tx: &mut Tx, req: ClaimRequest<N>) -> Result<Ack> {
             tx.delete_at(&CLAIMS, &name)?;
             N::denied(tx, &name)?;
         }
-        // Being asked says the same as the yes: the name waits for this claim.
+        // `Asked` implies `Granted`, because both mean that the name is reserved for this claim.
         (ClaimWord::Granted | ClaimWord::Asked, Some(claim)) => {
             tx.put_at(&CLAIMS, &name, &Claim { granted: true, ..claim.clone() })?;
             tx.send(to_name::<N>(&claimant, &name, &id, NameWord::Confirm))?.or_parked();
@@ -246,7 +246,7 @@ fn claim<N: Names>(tx: &mut Tx, req: ClaimRequest<N>) -> Result<Ack> {
                 N::granted(tx, &name)?;
             }
         }
-        // Never: no claim will have this id again.
+        // The claim is gone and its id is never reused, so the name can be released.
         (ClaimWord::Granted | ClaimWord::Asked, None) => {
             tx.send(to_name::<N>(&claimant, &name, &id, NameWord::Release))?.or_parked();
         }

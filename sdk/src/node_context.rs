@@ -105,7 +105,8 @@ impl NodeContext {
     /// Returns a uniformly distributed number in `0..bound`. It uses rejection sampling to avoid modulo bias.
     pub fn below(&self, bound: u64) -> u64 {
         assert!(bound > 0, "there is no number below 0");
-        // The largest multiple of `bound` that 64 bits hold; what lies beyond is drawn again.
+        // Only numbers below the largest multiple of `bound` that fits in 64 bits are used. A larger one is drawn
+        // again.
         let fair = u64::MAX - (u64::MAX % bound + 1) % bound;
         loop {
             let drawn = u64::from_le_bytes(self.random());

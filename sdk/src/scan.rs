@@ -9,7 +9,7 @@ use crate::{Index, Limit, Read, Result, Table, TableKey};
 use bytes::Bytes;
 use std::marker::PhantomData;
 
-/// How many rows a scan looks at in one go, once it has met expired ones.
+/// How many rows a scan reads in one batch after it has encountered expired rows.
 const READ_ON_ROWS: usize = 16;
 
 /// A builder for a scan of a table. `S` is the type that the scan is ordered by: the table's key or an index's sort
@@ -17,7 +17,7 @@ const READ_ON_ROWS: usize = 16;
 pub struct Scan<'a, K, V: 'static, S = K> {
     reader: &'a dyn Read,
     table: &'a Table<K, V>,
-    /// Rows lie in the table itself, or in this index are only their keys.
+    /// The index to scan, whose entries hold only row keys. With `None` the table itself is scanned.
     index: Option<&'static dyn Sorts<V>>,
     /// Extracts the row's key from the bytes after the prefix.
     key_of: fn(&[u8]) -> Option<K>,
@@ -71,7 +71,7 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
     /// Starts after `key`.
     pub fn after(mut self, key: &S) -> Self {
         self.from = match self.index {
-            // Several rows may have the same.
+            // Several rows may have the same sort key, so skip all of them.
             Some(_) => self.at(key).end(),
             None => [self.at(key).as_bytes(), &[0]].concat(),
         };
@@ -142,7 +142,7 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
         let mut found = Found { rows: vec![], more: false };
         let portion = self.table.layout.portion();
         let (mut wanted, mut bytes) = (limit.min(portion), 0);
-        // Due rows still lie there until swept: read on until enough live ones are found.
+        // Expired rows stay in storage until they are swept, so keep reading until enough live rows are found.
         while found.rows.len() < limit && self.from < self.to {
             let page = self.reader.raw_scan(&self.from, &self.to, self.order, wanted)?;
             let is_last = page.len() < wanted;
@@ -171,7 +171,7 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
         Ok(found)
     }
 
-    /// The live row of this place, and its size.
+    /// Returns the row for a scanned entry and its size, or `None` if the row is missing or has expired.
     fn open(&self, place: &[u8], stored: Bytes) -> Result<Option<(K, V, usize)>> {
         let (name, now) = (self.table.name(), self.reader.scope().now.0);
         let key = (self.key_of)(place).ok_or_else(|| broken_row(name, "its key does not decode"))?;
@@ -187,7 +187,7 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
             return Ok(None);
         }
         let (size, value) = (stored.payload.len(), self.table.layout.decode(&stored)?);
-        // Written by a program that found it by something else.
+        // The row's sort key does not match the entry if a program with another index function wrote the entry.
         let is_elsewhere =
             |index: &dyn Sorts<V>| index.key(&value).is_none_or(|sort| place != [&sort[..], &key_bytes(&key)].concat());
         if self.index.is_some_and(is_elsewhere) {

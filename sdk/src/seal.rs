@@ -35,7 +35,7 @@ impl Tx<'_> {
     }
 }
 
-/// [`Read::open`].
+/// Implements [`Read::open`].
 pub(crate) fn open(scope: &Scope, key: &AccountKey, label: &str, sealed: &Bytes) -> Result<Vec<u8>> {
     let cannot = |why: String| reasons::CANNOT_DECRYPT.refuse(format!("cannot decrypt: {why}"));
     let Some((&version, rest)) = sealed.0.split_first() else { return Err(cannot("there is nothing".into())) };

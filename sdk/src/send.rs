@@ -79,7 +79,7 @@ impl<'a> Tx<'a> {
         Ok(Sent { outgoing, service })
     }
 
-    /// For the runtime's own messages.
+    /// Stages a message that is already built. This is for the runtime's own messages.
     #[doc(hidden)]
     pub fn post(&mut self, outgoing: Outgoing) {
         self.outgoing.push(outgoing);

@@ -33,7 +33,7 @@ pub struct Service {
     hints: &'static [(Reason, &'static str)],
     tables: Vec<Declared>,
     pub(crate) types: Vec<TableType>,
-    /// Names of the indexes beside its rows.
+    /// The names of the entity indexes that are declared on the service's rows.
     orders: Vec<&'static str>,
     pub(crate) routes: Vec<crate::public::Routed>,
     examples: Vec<Example>,

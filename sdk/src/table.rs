@@ -40,7 +40,7 @@ impl<V: Stored> Layout<V> {
         self.indexes[0].is_some()
     }
 
-    /// Rows that are read in one go: not too many large ones.
+    /// Returns how many rows are read in one batch, which is fewer for tables with large rows.
     pub(crate) fn portion(&self) -> usize {
         if self.large { value::LARGE_PORTION } else { value::PORTION }
     }
@@ -245,7 +245,7 @@ impl<A: TableKey, B: TableKey> TableKey for (A, B) {
     }
 }
 
-/// The key that these bytes are, and nothing else.
+/// Decodes a key that takes up all of `bytes`. Returns `None` if any bytes are left over.
 pub(crate) fn whole_key<K: TableKey>(bytes: &[u8]) -> Option<K> {
     K::read(bytes).filter(|(_, rest)| rest.is_empty()).map(|(key, _)| key)
 }
@@ -277,7 +277,7 @@ mod tests {
         sorted(vec![("a".to_string(), 2_u64), ("a".to_string(), 3), ("a\0".to_string(), 0), ("b".to_string(), 1)]);
     }
 
-    /// Rows lie under these bytes: a changed encoding loses them all.
+    /// Rows are stored under these bytes, so a change of the encoding would make all of them unreachable.
     #[test]
     fn the_encoding_of_keys_is_frozen() {
         assert_eq!(key_bytes(&"a\0b".to_string()), *b"a\0\xffb\0\x01");
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cursor_leads_back_to_its_key() {
+    fn a_cursor_parses_back_to_its_key() {
         let table: Table<(String, u16), ()> = Table::new("t");
         let key = ("a\0".to_string(), 7);
         assert_eq!(table.parse_cursor(&table.cursor(&key)).unwrap(), Some(key));
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn an_older_row_is_read_through_from() {
+    fn a_row_of_an_older_version_is_converted_with_from() {
         #[derive(Debug, serde::Serialize, serde::Deserialize)]
         struct V1(u32);
         #[derive(Debug, PartialEq, serde::Serialize, serde::Deserialize)]

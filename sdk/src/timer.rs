@@ -118,7 +118,7 @@ pub fn timer_removal(service: &str, due: &Due) -> [Op; 2] {
     [Op::Delete { key: index }, Op::Delete { key: due.row.clone() }]
 }
 
-/// What commands and queries have in common: when the entity's timer of this name is due.
+/// Returns when the entity's timer with this name is due. Commands and queries share this function.
 pub(crate) fn due_of(read: &(impl Read + ?Sized), name: &str) -> Result<Option<Time>> {
     let scope = read.scope();
     let key = RowKey::entity(&scope.account, scope.service, TIMERS, &scope.entity).row(name.as_bytes());

@@ -41,7 +41,7 @@ pub struct Declared {
     indexed: Option<&'static dyn Erase>,
 }
 
-/// A row without the type of its value.
+/// A [`Row`] with the type of its value erased.
 trait Erase: Sync {
     fn erase(&self, tx: &mut Tx) -> Result<()>;
 }
@@ -75,8 +75,9 @@ impl Scope {
         self.account.is_empty()
     }
 
-    /// Prefix of the entity's rows in `table`. An undeclared table is the author's mistake: it would be missed by
-    /// `delete_all`, gathers and exports, so it fails at the first touch, in the author's first test.
+    /// Returns the prefix of the entity's rows in `table`. Using an undeclared table is a bug, because `delete_all`,
+    /// gathers and exports would miss it. The first access therefore panics, so that the author's first test catches
+    /// it.
     pub(crate) fn row_key(&self, table: &'static str) -> RowKey {
         assert!(
             self.tables.iter().any(|declared| declared.name == table),
@@ -99,7 +100,7 @@ pub struct Tx<'a> {
     pub(crate) outgoing: Vec<Outgoing>,
     pub(crate) fired: Option<Time>,
     pub(crate) launches: Vec<Envelope>,
-    /// Why the command fails, whatever it returns.
+    /// An error that makes the command fail, regardless of what its function returns.
     pub(crate) failed: OnceCell<crate::Error>,
 }
 
@@ -278,7 +279,7 @@ impl<'a> Tx<'a> {
         if !layout.is_indexed() {
             return Ok(());
         }
-        // A row that is due and not swept yet still has its places.
+        // An expired row that has not been swept yet still has index entries, so it is read too.
         let stored = self.raw_get(key)?.map(|bytes| Value::decode(layout.name, bytes)).transpose()?;
         let old = stored.map(|stored| layout.decode(&stored)).transpose()?;
         self.reindex(layout, row_key, &Change { old, new, due_ns })
@@ -335,7 +336,7 @@ impl Read for Tx<'_> {
     }
 }
 
-/// In a row's header 0 stands for "never", so the first nanosecond of 1970 becomes the one before.
+/// Converts an expiry time for a row's header. There 0 means "never", so a time of exactly 0 is stored as -1.
 pub(crate) fn due_ns(due: Option<Time>) -> i64 {
     due.map_or(0, |due| if due.0 == 0 { -1 } else { due.0 })
 }

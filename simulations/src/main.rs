@@ -95,7 +95,7 @@ fn main() -> ExitCode {
         Mode::Slice { from } => {
             let worlds = WORLDS.iter().filter(|world| world.slice > 0);
             let ended = worlds.map(|world| many(world, asked.threads, from, world.slice, None));
-            // All of them run, whichever fails.
+            // Every world runs, even if an earlier one fails.
             ended.fold(ExitCode::SUCCESS, |all, one| if one == ExitCode::SUCCESS { all } else { one })
         }
         Mode::Hours(hours) => {
@@ -113,7 +113,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// After so many no further seed begins.
+/// No further seed is started after this many failures.
 const FAILURES_MAX: usize = 20;
 
 /// The totals of the seeds that have run so far.
@@ -132,7 +132,7 @@ impl Totals {
     fn count(&mut self, seed: u64, ran: RunSummary) {
         self.ran += 1;
         self.virtual_ms += ran.virtual_ms;
-        // In whatever order they end.
+        // The combined hash does not depend on the order in which the seeds finish.
         self.hash ^= ran.trace_hash.rotate_left((seed % 64) as u32);
         self.covered.merge(ran.covered);
     }
@@ -146,7 +146,7 @@ impl Totals {
     }
 }
 
-/// Side by side, until all have run, too many failed, or time is over.
+/// Runs seeds in parallel until all have run, too many have failed, or the time is up.
 fn many(world: &World, threads: usize, from: u64, count: u64, time: Option<Duration>) -> ExitCode {
     let (next, sum, began) = (AtomicU64::new(from), Mutex::new(Totals::default()), Instant::now());
     let (next, sum) = (&next, &sum);

@@ -19,7 +19,7 @@ impl Outbound for MockOutbound {
         Box::pin(async move {
             let lost = |why: &str| Err(reasons::LEADER_LOST.refuse(why).with_outcome(Outcome::Unknown));
             let ms = run_state.between(1, 200);
-            // tidy: sleep because the network of this world takes its time
+            // tidy: sleep because this simulates network latency
             tokio::time::sleep(Duration::from_millis(ms)).await;
             let luck = if run_state.is_faulty() { run_state.between(0, 9) } else { 9 };
             if luck == 0 {

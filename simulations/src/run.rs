@@ -121,7 +121,7 @@ impl Run {
     /// Waits until faults have stopped and every other workload has ended.
     pub async fn quiet(&self) {
         while self.goes_on() || self.run_state.running_workloads.load(Ordering::Relaxed) > 0 {
-            // tidy: sleep because tokio wakes those who wait for one thing in an order that no seed decides
+            // tidy: sleep because tokio wakes the waiters of a notification in an order that the seed does not determine
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
@@ -145,7 +145,7 @@ impl Run {
     /// Sleeps for a random time of up to `ms` virtual milliseconds.
     pub async fn pause(&self, ms: u64) {
         let wait = Duration::from_millis(self.between(0, ms));
-        // tidy: sleep because the world's clock is virtual, and users think
+        // tidy: sleep because this simulates a user's think time on the virtual clock
         tokio::time::sleep(wait).await;
     }
 }
@@ -170,7 +170,7 @@ struct Session {
     waits: BTreeSet<u64>,
 }
 
-/// A call's number in its session, until it has its answer.
+/// Holds a call's number in its session until the call is answered.
 struct Ticket {
     session: Arc<Mutex<Session>>,
     n: u64,
@@ -293,7 +293,7 @@ impl Client {
 
     async fn back_off(&self) {
         let ms = self.run_state.random().between(BACKOFF_MS.0, BACKOFF_MS.1);
-        // tidy: sleep because clients wait before they ask again
+        // tidy: sleep because clients back off before they retry
         tokio::time::sleep(Duration::from_millis(ms)).await;
     }
 }

@@ -10,7 +10,7 @@ pub struct World {
     pub name: &'static str,
     /// Runs a seed; prints every step if `trace`.
     pub run: fn(seed: u64, trace: bool) -> Result<RunSummary, String>,
-    /// The whole configuration a seed stands for.
+    /// Returns the whole configuration that a seed expands to, as text.
     pub explain: fn(seed: u64) -> String,
     /// The number of seeds that take about a minute on one slow core. 0 leaves the world out of `--slice`.
     pub slice: u64,
@@ -18,10 +18,10 @@ pub struct World {
 
 /// The summary of a run that passed.
 pub struct RunSummary {
-    /// What happened in it.
+    /// How often each kind of event happened in the run.
     pub covered: Coverage,
     pub trace_hash: u64,
-    /// How much time went by in it.
+    /// The virtual time that the run took.
     pub virtual_ms: u64,
 }
 
@@ -45,7 +45,7 @@ impl fmt::Display for Coverage {
     }
 }
 
-/// All of them; the first is the default.
+/// All worlds. The first is the default.
 pub static WORLDS: &[World] = &[
     World { name: "consensus", run: run_consensus, explain: explain_consensus, slice: 800 },
     World { name: "node", run: run_node, explain: explain_node, slice: 120 },

@@ -25,7 +25,8 @@ fn entry(replica: u64, index: u64) -> Entry {
     Entry { index: Index(index), term: Term(1), kind: EntryKind::Normal, data, context: Bytes::new() }
 }
 
-/// Not a test by itself: the process that is killed. Prints `replica index` for what is durable.
+/// This is not a test by itself, but the child process that the test below kills. It prints `acked REPLICA INDEX` after
+/// each durable append.
 #[test]
 fn the_log_process_that_is_killed() {
     let Ok(folder) = std::env::var(FOLDER) else { return };
@@ -47,14 +48,14 @@ fn the_log_process_that_is_killed() {
             ReplicaAppend { replica: replica_id, reset: None, entries, hard_state: None, purge, destroy: false };
         log.append(&LogBatch { appends: vec![append] }).unwrap();
         last.insert(replica, end);
-        // One write, so that a line is whole or absent.
+        // Print the line with a single write, so that a kill cannot leave half of it.
         out.write_all(format!("acked {replica} {end}\n").as_bytes()).unwrap();
         out.flush().unwrap();
     }
 }
 
 #[test]
-fn a_killed_process_finds_all_it_said_in_its_log() {
+fn every_acknowledged_entry_is_in_the_log_after_a_kill() {
     let temp = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let folder = temp.path().join("log");
     let mut rng = Rng::new(u64::from(std::process::id()));

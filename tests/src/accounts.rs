@@ -5,7 +5,7 @@ use anyhow::{Context, Result};
 use serde_json::{Value, json};
 
 impl Http {
-    /// An endpoint of `account` that has to succeed.
+    /// Calls an endpoint of `account` and returns its reply. A failed call is an error.
     pub async fn registry(&self, endpoint: &str, body: Value) -> Result<Value> {
         self.call(&format!("/v1/account/{endpoint}"), &body).await?.done()
     }

@@ -27,7 +27,7 @@ const WALLETS: usize = 12;
 const EACH: i64 = 1_000_000;
 const TELLERS: usize = 4;
 
-/// The number of each teller's transfers that have been acknowledged.
+/// For each teller (a client that makes transfers), the number of its transfers that have been acknowledged.
 type Acknowledged = Arc<[AtomicUsize; TELLERS]>;
 
 /// Runs the command line against a node.
@@ -113,7 +113,7 @@ pub async fn under_faults(wanted: usize) -> Result<()> {
     cluster.check_no_panic()
 }
 
-/// Calls one node after another under the same request id, until the call has succeeded.
+/// Tries the nodes in turn with the same request id, until the call succeeds.
 async fn call(nodes: &[Http], path: &str, body: &Value, id: &str) -> Result<()> {
     let turn = AtomicUsize::new(id.bytes().map(usize::from).sum());
     wait::until(path, SOON, || async {
@@ -125,7 +125,7 @@ async fn call(nodes: &[Http], path: &str, body: &Value, id: &str) -> Result<()> 
     .await
 }
 
-/// A teller begins a transfer only after the one before it was acknowledged.
+/// Runs one teller, a client that begins each transfer only after the previous one was acknowledged.
 async fn transfer(
     nodes: Vec<Http>,
     teller: usize,
@@ -170,7 +170,7 @@ async fn audit(node: &Node, acknowledged: [usize; TELLERS]) -> Result<()> {
     let references: BTreeSet<_> =
         wallets.iter().flat_map(|(_, entries)| entries).map(|entry| &entry.reference).collect();
     for (teller, acknowledged) in acknowledged.into_iter().enumerate() {
-        // One moment holds a prefix of each teller's transfers.
+        // A backup is a point-in-time snapshot, so it must hold a prefix of each teller's transfers.
         let held = references.iter().filter(|reference| reference.starts_with(&format!("{teller}-"))).count();
         let missing = (0..held.max(acknowledged)).find(|number| !references.contains(&format!("{teller}-{number}")));
         ensure!(missing.is_none(), "teller {teller} lacks transfer {missing:?}; {acknowledged} had been acknowledged");

@@ -1,9 +1,10 @@
-//! Where the program under test is.
+//! Locates the binaries under test.
 
 use anyhow::{Context, Result, bail};
 use std::path::{Path, PathBuf};
 
-/// `COMMONS_BIN`, as `cargo xtask test` and `chaos` give it; else the binary in the target folder this test is in.
+/// Returns the path of the `commons` binary: `COMMONS_BIN`, which `cargo xtask test` and `chaos` set, or else the
+/// binary in this test's target directory.
 pub fn commons() -> Result<PathBuf> {
     let told = std::env::var_os("COMMONS_BIN").filter(|path| !path.is_empty()).map(PathBuf::from);
     let path = match told {
@@ -19,7 +20,7 @@ pub fn commons() -> Result<PathBuf> {
     Ok(path)
 }
 
-/// An example of the client, which `cargo test --workspace` builds along.
+/// Returns the path of one of the client's examples, which `cargo test --workspace` also builds.
 pub fn example(name: &str) -> Result<PathBuf> {
     let path = beside_this("examples")?.join(name);
     if !path.is_file() {
@@ -28,7 +29,7 @@ pub fn example(name: &str) -> Result<PathBuf> {
     Ok(path)
 }
 
-/// Another binary of the workspace.
+/// Returns the path of another binary of the workspace.
 pub fn program(name: &str) -> Result<PathBuf> {
     let path = beside_this(name)?;
     if !path.is_file() {
@@ -42,7 +43,8 @@ pub fn wasm_cache() -> Result<PathBuf> {
     beside_this("wasm-cache")
 }
 
-/// Something in the profile's target directory: tests run in its `deps`, binaries in itself.
+/// Returns the path of a file in the profile's target directory. Tests run from its `deps` subdirectory, and binaries
+/// from the directory itself.
 fn beside_this(name: &str) -> Result<PathBuf> {
     let own = std::env::current_exe()?;
     let folder = own.parent().context("a program lies in a folder")?;
@@ -50,13 +52,13 @@ fn beside_this(name: &str) -> Result<PathBuf> {
     Ok(folder.join(name))
 }
 
-/// Is this program installed?
+/// Returns whether the program is on the `PATH`.
 pub fn on_path(program: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path).any(|dir| dir.join(program).is_file())
 }
 
-/// May this user mount, trace and bind as it likes?
+/// Returns whether the current user is root, and so may mount, trace and bind without restriction.
 pub fn is_root() -> bool {
     use std::os::unix::fs::MetadataExt;
     std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0)

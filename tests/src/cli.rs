@@ -28,26 +28,26 @@ impl From<Output> for Ran {
     }
 }
 
-/// Runs `commons` with these arguments, and nothing of the environment that it would heed.
+/// Runs `commons` with these arguments, and without the inherited environment variables that would affect it.
 pub fn commons<'a>(args: impl IntoIterator<Item = &'a str>) -> Result<Ran> {
     Ok(command()?.args(args).stdin(Stdio::null()).output()?.into())
 }
 
-/// The same in an environment that has these as well.
+/// Like [`commons`], with these additional environment variables.
 pub fn commons_in<'a>(env: Vec<(&str, OsString)>, args: impl IntoIterator<Item = &'a str>) -> Result<Ran> {
     Ok(command()?.envs(env).args(args).stdin(Stdio::null()).output()?.into())
 }
 
-/// The same with something on stdin.
+/// Like [`commons`], with the given input on stdin.
 pub fn commons_reading<'a>(args: impl IntoIterator<Item = &'a str>, input: &str) -> Result<Ran> {
     let mut command = command()?;
     let mut child = command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
-    // A command that needs no input may be gone already.
+    // A command that needs no input may have exited already.
     let _ = child.stdin.take().context("piped")?.write_all(input.as_bytes());
     Ok(child.wait_with_output()?.into())
 }
 
-/// `commons call …` against this node.
+/// Runs `commons call …` against this node.
 pub fn call<'a>(node: &Node, args: impl IntoIterator<Item = &'a str>) -> Result<Ran> {
     let mut command = command()?;
     command.arg("--node").arg(node.listen().to_string());
@@ -57,7 +57,8 @@ pub fn call<'a>(node: &Node, args: impl IntoIterator<Item = &'a str>) -> Result<
     Ok(command.arg("call").args(args).stdin(Stdio::null()).output()?.into())
 }
 
-/// Gone when the test is, and after a minute: a command that should end and runs on is exit code 124.
+/// Returns a `commons` command that is killed when the test ends, or after a minute. A command that hangs exits with
+/// code 124.
 fn command() -> Result<Command> {
     let leash = ["setpriv", "--pdeathsig", "KILL"];
     let words = [&leash[..], &["timeout", "--foreground", "60"], &leash].concat();
@@ -72,7 +73,7 @@ fn command() -> Result<Command> {
     for name in ["COMMONS_NODE", "COMMONS_TOKEN", "COMMONS_TOKEN_FILE", "COMMONS_CA", "RUST_LOG"] {
         command.env_remove(name);
     }
-    // The contexts of whoever runs the tests lead to real clusters.
+    // Ignore the CLI contexts of the user who runs the tests, because they point to real clusters.
     command.env("COMMONS_CONFIG", "/dev/null");
     command.env("COMMONS_TEST_LOOPBACK_ONLY", "1");
     Ok(command)

@@ -8,7 +8,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// A node answers within 60 s, whatever its caller asks for.
+/// The time limit for a response. A node answers within 60 s, whatever timeout its caller asks for.
 const ANSWER_WITHIN: Duration = Duration::from_secs(75);
 
 /// An HTTP client of one node. Each request opens its own connection.
@@ -18,7 +18,7 @@ pub struct Http {
     pub token: Option<String>,
 }
 
-/// What came back.
+/// An HTTP response.
 #[derive(Clone, Debug)]
 pub struct Reply {
     pub code: u16,
@@ -26,12 +26,12 @@ pub struct Reply {
     pub body: Vec<u8>,
 }
 
-/// Why nothing came back.
+/// The reason why no response arrived.
 #[derive(Debug)]
 pub enum Lost {
-    /// No connection: nothing was sent.
+    /// The connection failed, so nothing was sent.
     NotSent(std::io::Error),
-    /// The request was on its way: nobody knows whether it was done.
+    /// The request may have been sent, so it is unknown whether it took effect.
     Unknown(anyhow::Error),
 }
 
@@ -51,12 +51,12 @@ impl Http {
         Http { at, token }
     }
 
-    /// `POST /v1/…` of a JSON value.
+    /// Sends `POST /v1/…` with a JSON body.
     pub async fn call(&self, path: &str, body: &Value) -> Result<Reply, Lost> {
         self.send("POST", path, &[], body.to_string().as_bytes()).await
     }
 
-    /// The same under an `Idempotency-Key`.
+    /// Like [`Http::call`], with an `Idempotency-Key` header.
     pub async fn call_once(&self, path: &str, body: &Value, key: &str) -> Result<Reply, Lost> {
         self.send("POST", path, &[("Idempotency-Key", key)], body.to_string().as_bytes()).await
     }
@@ -65,12 +65,12 @@ impl Http {
         self.send("GET", path, &[], b"").await
     }
 
-    /// Any request. A `Host` among the headers replaces the usual one.
+    /// Sends an arbitrary request. A `Host` header in `headers` replaces the default one.
     pub async fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> Result<Reply, Lost> {
         self.raw(&self.request(method, path, headers, body)).await
     }
 
-    /// Opens a stream of `POST /v1/…`.
+    /// Opens a streaming response with `POST /v1/…`.
     pub async fn follow(&self, path: &str, body: &Value) -> Result<Lines> {
         let mut stream = TcpStream::connect(self.at).await?;
         stream.write_all(&self.request("POST", path, &[], body.to_string().as_bytes())).await?;
@@ -111,7 +111,7 @@ impl Http {
     }
 }
 
-/// A stream that was opened: its head has arrived, so that it is live.
+/// An open stream. Its response headers have arrived, so it is live.
 #[derive(Debug)]
 pub struct Lines {
     input: BufReader<TcpStream>,
@@ -119,7 +119,7 @@ pub struct Lines {
 }
 
 impl Lines {
-    /// The next item; none at the end. Empty lines say that the connection lives.
+    /// Returns the next item, or `None` at the end of the stream. Empty lines are keep-alives and are skipped.
     pub async fn next(&mut self) -> Result<Option<Value>> {
         loop {
             while let Some(end) = self.heard.iter().position(|byte| *byte == b'\n') {
@@ -139,7 +139,8 @@ impl Lines {
 
 async fn exchange(stream: TcpStream, bytes: &[u8]) -> Result<Reply> {
     let (input, mut output) = stream.into_split();
-    // A node that refuses early answers before it has read all: both directions at once, and a failed write is no verdict.
+    // A node may reject a request before it has read all of it. So send and receive concurrently, and ignore write
+    // errors.
     let sending = async {
         let _ = output.write_all(bytes).await;
         std::future::pending::<()>().await
@@ -187,7 +188,7 @@ async fn body_of(reply: &mut Reply, input: &mut (impl AsyncBufReadExt + Unpin)) 
     Ok(())
 }
 
-/// Adds a chunk to the body; its length, 0 for the last one.
+/// Reads one chunk and appends it to the body. Returns its length, which is 0 for the last chunk.
 async fn chunk(input: &mut (impl AsyncBufReadExt + Unpin), body: &mut Vec<u8>) -> Result<usize> {
     let mut line = String::new();
     input.read_line(&mut line).await?;
@@ -213,7 +214,7 @@ impl Reply {
         serde_json::from_slice(&self.body).with_context(|| format!("{} with no JSON: {:?}", self.code, self.text()))
     }
 
-    /// The reply of a call that was done; anything else is an error that shows it.
+    /// Returns the JSON body of a successful call. Any other response becomes an error that shows the response.
     pub fn done(&self) -> Result<Value> {
         ensure!(self.code == 200, "answered {}: {}", self.code, self.text());
         self.json()

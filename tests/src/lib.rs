@@ -33,7 +33,7 @@ mod setup;
 pub use node::{Exit, Node, is_alive, signal};
 pub use setup::{Setup, Verb};
 
-/// The key's file in a node's folder.
+/// The name of the token file in a node's data directory.
 pub const TOKEN: &str = "token";
 
 /// The seed of a randomised test: `COMMONS_TEST_SEED`, which `cargo xtask test` fixes, or else a new one.

@@ -12,12 +12,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
-/// The slowest machine that tests run on replays its log and elects itself within this.
+/// The time limit for a start. It lets the slowest test machine replay its log and win its elections.
 const READY_WITHIN: Duration = Duration::from_secs(60);
-/// From SIGTERM to the end: 5 s for others to lead, 5 for calls at its listeners, 3 for other nodes' calls, and closing.
+/// The time limit from SIGTERM to exit: 5 s to transfer leaderships, 5 s for calls at the node's listeners, 3 s for
+/// calls from other nodes, and time to close.
 const GONE_WITHIN: Duration = Duration::from_secs(20);
 
-/// How a process ended, and what it said in that life.
+/// How a node's process exited, and what it wrote to stderr.
 #[derive(Debug)]
 pub struct Exit {
     pub status: ExitStatus,
@@ -30,12 +31,12 @@ impl Exit {
     }
 }
 
-/// A node under test. Dropped, it is killed, and its folder goes.
+/// A node under test. Dropping it kills the process and deletes its directory.
 #[derive(Debug)]
 pub struct Node {
     pub setup: Setup,
     child: Option<Child>,
-    /// How many processes there were; each has its own file for what it says.
+    /// The number of times that the node has been started. Each run writes its output to its own file.
     lives: usize,
 }
 
@@ -44,7 +45,7 @@ impl Node {
         Node { setup, child: None, lives: 0 }
     }
 
-    /// Starts the next life and does not wait until it answers.
+    /// Starts a new process for the node, without waiting until it is ready.
     pub fn spawn(&mut self) -> Result<()> {
         ensure!(self.child.is_none(), "the node runs already");
         self.lives += 1;
@@ -55,7 +56,7 @@ impl Node {
         Ok(())
     }
 
-    /// Waits for `GET /readyz` to answer 200; a node that ends before is an error with its own words.
+    /// Waits for `GET /readyz` to answer 200. If the node exits first, the error includes its log output.
     pub async fn ready(&mut self) -> Result<()> {
         let http = Http::new(self.http(), None);
         let deadline = tokio::time::Instant::now() + READY_WITHIN;
@@ -75,13 +76,13 @@ impl Node {
         }
     }
 
-    /// Starts it again on the same folder and waits until it is ready.
+    /// Starts the node again on the same data directory, and waits until it is ready.
     pub async fn restart(&mut self) -> Result<()> {
         self.spawn()?;
         self.ready().await
     }
 
-    /// The process that a `pid` file names: under `commons dev` the parent's child.
+    /// Returns the pid in the node's `pid` file if that process is alive. Under `commons dev` it is the child process.
     pub fn child_pid(&self) -> Option<u32> {
         let pid = std::fs::read_to_string(self.path("pid")).ok()?.trim().parse().ok()?;
         is_alive(pid).then_some(pid)
@@ -99,7 +100,7 @@ impl Node {
         self.child.as_ref().expect("the node runs").id()
     }
 
-    /// A line of the process's status, in bytes.
+    /// Returns a memory figure from `/proc/PID/status`, in bytes. `line` is the name of the field.
     pub fn memory(&self, line: &str) -> Result<u64> {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid()))?;
         let found = status.lines().find_map(|said| said.strip_prefix(line)).context("a line of the status")?;
@@ -107,7 +108,7 @@ impl Node {
         Ok(kib << 10)
     }
 
-    /// kill -9, and nothing of it is left when this returns.
+    /// Sends `kill -9` and waits until the process is gone.
     pub fn kill(&mut self) -> Result<()> {
         if let Some(mut child) = self.child.take() {
             child.kill()?;
@@ -116,7 +117,7 @@ impl Node {
         Ok(())
     }
 
-    /// SIGTERM, and how it ended.
+    /// Sends SIGTERM, waits for the process to exit, and returns how it exited.
     pub async fn stop(&mut self) -> Result<Exit> {
         self.signal("TERM")?;
         self.ended(GONE_WITHIN).await
@@ -138,12 +139,12 @@ impl Node {
         Ok(Exit { status, said: self.said() })
     }
 
-    /// What this life has said on stderr.
+    /// Returns what the latest run of the node has written to stderr.
     pub fn said(&self) -> String {
         String::from_utf8_lossy(&std::fs::read(self.said_in()).unwrap_or_default()).into_owned()
     }
 
-    /// A panic anywhere in any life is a bug, whoever caught it.
+    /// Fails if any run of the node has logged a panic. A panic is a bug even if it was caught.
     pub fn check_no_panic(&self) -> Result<()> {
         for life in 1..=self.lives {
             let said = std::fs::read(self.said_file(life)).unwrap_or_default();
@@ -156,7 +157,7 @@ impl Node {
         Ok(())
     }
 
-    /// What this life has printed on stdout.
+    /// Returns what the latest run of the node has written to stdout.
     pub fn printed(&self) -> String {
         String::from_utf8_lossy(&std::fs::read(self.out_file()).unwrap_or_default()).into_owned()
     }
@@ -181,7 +182,7 @@ impl Node {
         self.setup.listen()
     }
 
-    /// The node's own folder: below the parent's for `commons dev`.
+    /// Returns the node's data directory. Under `commons dev` it is a subdirectory of the parent's.
     pub fn data(&self) -> PathBuf {
         match self.setup.verb {
             Verb::Start => self.setup.data.clone(),
@@ -189,7 +190,7 @@ impl Node {
         }
     }
 
-    /// The key, where one is asked for.
+    /// Returns the token, if the node requires one.
     pub fn token(&self) -> Option<String> {
         match self.setup.verb {
             Verb::Start => Some(std::fs::read_to_string(self.data().join(TOKEN)).ok()?.trim().to_string()),
@@ -202,7 +203,7 @@ impl Node {
         Http::new(self.http(), self.token())
     }
 
-    /// A Rust client of it.
+    /// Returns a Rust client that is connected to this node.
     pub async fn client(&self) -> Result<Client> {
         let mut builder = Client::builder().node(self.listen().to_string()).deadline(Duration::from_secs(30));
         if let Some(token) = self.token() {
@@ -224,7 +225,7 @@ impl Node {
         Ok(value.with_context(|| format!("there is no metric {name}"))?.parse()?)
     }
 
-    /// A file or folder of the node's.
+    /// Returns the path of a file or directory in the node's data directory.
     pub fn path(&self, name: impl AsRef<Path>) -> PathBuf {
         self.data().join(name)
     }
@@ -232,7 +233,8 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        // The child of a parent that is killed goes by itself; the folder must not go before it.
+        // The child of `commons dev` exits by itself when its parent is killed. The directory must not be deleted
+        // before then.
         let child = (self.setup.verb == Verb::Dev).then(|| self.child_pid()).flatten();
         let _ = self.kill();
         if let Some(pid) = child {
@@ -251,13 +253,13 @@ impl Drop for Node {
 
 /// Sends a signal to a process by its id.
 pub fn signal(pid: u32, name: &str) -> Result<()> {
-    // std has no call for it, and the house has no unsafe code.
+    // The standard library cannot send arbitrary signals, and the workspace avoids unsafe code.
     let sent = Command::new("kill").args(["-s", name, &pid.to_string()]).stderr(Stdio::null()).status()?;
     ensure!(sent.success(), "there is no process {pid} to send SIG{name} to");
     Ok(())
 }
 
-/// Is there such a process, and not only its exit status?
+/// Returns whether the process exists and is not a zombie.
 pub fn is_alive(pid: u32) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit_once(") ").is_some_and(|(_, rest)| !rest.starts_with(['Z', 'X']))

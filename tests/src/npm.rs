@@ -16,14 +16,15 @@ pub struct Program {
 }
 
 impl Program {
-    /// `script` in `folder`. Its packages are kept below `cache`, under the lock's hash: most runs install nothing.
+    /// Prepares `script` in `folder`. Its packages are installed below `cache` under the hash of the lock file, so most
+    /// runs install nothing.
     pub fn new(folder: &Path, script: &str, cache: &Path) -> Result<Program> {
         for tool in ["node", "npm"] {
             ensure!(binary::on_path(tool), "{tool} is missing: `cargo xtask test` installs it, `apt-get install` too");
         }
         let lock = std::fs::read(folder.join("package-lock.json")).context("package-lock.json")?;
         let installed = cache.join(format!("npm-{:016x}", hash(&lock)));
-        // Tests of one process would install into one place at the same time.
+        // Without this lock, tests in one process would install into the same directory at the same time.
         static TURN: Mutex<()> = Mutex::new(());
         let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         if !installed.is_dir() {
@@ -32,12 +33,12 @@ impl Program {
         Ok(Program { script: folder.join(script), modules: installed.join("node_modules") })
     }
 
-    /// Runs it to its end, a minute at most; what it prints.
+    /// Runs the program for at most a minute, and returns its output.
     pub fn run(&self, args: &[&str]) -> Result<String> {
         self.run_within(Duration::from_secs(60), args)
     }
 
-    /// As [`Program::run`], with another limit.
+    /// Like [`Program::run`], with a different time limit.
     pub fn run_within(&self, limit: Duration, args: &[&str]) -> Result<String> {
         let mut command = Command::new("timeout");
         command
@@ -61,7 +62,8 @@ fn hash(lock: &[u8]) -> u64 {
     hasher.finish()
 }
 
-/// Beside its place and then moved there: tests run side by side, and one may be killed halfway.
+/// Installs into a temporary directory and then renames it, because tests run in parallel and one may be killed
+/// halfway.
 fn install(folder: &Path, to: &Path) -> Result<()> {
     let own = to.with_extension(std::process::id().to_string());
     std::fs::create_dir_all(&own).with_context(|| format!("cannot make {}", own.display()))?;

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 const PREFIX: &str = "commons-tests-";
 
-/// A folder of its own.
+/// A temporary directory that belongs to one test.
 #[derive(Debug)]
 pub struct Place(PathBuf);
 
@@ -34,7 +34,7 @@ impl Drop for Place {
     }
 }
 
-/// Removes what killed tests left: their pid is in the name.
+/// Removes the directories that killed tests left behind. Their names contain the test's pid.
 fn sweep() {
     let Ok(entries) = fs::read_dir(std::env::temp_dir()) else { return };
     for entry in entries.flatten() {
@@ -46,7 +46,7 @@ fn sweep() {
     }
 }
 
-/// Copies a folder with all that is in it.
+/// Copies a directory recursively.
 pub fn copy(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from).with_context(|| format!("cannot list {}", from.display()))? {
@@ -61,7 +61,7 @@ pub fn copy(from: &Path, to: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Every file below, with its content: two of these tell whether anything was written.
+/// Returns every file below a directory, with its content. Comparing two results shows whether anything was written.
 pub fn contents(folder: &Path) -> Result<std::collections::BTreeMap<PathBuf, Vec<u8>>> {
     let mut all = std::collections::BTreeMap::new();
     for entry in fs::read_dir(folder)? {

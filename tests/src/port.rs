@@ -7,12 +7,12 @@ use rand::{Rng, SeedableRng};
 use std::fs::{self, File, OpenOptions};
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 
-/// Below the range from which Linux takes ports for outgoing connections: one of those could sit on a port between two
-/// lives of a node.
+/// These ports are below Linux's ephemeral range. Otherwise an outgoing connection could take a node's port while the
+/// node restarts.
 const RANGE: std::ops::Range<u16> = 12_000..32_000;
 const TRIES: usize = 200;
 
-/// Held while its node may come back.
+/// A reserved port. The reservation is held for as long as its node may be restarted.
 #[derive(Debug)]
 pub struct Port {
     pub number: u16,

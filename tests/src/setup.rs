@@ -13,22 +13,23 @@ use std::process::Command;
 /// Which command runs the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verb {
-    /// `commons start`: with a token.
+    /// `commons start`, which requires a token.
     Start,
-    /// `commons dev`: a parent and one child, without a token.
+    /// `commons dev`, which runs a parent process and one child node, and requires no token.
     Dev,
 }
 
-/// Everything about a node but its process. Kept over its lives: the same ports, the same folder.
+/// A node's configuration. It is kept across restarts, so the node keeps its ports and its data directory.
 #[derive(Debug)]
 pub struct Setup {
     pub(crate) verb: Verb,
     pub(crate) place: Place,
-    /// Where the node's data is; in `place` unless [`Setup::data`] said otherwise.
+    /// The node's data directory. It is inside `place` unless [`Setup::data`] set another one.
     pub(crate) data: PathBuf,
-    /// What the node calls it, when that differs: in a mount namespace of its own.
+    /// The path of the data directory as the node sees it, if that differs because the node has its own mount
+    /// namespace.
     seen_as: Option<PathBuf>,
-    /// Another program than the one under test.
+    /// A binary to run instead of the one under test.
     program: Option<PathBuf>,
     http: Port,
     listen: Port,
@@ -58,17 +59,17 @@ impl Setup {
         .env("COMMONS_WASM_CACHE", crate::binary::wasm_cache()?))
     }
 
-    /// On `[::1]`.
+    /// Makes the node listen on `[::1]`.
     pub fn v6(self) -> Setup {
         self.on(Ipv6Addr::LOCALHOST.into())
     }
 
-    /// At an address of this machine or of a network namespace.
+    /// Makes the node listen on this address, which belongs to this machine or to a network namespace.
     pub fn on(self, ip: IpAddr) -> Setup {
         Setup { ip, ..self }
     }
 
-    /// The key its callers show, instead of one that it makes: nodes of a cluster are given the same.
+    /// Gives the node this token instead of letting it generate one. All nodes of a cluster get the same token.
     pub fn token(self, token: &str) -> Result<Setup> {
         fs::create_dir_all(&self.data)?;
         fs::write(self.data.join(TOKEN), format!("{token}\n"))?;
@@ -79,7 +80,7 @@ impl Setup {
         Setup { data: data.into(), ..self }
     }
 
-    /// The node is told this path; the test goes by [`Setup::data`].
+    /// Passes this path to the node as its data directory. The test still uses the path from [`Setup::data`].
     pub fn seen_as(self, path: impl Into<PathBuf>) -> Setup {
         Setup { seen_as: Some(path.into()), ..self }
     }
@@ -89,7 +90,7 @@ impl Setup {
         self
     }
 
-    /// For the next life: a flag and its value, in the place of what was said of it before.
+    /// Sets a flag and its value for the next start, replacing any earlier value of that flag.
     pub fn set(&mut self, flag: &str, value: impl Into<OsString>) {
         if let Some(at) = self.args.iter().position(|arg| arg == flag) {
             self.args.drain(at..(at + 2).min(self.args.len()));
@@ -102,35 +103,35 @@ impl Setup {
         self
     }
 
-    /// What it runs: another program than the one under test.
+    /// Makes the node run another binary instead of the one under test.
     pub fn program(mut self, program: Option<PathBuf>) -> Setup {
         self.set_program(program);
         self
     }
 
-    /// The same for a node that has lived already.
+    /// Like [`Setup::program`], for the next start of an existing node.
     pub fn set_program(&mut self, program: Option<PathBuf>) {
         self.program = program;
     }
 
-    /// [`Setup::env`] for a node that has lived already; in place of what it was.
+    /// Like [`Setup::env`], for the next start of an existing node. It replaces any earlier value.
     pub fn set_env(&mut self, name: &str, value: impl Into<OsString>) {
         self.env.retain(|(known, _)| known != name);
         self.env.push((name.into(), value.into()));
     }
 
-    /// A program that runs the node as itself: it must `exec`, so that the pid stays.
+    /// Runs the node through a wrapper command. The wrapper must `exec` the node, so that the pid stays the same.
     pub fn under<W: Into<OsString>>(mut self, words: impl IntoIterator<Item = W>) -> Setup {
         self.add_under(words);
         self
     }
 
-    /// The same for a node that has lived already.
+    /// Like [`Setup::under`], for the next start of an existing node.
     pub fn add_under<W: Into<OsString>>(&mut self, words: impl IntoIterator<Item = W>) {
         self.before.extend(words.into_iter().map(Into::into));
     }
 
-    /// As it was before [`Setup::under`], [`Setup::env`] and [`Setup::arg`]: the next life has no faults.
+    /// Undoes [`Setup::under`], [`Setup::env`] and [`Setup::arg`], so that the next start has no injected faults.
     pub fn plain(&mut self) {
         self.before.clear();
         self.env.clear();
@@ -153,14 +154,14 @@ impl Setup {
         (self.ip, port.number).into()
     }
 
-    /// Starts it and waits until it is ready.
+    /// Starts the node and waits until it is ready.
     pub async fn start(self) -> Result<Node> {
         let mut node = self.spawn()?;
         node.ready().await?;
         Ok(node)
     }
 
-    /// Starts it and does not wait.
+    /// Starts the node without waiting until it is ready.
     pub fn spawn(self) -> Result<Node> {
         let mut node = Node::of(self);
         node.spawn()?;
@@ -183,13 +184,13 @@ impl Setup {
         words.extend(self.args.iter().cloned());
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]);
-        // What the person at the keyboard has set is no part of a test.
+        // The developer's own environment variables must not affect a test.
         for name in ["COMMONS_NODE", "COMMONS_TOKEN", "COMMONS_TOKEN_FILE", "RUST_LOG"] {
             command.env_remove(name);
         }
-        // Tests of one node count what is written: no report of usage comes in between, unless they say so.
+        // Single-node tests count writes, so no usage report may be written during a test unless it overrides this.
         command.env("COMMONS_USAGE_SECS", "3600");
-        // Tests that poll /readyz would be taken for load balancers.
+        // Without this, the node would mistake a test that polls /readyz for a load balancer, and delay its shutdown.
         command.env("COMMONS_SHUTDOWN_DELAY", "0");
         // No test may reach the public server that a provider has as its default.
         command.env("COMMONS_TEST_LOOPBACK_ONLY", "1");

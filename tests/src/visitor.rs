@@ -10,13 +10,13 @@ pub fn target(url: &Value) -> Result<String> {
     Ok(format!("/{}", path.with_context(|| format!("{url} is no URL"))?))
 }
 
-/// Bytes in which a piece in the wrong place shows.
+/// Returns test data in which a misplaced chunk is detectable.
 pub fn content(bytes: usize) -> Vec<u8> {
     (0..bytes).map(|n| (n % 251) as u8).collect()
 }
 
 impl Http {
-    /// The [`target`] of the `url` that an endpoint, such as `space/Upload`, answers.
+    /// Calls an endpoint such as `space/Upload`, and returns the [`target`] of the `url` in its reply.
     pub async fn link(&self, endpoint: &str, body: Value) -> Result<String> {
         target(&self.call(&format!("/v1/{endpoint}"), &body).await?.done()?["url"])
     }
@@ -26,7 +26,7 @@ impl Http {
         Http::new(self.at, None)
     }
 
-    /// `GET` without a key.
+    /// Sends a `GET` request without a token.
     pub async fn visit(&self, target: &str, headers: &[(&str, &str)]) -> Result<Reply> {
         Ok(self.visitor().send("GET", target, headers, b"").await?)
     }

@@ -5,10 +5,11 @@ use std::future::Future;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How often it asks.
+/// The interval between polls.
 const EVERY: Duration = Duration::from_millis(10);
 
-/// Asks until there is something, or fails saying what did not come. For states of other processes, which send no event.
+/// Polls until there is a value, or fails with an error that names what it waited for. Use it for the state of other
+/// processes, which send no events.
 pub async fn until<T, F: Future<Output = Result<Option<T>>>>(
     what: &str,
     within: Duration,
@@ -22,13 +23,13 @@ pub async fn until<T, F: Future<Output = Result<Option<T>>>>(
         if Instant::now() >= deadline {
             bail!("after {} s there was still no: {what}", within.as_secs_f32());
         }
-        // tidy: sleep because another process tells nobody when its state changes; the loop has a deadline
+        // tidy: sleep because another process sends no event when its state changes, and the loop has a deadline
         tokio::time::sleep(EVERY).await;
     }
 }
 
-/// Lets time go by that is itself what is tested: the moment of a kill, the life of a quiet node.
+/// Sleeps when the elapsed time is itself part of the test, such as the delay before a kill or a node's idle period.
 pub async fn pass(time: Duration) {
-    // tidy: sleep because the time that passes is the input here, nothing is waited for
+    // tidy: sleep because the elapsed time is the test's input, and there is no condition to wait for
     tokio::time::sleep(time).await;
 }

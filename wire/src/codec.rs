@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_claimed_length_allocates_nothing() {
+    fn a_false_length_prefix_causes_no_allocation() {
         let claim = [VERSION, 253, 255, 255, 255, 255, 255, 255, 255, 127];
         assert!(matches!(decode::<Vec<u8>>(&claim), Err(CodecError::Decode(_))));
     }

@@ -214,7 +214,7 @@ pub mod reasons {
     pub const ID_GIVEN_UP: Reason = Reason::conflict("request_id_given_up");
     /// A queue has reached its limit of items or bytes.
     pub const OVERLOADED: Reason = Reason::too_many("overloaded");
-    /// Too many messages are waiting for the entity that this call would send to.
+    /// Too many messages are already queued for the entity to which this call would send a message.
     pub const BACKLOG: Reason = Reason::unavailable("backlog");
     /// The service's code panicked.
     pub const PANICKED: Reason = Reason::internal("panicked");

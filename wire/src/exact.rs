@@ -53,7 +53,8 @@ pub fn parse_object(text: &str) -> serde_json::Result<Map<String, Value>> {
 }
 
 fn parse_as<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
-    // A big integer has at least 19 digits, so it fills one of these chunks. Most texts need no closer look.
+    // A big integer has at least 19 digits, so it fills at least one of these chunks with digits. Most texts therefore
+    // need no full scan.
     if !text.as_bytes().chunks(10).any(|chunk| chunk.len() == 10 && chunk.iter().all(u8::is_ascii_digit)) {
         return serde_json::from_str(text);
     }

@@ -112,7 +112,8 @@ impl Frame {
             return Err(FrameError::TooShort(length));
         }
         if input.len() < 4 + length {
-            // Reserve at most as much again as has arrived, because the length field may be false.
+            // Reserve no more extra space than the bytes that have already arrived, because the length field may be
+            // false.
             input.reserve((4 + length - input.len()).min(input.len()));
             return Ok(None);
         }

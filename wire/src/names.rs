@@ -123,7 +123,8 @@ pub fn is_near(given: &str, declared: &str) -> bool {
     if given.is_empty() || given.len().abs_diff(declared.len()) > mistakes_max {
         return false;
     }
-    // One other letter turns a short word into a different word (`date`, `data`), so short names need the same letters.
+    // Changing one letter turns a short word into a different word (`date`, `data`), so short names must have the same
+    // letters.
     let is_substitution = given.len() == declared.len() && strsim::hamming(given, declared) == Ok(1);
     strsim::osa_distance(given, declared) <= mistakes_max && !(declared.len() <= 4 && is_substitution)
 }

@@ -29,7 +29,8 @@ pub fn owner(groups: u16, account: &str, service: &str, key: &str) -> GroupId {
 mod tests {
     use super::*;
 
-    /// These may never change, or every cluster loses its rows. Computed with another implementation (Python's `xxhash` 3).
+    /// These values must never change, or existing clusters could no longer find their rows. They were computed with
+    /// another implementation (Python's `xxhash` 3).
     #[test]
     fn the_hash_is_frozen() {
         let golden = [
@@ -47,12 +48,12 @@ mod tests {
     #[test]
     fn groups_own_ranges_of_slots() {
         let owner = |groups, key| owner(groups, "local", "cache", key).0;
-        // Its slot is 578.
+        // This entity's slot is 578.
         assert_eq!([1, 16, 28, 29, 1024].map(|groups| owner(groups, "k")), [1, 1, 1, 2, 37]);
     }
 
     #[test]
-    fn neighbouring_parts_do_not_run_together() {
+    fn the_boundaries_between_account_service_and_key_affect_the_hash() {
         assert_ne!(slot("ab", "c", ""), slot("a", "bc", ""));
     }
 

@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_bindgen_takes_is_found_and_nothing_else() {
+    fn only_the_libclang_file_names_that_bindgen_accepts_are_recognised() {
         for (file, is_it) in [
             ("libclang.so", true),
             ("libclang.so.1", true),

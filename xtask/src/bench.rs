@@ -1,4 +1,5 @@
-//! `cargo xtask bench` and `profile`: build the release node and the load generator, install the peers, and measure.
+//! `cargo xtask bench` and `profile`: build the release node and the load generator, install the peers (the other
+//! systems that Commons is compared with), and measure.
 
 use crate::cargo::{self, Profile};
 use crate::{apt, paths, process, programs, tools};

@@ -43,7 +43,8 @@ pub fn schemathesis_command(args: &[String]) -> Result<Command> {
     Ok(command)
 }
 
-/// Regenerates the checked-in files that are derived from the services' types. The test that compares them writes them.
+/// Regenerates the checked-in files that are derived from the services' types, by running the test that normally
+/// compares them.
 pub fn openapi(_: &[String]) -> Result<()> {
     let args = ["test", "--quiet", "--workspace", "--lib", "--test", "catalogue", "derived"];
     run(cargo::with_rocksdb(Profile::Dev, &args)?.env("COMMONS_WRITE_DERIVED", "1").stdout(Stdio::null()))?;
@@ -51,7 +52,7 @@ pub fn openapi(_: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// A black-box program of `tests`, run against the development node, or against the release node with `--release`.
+/// Runs a black-box program of `tests` against the development node, or against the release node with `--release`.
 pub fn against_node(program: &str, args: &[String]) -> Result<Command> {
     let (profile, args) = Profile::from_args(args);
     let node = cargo::build(profile, "commons")?;

@@ -9,19 +9,20 @@ use std::process::Command;
 
 const SECTION: &str = "## A first service in ten minutes";
 
-/// What a block of the section asks for.
+/// The action that a code block of the walk-through asks for.
 #[derive(Debug, PartialEq)]
 enum Step {
     Run(String),
-    /// File, the line it goes below.
+    /// Inserts a block into a file. The fields are the file, the line below which the block goes, and the block.
     Below(String, String, String),
     InsteadOf(String, String, String),
     AtTheEnd(String, String),
 }
 
 #[test]
-fn the_first_service_works_as_written() {
-    // Of this run: clones share a target folder, and may have been built elsewhere.
+fn the_first_service_walk_through_works_as_written() {
+    // Read the variable at run time, because checkouts share a target directory and another one may have built this
+    // test.
     let xtask = std::env::var("CARGO_MANIFEST_DIR").unwrap();
     let root = Path::new(&xtask).parent().unwrap();
     let steps = steps(&fs::read_to_string(root.join("docs/writing-a-service.md")).unwrap());
@@ -40,12 +41,13 @@ fn the_first_service_works_as_written() {
     }
 }
 
-/// The indented blocks of the section with what stands before each.
+/// Parses the section into steps, from each indented code block and the text before it.
 fn steps(text: &str) -> Vec<Step> {
     let section = text.split(SECTION).nth(1).expect("the section is there").split("\n## ").next().unwrap();
     let (mut steps, mut said, mut block) = (Vec::new(), String::new(), String::new());
     for line in section.lines().chain(["end"]) {
-        // Text within the list is indented by three, blocks by seven; outside of it by none and four.
+        // Inside the list, text is indented by three spaces and code blocks by seven. Outside it, text is not indented
+        // and code blocks are indented by four.
         let code = line.strip_prefix("       ").or_else(|| line.strip_prefix("    "));
         match code {
             Some(code) => block += &format!("{code}\n"),
@@ -79,7 +81,7 @@ fn meant(said: &str, block: &str) -> Vec<Step> {
     }
 }
 
-/// `block` behind the line that has `anchor`, as deep as that line is.
+/// Inserts `block` after the line that contains `anchor`, with the same indentation as that line.
 fn below(text: &str, anchor: &str, block: &str) -> String {
     let (at, line) = text.lines().enumerate().find(|(_, line)| line.trim() == anchor).expect(anchor);
     let depth = " ".repeat(line.len() - line.trim_start().len());
@@ -88,7 +90,7 @@ fn below(text: &str, anchor: &str, block: &str) -> String {
     lines.join("\n") + "\n"
 }
 
-/// A copy of the clone's files, gone with the test.
+/// A copy of the checkout's files, which is deleted when the test ends.
 struct Copy {
     root: PathBuf,
     target: PathBuf,
@@ -103,7 +105,7 @@ impl Copy {
         for file in String::from_utf8(files.stdout).unwrap().lines() {
             let to = root.join(file);
             fs::create_dir_all(to.parent().unwrap()).unwrap();
-            // A file that git knows may be deleted just now.
+            // A file that git tracks may have been deleted from the working tree.
             if from.join(file).is_file() {
                 fs::copy(from.join(file), to).unwrap();
             }
@@ -139,7 +141,7 @@ impl Copy {
                 command.env_remove(name);
             }
         }
-        // As cargo sets it for `cargo xtask`.
+        // Set the variable as cargo does for `cargo xtask`.
         if program != "cargo" {
             command.env("CARGO_MANIFEST_DIR", self.root.join("xtask"));
         }

@@ -1,7 +1,7 @@
 //! The queue of [`ShardEvent`]s that wait for a shard's actor.
 //!
-//! Callers get their replies without the actor, so an event wakes it only if it has work that depends on one. Otherwise
-//! the actor handles the events with its next message.
+//! Callers get their replies without the actor's help, so an event wakes the actor only if the actor has work that is
+//! waiting for an event. Otherwise the actor handles the queued events together with its next message.
 
 use crate::driver::ShardEvent;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -77,7 +77,8 @@ impl Actor for ShardActor {
         config: ActorConfig,
     ) -> Result<State, ActorProcessingErr> {
         let ActorConfig { shard, mailbox, clock, env, format, idle_timeout } = config;
-        // A previous actor needs no clean-up: this one's opening entry fences its speculative state.
+        // No clean-up is needed after a previous actor: the new actor's opening entry fences off the previous actor's
+        // speculative state.
         let events = Arc::new(EventQueue::default());
         let on_event = Arc::new({
             let events = events.clone();
@@ -123,8 +124,9 @@ impl Actor for ShardActor {
 impl State {
     fn handle(&mut self, myself: &ActorRef<ActorMessage>, message: ActorMessage) {
         if matches!(message, ActorMessage::Wake) && !self.driver.is_open() {
-            // A log that was just replayed may hold a much later time. What the shard wrote before the clock has moved
-            // there would expire early. The shard reports it if its own mark cannot be read.
+            // A log that was just replayed may hold a much later time than the node's clock. Rows that the shard wrote
+            // before the clock caught up would expire early. An error is ignored here, because the shard itself reports
+            // a failure to read its own high-water mark.
             drop(self.clock.follow_replicas());
         }
         let Some(time) = self.clock.now_after(self.driver.latest()) else {

@@ -49,7 +49,8 @@ impl ComputePool {
     pub(crate) fn new(cores: usize) -> ComputePool {
         let threads = cores.clamp(2, THREADS_MAX);
         ComputePool {
-            // With its own thread, a service that works alone can use every core.
+            // Each service also has a thread of its own, so a service can still use every core when no other service is
+            // busy.
             shared_threads: Arc::new(Semaphore::new(threads - 1)),
             threads_per_account: threads * 3 / 4,
             queues: Arc::default(),
@@ -132,7 +133,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_account_takes_neither_all_places_nor_all_threads() {
+    async fn one_account_cannot_fill_the_queue_or_take_all_threads() {
         let pool = ComputePool::new(2);
         let held: Vec<_> = (0..TASKS_PER_ACCOUNT).map(|_| hold(&pool, "greedy")).collect();
         let refused = quick(&pool, "greedy").await.unwrap_err();
@@ -146,7 +147,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn hanging_up_frees_a_place_in_the_queue_but_no_thread() {
+    async fn a_cancelled_call_frees_its_queue_slot_but_not_its_thread() {
         let pool = ComputePool::new(2);
         let (releases, calls): (Vec<_>, Vec<_>) = (0..TASKS_MAX).map(|n| hold(&pool, &n.to_string())).unzip();
         assert!(quick(&pool, "late").await.unwrap_err().detail.contains("this node"));

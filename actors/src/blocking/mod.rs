@@ -17,7 +17,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use wire::Error;
 use wire::error::reasons;
 
-/// Work that takes this long is slow. Changing threads costs about a thirtieth of it.
+/// Work that takes this long counts as slow. Switching threads costs about a thirtieth of this time.
 const SLOW: Duration = Duration::from_micros(500);
 /// How many runs after a slow one are expected to be slow too.
 const RUNS_AFTER_SLOW: u32 = 8;
@@ -49,8 +49,8 @@ impl SlowRuns {
     }
 }
 
-/// Runs `work` on a thread of its own. The work holds the `permits` and not its caller, because the thread stays busy when
-/// the caller gives up.
+/// Runs `work` on a thread of its own. The `permits` are held by the work and not by the caller, because the thread
+/// stays busy even if the caller gives up.
 async fn spawn<T: Send + 'static>(
     permits: impl Send + 'static,
     work: impl FnOnce() -> T + Send + 'static,

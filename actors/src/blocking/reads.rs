@@ -16,7 +16,7 @@ use wire::error::reasons;
 
 /// The most rows that a read may look at outside the pool.
 pub(crate) const BUDGET_ROWS: usize = 64;
-/// A large row counts as several.
+/// A large row counts against the budget as several rows of this size.
 const BYTES_AS_A_ROW: usize = 4096;
 /// No row counts as more bytes than this, so that a read of one large row and a few small ones stays within the budget.
 /// It would otherwise be read twice.
@@ -29,9 +29,9 @@ const ACCOUNT_QUEUES: usize = 64;
 /// How a read is run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// Within the budget.
+    /// The read must stay within the row budget.
     Short,
-    /// Without a limit.
+    /// The read has no row budget.
     Scan,
 }
 
@@ -77,7 +77,7 @@ impl ReadPool {
     }
 }
 
-/// Runs `work` on a thread of its own once it has a permit of each of `limits`.
+/// Runs `work` on a thread of its own, after acquiring a permit from each semaphore in `limits`.
 async fn run<T: Send + 'static>(
     limits: &[&Arc<Semaphore>],
     deadline: Instant,
@@ -94,14 +94,15 @@ async fn run<T: Send + 'static>(
     tokio::time::timeout_at(deadline.into(), running).await.map_err(late)?
 }
 
-/// Rows that fail every read once the budget is spent.
+/// A wrapper around [`Rows`] that fails every read once the budget is spent.
 pub(crate) struct Budgeted<'a> {
     rows: &'a dyn Rows,
     spent: Cell<usize>,
 }
 
 impl Budgeted<'_> {
-    /// Runs `reader` within the budget. Returns `None` if it exceeded that, even if it ignored the error.
+    /// Runs `reader` within the budget. Returns `None` if the reader exceeded the budget, even if it ignored the
+    /// resulting error.
     pub(crate) fn run<T>(rows: &dyn Rows, reader: impl FnOnce(&dyn Rows) -> T) -> Option<T> {
         let budgeted = Budgeted { rows, spent: Cell::new(0) };
         let result = reader(&budgeted);
@@ -129,7 +130,7 @@ impl Rows for Budgeted<'_> {
     }
 
     fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
-        // A result that this shortens has one row more than the budget, and so is never returned.
+        // If the lower limit truncates the result, the result is one row over the budget, so it is never returned.
         let rows = self.rows.scan(from, to, order, limit.min(self.remaining()? + 1))?;
         self.spend(rows.iter().map(|(_, row)| row))?;
         Ok(rows)
@@ -143,7 +144,7 @@ mod tests {
     use std::sync::mpsc;
     use std::time::Duration;
 
-    /// A number of rows of one size.
+    /// A fake table, given by its number of rows and the size of each row.
     struct Table(usize, usize);
 
     impl Rows for Table {
@@ -161,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_within_the_budget_is_whole_and_any_other_is_discarded() {
+    fn a_read_within_the_budget_is_complete_and_one_over_it_is_discarded() {
         let scan = |table: Table| {
             Budgeted::run(&table, |rows| rows.scan(b"a", b"z", Order::Ascending, 1000).unwrap_or_default().len())
         };

@@ -1,8 +1,9 @@
-//! What a node does while its clock has a *lead*: it is ahead of the wall clock, because groups have recorded a later
-//! time (P13). That happens when a wall clock that ran ahead is corrected.
+//! What a node does while its clock has a *lead*, which means that it is ahead of the wall clock because groups have
+//! recorded a later time (P13). That happens when a wall clock that ran ahead is corrected.
 //!
-//! The wall clock then no longer keeps the nodes' clocks together, nor carries them over a restart. So the leader of
-//! each group records the time in an empty entry every second, the *heartbeat*, and every replica follows it.
+//! The wall clock then can neither keep the nodes' clocks in sync nor restore them after a restart. So the leader of
+//! each group records the time in an empty entry every second, the *heartbeat*, and every replica's clock follows that
+//! time.
 
 use cluster::entry::{Entry, Fence};
 use cluster::group::Group;
@@ -10,9 +11,9 @@ use sdk::Time;
 use std::time::{Duration, Instant};
 use wire::ids::Term;
 
-/// The writer of heartbeats. No service can have this name.
+/// The writer name under which heartbeat entries are proposed. No service can have this name.
 pub(super) const HEARTBEAT: &str = "~clock";
-/// A smaller lead can come from the differences between healthy clocks.
+/// The smallest lead that counts. A smaller one can come from normal differences between healthy clocks.
 const LEAD_MIN: Duration = Duration::from_secs(2);
 /// How often the log repeats its warning.
 const WARN_INTERVAL: Duration = Duration::from_secs(3600);
@@ -56,7 +57,8 @@ fn rounded(time: Duration) -> String {
     format!("{:.1} {unit}", seconds / length)
 }
 
-/// Proposes a heartbeat under an `epoch` that has never been used (P1). The next replaces one that fails.
+/// Proposes a heartbeat under an `epoch` that has never been used (P1). A failed heartbeat is not retried, because the
+/// next one replaces it.
 pub(crate) fn record_time(group: &dyn Group, term: Term, epoch: u64, now: Time) {
     let fence = Fence { writer: HEARTBEAT.into(), epoch, n: 0 };
     group.propose(term, Entry { fence, now_ns: now.0, ops: vec![] }, Box::new(drop));

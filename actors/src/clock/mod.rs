@@ -80,7 +80,7 @@ impl SlewedClock {
         if wall_ns >= self.time_ns {
             self.anchor_ns = self.time_ns;
         }
-        // Time that has passed earns no credit for a later jump.
+        // Lower the ceiling, so that elapsed time does not accumulate and allow a larger jump later.
         self.ceiling_ns = self.ceiling_ns.min(self.time_ns.saturating_add(JUMP_MAX_NS));
         wire::Rfc3339(self.time_ns)
     }
@@ -133,7 +133,8 @@ impl Clock {
         result
     }
 
-    /// The time for a write to a shard that has `seen` some time. It is `None` until the clock is set.
+    /// Returns the time for a write to a shard whose latest known time is `seen`. Returns `None` until the clock is
+    /// set.
     pub fn now_after(&self, seen: Time) -> Option<Time> {
         let state = &mut *lock(&self.state);
         if !state.is_set {
@@ -142,7 +143,7 @@ impl Clock {
             (state.slewed, state.is_set) = (SlewedClock::new(agreed_ns, monotonic_now() - self.started), true);
             state.slewed.not_before(recorded);
         }
-        // This comes first, so that the time since the last reading is not added on top of the jump.
+        // Advance the clock first, so that the time since the last reading is not added on top of the jump.
         self.advance(state);
         state.slewed.raise(seen.0);
         Some(wire::Rfc3339(state.slewed.time_ns))
@@ -161,8 +162,8 @@ impl Clock {
 
     fn advance(&self, State { slewed, heartbeat_at, .. }: &mut State) {
         let (wall_ns, at) = (self.env.wall_ns(), monotonic_now() - self.started);
-        // A wall clock that the peers reject is ignored, and the clock runs at the rate of theirs. If it gained on
-        // them, it would take their time along once this node leads again.
+        // If the peers reject this node's wall clock, it is ignored and the clock runs at the same rate as the peers'
+        // clocks. If it ran faster, it would pull their time forward once this node became a leader again.
         let target_ns = match self.peers.clock_off() {
             None => wall_ns,
             Some(_) if heartbeat_at.is_some_and(|seen| monotonic_now() - seen < HEARTBEAT_AGE_MAX) => i64::MIN,
@@ -190,7 +191,7 @@ mod tests {
     const SECOND: i64 = 1_000_000_000;
 
     #[test]
-    fn it_follows_but_neither_goes_back_nor_leaps() {
+    fn the_clock_follows_the_wall_clock_but_never_goes_back_and_limits_jumps() {
         let after =
             |wall: i64| SlewedClock::new(START, Duration::ZERO).move_to(START + wall, Duration::from_secs(1)).0 - START;
         assert_eq!(after(SECOND), SECOND);
@@ -199,14 +200,14 @@ mod tests {
     }
 
     #[test]
-    fn it_catches_up_at_once_with_a_recorded_time() {
+    fn the_clock_catches_up_at_once_with_a_recorded_time() {
         let mut slewed = SlewedClock::new(START - 86_400 * SECOND, Duration::ZERO);
         slewed.not_before(wire::Rfc3339(START));
         assert_eq!(slewed.move_to(START + 86_400 * SECOND, Duration::ZERO).0, START);
     }
 
     #[test]
-    fn p13_with_a_lead_it_runs_slow_until_it_meets_the_wall_clock() {
+    fn p13_a_clock_that_is_ahead_runs_slow_until_the_wall_clock_catches_up() {
         let mut slewed = SlewedClock::new(START, Duration::ZERO);
         slewed.not_before(wire::Rfc3339(START + 7200 * SECOND));
         for secs in 1..=41 * 3600 {
@@ -219,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn p13_with_a_lead_it_stays_near_the_recorded_time_and_earns_no_jump() {
+    fn p13_a_clock_that_is_ahead_stays_near_the_recorded_time_and_still_limits_jumps() {
         let mut slewed = SlewedClock::new(START, Duration::ZERO);
         let (recorded, hour) = (START + 7200 * SECOND, Duration::from_secs(3600));
         slewed.not_before(wire::Rfc3339(recorded));
@@ -228,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn p13_asking_often_does_not_make_it_leap() {
+    fn p13_frequent_reads_do_not_let_the_clock_jump_further() {
         let mut slewed = SlewedClock::new(START, Duration::ZERO);
         let tomorrow = START + 86_400 * SECOND;
         let last = (1..=100_000).map(|n| slewed.move_to(tomorrow, Duration::from_micros(n * 10))).max().unwrap().0;
@@ -236,9 +237,9 @@ mod tests {
     }
 
     #[test]
-    fn it_catches_up_slowly_and_may_leap_again_later() {
+    fn the_clock_catches_up_slowly_and_may_jump_again_afterwards() {
         let mut slewed = SlewedClock::new(START, Duration::ZERO);
-        // The wall leaps 10 s ahead: 9.5 s are caught up in 190 s.
+        // The wall clock jumps 10 s ahead. After its own 0.5 s jump, the clock needs 190 s to gain the other 9.5 s.
         let at = |secs: u64| (START + (secs as i64 + 10) * SECOND, Duration::from_secs(secs));
         for secs in 1..=180 {
             slewed.move_to(at(secs).0, at(secs).1);
@@ -252,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_set_back_runs_slow_and_goes_on_where_the_wall_catches_up() {
+    fn the_clock_runs_slow_while_the_wall_clock_is_set_back_and_then_follows_it_again() {
         let mut slewed = SlewedClock::new(START, Duration::ZERO);
         assert_eq!(slewed.move_to(START - 60 * SECOND, Duration::from_secs(1)).0, START + SECOND - SECOND / 20);
         // The wall clock is corrected a minute later, and that minute really passed.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use storage::replica::Error;
 use wire::ids::Index;
 
-/// The latest times in the marks of this node's replicas.
+/// The latest times that are recorded in the high-water marks of this node's replicas.
 pub(crate) struct RecordedTimes {
     /// Each data group, with the applied index at which it was last read.
     replicas: Vec<(Arc<ReplicaCell>, Option<Index>)>,
@@ -24,7 +24,7 @@ impl RecordedTimes {
         RecordedTimes { replicas, services, latest_ns: 0, heartbeat_ns: 0 }
     }
 
-    /// Reads the replicas that have changed. One that cannot be read does not keep the others from being read.
+    /// Reads the replicas that have changed. If one replica cannot be read, the others are still read.
     pub(super) fn update(&mut self) -> Result<(), Error> {
         let mut result = Ok(());
         for (replica, read_at) in &mut self.replicas {

@@ -28,15 +28,15 @@ use wire::error::reasons;
 /// With this many proposals in flight, commands accumulate for the next one. The slower commits are, the larger batches
 /// become.
 const PIPELINE: u64 = 2;
-/// With this many proposals in flight, no commands are taken. A proposal is in flight until a quorum has it and the
-/// storage engine has applied it. A backlog in either therefore fills the inbox, which rejects callers before their
-/// commands have run.
+/// With this many proposals in flight, the driver takes no more commands. A proposal is in flight until a quorum has it
+/// and the storage engine has applied it. A backlog in replication or in storage therefore fills the inbox, which
+/// rejects callers before their commands have run.
 const PIPELINE_MAX: u64 = 32;
 
 /// The queue in which work waits for a shard. It enforces the limits, so nothing is taken out before it can run.
 pub trait Inbox: Send + Sync + 'static {
     fn is_empty(&self) -> bool;
-    /// Whether the waiting commands are worth a proposal of their own while others are in flight.
+    /// Whether enough commands are waiting to justify a new proposal while other proposals are in flight.
     fn is_batch(&self) -> bool {
         true
     }
@@ -97,7 +97,7 @@ pub struct ShardDriver {
 }
 
 impl ShardDriver {
-    /// `random` must never repeat an earlier driver's sequence, because epochs are drawn from it.
+    /// Creates a driver. `random` must never repeat an earlier driver's sequence, because epochs are drawn from it.
     pub fn new(config: ShardConfig, on_event: EventCallback, random: StdRng) -> ShardDriver {
         let shard =
             Shard::new(config.service.clone(), config.group.id(), config.groups, config.key, config.public_url.clone());
@@ -138,9 +138,9 @@ impl ShardDriver {
         }
     }
 
-    /// Closes the speculative state if leadership was lost, even if it has since come back. State from an old term
-    /// confirms nothing and misses the messages and timers of other leaders. As long as only calls without effects
-    /// arrive, no failed proposal would reveal that.
+    /// Closes the speculative state if leadership was lost, even if this node has since regained it. State from an old
+    /// term cannot confirm replies, and lacks the messages and timers that other leaders wrote. While only calls
+    /// without effects arrive, no failed proposal would reveal that the state is outdated.
     fn close_if_term_changed(&mut self) {
         if self.shard.opened_in().is_some_and(|term| self.config.group.leading() != Some(term)) {
             self.shard.close();
@@ -172,7 +172,7 @@ impl ShardDriver {
         while self.shard.is_sweep_due() && self.sweep(now) {}
     }
 
-    /// Whether any work can continue only after an event.
+    /// Whether any work is blocked until an event arrives.
     pub fn awaits_event(&self) -> bool {
         !self.config.inbox.is_empty() || self.shard.awaits_event()
     }
@@ -216,7 +216,7 @@ impl ShardDriver {
     pub fn fire(&mut self, now: Now) {
         let Some(store) = self.config.rows.get().filter(|_| self.shard.has_due(now)) else { return };
         if self.shard.opened_in() != self.config.group.leading() {
-            // The current leader fires them. Anything that this shard proposed would be rejected.
+            // The current leader fires the timers. Anything that this shard proposed would be rejected.
             return;
         }
         let TimerBlockers { clock_off, paused, disk_full } = self.config.relay.timer_blockers(self.config.group.id());
@@ -347,8 +347,9 @@ impl ShardDriver {
             Step::Confirm { term, replies } => {
                 let group = self.config.group.clone();
                 self.config.group.read(Box::new(move |answer| {
-                    // A read index is also granted to a follower, by the new leader, and says nothing about rows that
-                    // were read before it. Only an unbroken term confirms them (P3).
+                    // The new leader also grants a read index to a follower, and that index proves nothing about rows
+                    // that were read before it. Those reads are confirmed only if this node has led in the same term
+                    // throughout (P3).
                     let holds = answer.is_ok() && group.leading() == Some(term);
                     replies.finish(if holds { Settled::Applied } else { Settled::NotRun });
                 }));

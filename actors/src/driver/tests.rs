@@ -116,7 +116,7 @@ impl Fixture {
         Fixture { driver: ShardDriver::new(config, on_event, StdRng::seed_from_u64(1)), group, inbox, outcome, now }
     }
 
-    /// A command arrives.
+    /// Adds a command to the inbox, and returns the receiver for its reply.
     fn arrive(&mut self, by: i64) -> oneshot::Receiver<Result<Bytes, wire::Error>> {
         let request = test_service::BumpRequest { entity: "e".into(), by };
         let service = test_service::service();
@@ -161,7 +161,7 @@ fn nothing_is_taken_from_the_inbox_before_it_can_run() {
 }
 
 #[test]
-fn p1_an_opening_that_came_to_nothing_refuses_whoever_waits() {
+fn p1_a_failed_opening_entry_rejects_the_waiting_commands() {
     let mut fixture = Fixture::new();
     let mut answer = fixture.arrive(1);
     fixture.end(Settled::NotRun);
@@ -171,13 +171,14 @@ fn p1_an_opening_that_came_to_nothing_refuses_whoever_waits() {
 }
 
 #[test]
-fn p3_a_read_round_confirms_only_while_the_term_lasts() {
+fn p3_a_read_index_confirms_replies_only_while_the_term_lasts() {
     for (leading, runs) in [(Some(Term(7)), true), (Some(Term(9)), false), (None, false)] {
         let mut fixture = Fixture::new();
         let mut answer = fixture.arrive(0);
         fixture.end(Settled::Applied);
         assert!(answer.try_recv().is_err(), "told before it was confirmed");
-        // The new leader grants the read index of a deposed node, which says nothing about the old rows.
+        // The new leader grants a read index to the deposed node, but that does not prove that its old rows are
+        // current.
         *fixture.group.leading.lock().unwrap() = leading;
         let round = fixture.group.reads.lock().unwrap().pop().expect("a round was asked for");
         round(Ok(()));
@@ -188,7 +189,8 @@ fn p3_a_read_round_confirms_only_while_the_term_lasts() {
     }
 }
 
-/// `chaos --only cut` found this: when only already answered ids were retried, none of them got a reply.
+/// Regression test for a bug that `chaos --only cut` found: if the only calls were retries of already answered request
+/// ids, none of them got a reply.
 #[test]
 fn a_shard_reopens_in_a_new_term_even_if_nothing_is_written() {
     let mut fixture = Fixture::new();
@@ -201,7 +203,7 @@ fn a_shard_reopens_in_a_new_term_even_if_nothing_is_written() {
     assert_eq!(fixture.end(Settled::Applied).fence.n, 0, "another opening");
     fixture.group.reads.lock().unwrap().pop().expect("a round was asked for")(Ok(()));
     assert!(answer.try_recv().expect("answered").is_ok());
-    // This node no longer leads, and says so at once.
+    // This node is no longer the leader, so it rejects the call at once.
     *fixture.group.leading.lock().unwrap() = None;
     let refused = fixture.arrive(0).try_recv().expect("answered").unwrap_err();
     assert_eq!(refused.outcome, Outcome::NotRun);
@@ -223,7 +225,7 @@ fn the_outcome_of_another_epochs_proposal_is_ignored() {
 }
 
 #[test]
-fn nothing_is_taken_in_while_followers_or_the_engine_are_far_behind() {
+fn no_commands_are_taken_while_followers_or_the_storage_engine_lag_far_behind() {
     let mut fixture = Fixture::new();
     let _first = fixture.arrive(1);
     fixture.end(Settled::Applied);

@@ -67,7 +67,7 @@ mod tests {
     use rand::SeedableRng;
 
     #[test]
-    fn sends_are_a_share_of_the_calls_and_a_floor() {
+    fn the_budget_grows_with_calls_and_with_time_up_to_a_maximum() {
         let start = Instant::now();
         let budget = RetryBudget::new(start, StdRng::seed_from_u64(1));
         let spend = |at: Duration| (0..).take_while(|_| budget.spend(start + at)).count();
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn waits_grow_to_a_bound() {
+    fn the_backoff_grows_up_to_a_maximum() {
         let budget = RetryBudget::new(Instant::now(), StdRng::seed_from_u64(1));
         assert!(budget.wait(0) <= WAIT_MIN && budget.wait(0) >= WAIT_MIN / 2);
         for n in [4, 5, 40, u32::MAX] {

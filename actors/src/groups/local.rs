@@ -182,8 +182,8 @@ impl LocalGroups {
         self.confirm(group, call, until, read).await
     }
 
-    /// Like [`LocalGroups::read_pooled`], for the system service. Its readers borrow their state and take bounded
-    /// steps, so they keep their thread and hand its other tasks over.
+    /// Like [`LocalGroups::read_pooled`], for the system service. Its readers borrow their state and do a bounded
+    /// amount of work, so they block the current thread while another thread takes over that thread's other tasks.
     pub(crate) async fn read<T>(
         &self,
         group: GroupId,
@@ -214,8 +214,8 @@ impl LocalGroups {
         let now = self.clock.now();
         let read_rows = || async {
             let found = read(store.clone(), now).await;
-            // A replica that was removed during the read may have lost its rows, and its successor may not have them
-            // yet.
+            // A replica that was removed during the read may have lost its rows, and the replica that replaces it may
+            // not have them yet.
             let is_same_replica = entry.rows.get().is_some_and(|current| current.replica() == store.replica());
             if is_same_replica { found } else { Err(no_leader()) }
         };

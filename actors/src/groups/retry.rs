@@ -26,12 +26,13 @@ pub(crate) struct Failure {
     pub leader_hint: Option<NodeId>,
     /// Whether another node might succeed.
     pub retryable: bool,
-    /// Whether the attempt cost other nodes nothing, so that the next send is not charged.
+    /// Whether the attempt caused no work on other nodes, in which case the next send is not charged to the retry
+    /// budget.
     pub free: bool,
 }
 
 impl Failure {
-    /// An error that another node would not avoid, such as a body that cannot be encoded.
+    /// A failure that would also occur on any other node, such as a body that cannot be encoded.
     pub(crate) fn fatal(error: Error) -> Failure {
         Failure { error, leader_hint: None, retryable: false, free: true }
     }
@@ -125,7 +126,8 @@ impl<'a> Retries<'a> {
         }
         self.may_have_run |= ran && !reads;
         self.next_send_is_free = free;
-        // The reason why the leader does not serve is more useful than the news that other nodes do not lead.
+        // An error that says why the leader cannot serve the call is more useful than a later "not the leader" error
+        // from another node.
         let knows_cause = self.last_error.as_ref().is_some_and(|last| last.is(&reasons::CLOCK_OFF));
         if !(knows_cause && error.is(&reasons::NO_LEADER)) {
             self.last_error = Some(error);
@@ -162,11 +164,11 @@ impl<'a> Retries<'a> {
         Ok(())
     }
 
-    /// Fails at once if this node hears too few nodes to find a leader of `group` (P22).
+    /// Fails at once if this node is in contact with too few nodes to find a leader of `group` (P22).
     pub(crate) fn check_quorum(&self, group: GroupId) -> Result<(), Error> {
         let error = match self.cut_off(group) {
             None => return Ok(()),
-            // Clients leave a node that answers `no_quorum`, and this one still serves the other groups.
+            // Clients switch away from a node that answers `no_quorum`, but this node can still serve the other groups.
             Some(CutOff::Group) => reasons::NO_LEADER.refuse(format!(
                 "this node hears from no majority of the voters of group {}; other groups keep working. Run commons doctor",
                 group.0

@@ -27,7 +27,7 @@ pub(crate) struct NodeSearch {
     requirement: Requirement,
     /// The nodes that failed in this round.
     tried: Vec<NodeId>,
-    /// The leader that the last of them named.
+    /// The leader that was named by the node that failed last.
     hint: Option<NodeId>,
     /// The nodes that may have done work for the call, in any round.
     worked: Vec<NodeId>,
@@ -58,13 +58,13 @@ impl NodeSearch {
         likely.or_else(any_replica).map_or(Target::Exhausted, Target::Remote)
     }
 
-    /// Records that `node` could not serve the call, and believes that `hint` leads.
+    /// Records that `node` could not serve the call, and that it named `hint` as the leader.
     pub(crate) fn record_failure(&mut self, node: NodeId, hint: Option<NodeId>) {
         self.tried.push(node);
         self.hint = hint;
     }
 
-    /// Records that `node` did more than answer that it is not the leader.
+    /// Records that `node` may have worked on the call, rather than just answering that it is not the leader.
     pub(crate) fn record_work(&mut self, node: NodeId) {
         if !self.worked.contains(&node) {
             self.worked.push(node);

@@ -56,7 +56,7 @@ impl ServiceEntry {
 
     pub(crate) fn decode_reply(&self, endpoint: &Endpoint, body: Body) -> Result<Bytes, Error> {
         match body {
-            // A binary reply has the types of the request, which are this binary's.
+            // A binary reply uses the same type versions as the request, which are those of this binary.
             Body::Binary { bytes, .. } => Ok(bytes.0.into()),
             Body::Json(text) => {
                 let json = coerce(endpoint.response, &text.0).map_err(ran)?;
@@ -111,7 +111,7 @@ fn coerce(schema: fn() -> Value, text: &[u8]) -> Result<Value, Error> {
     coercer.coerce(json, Origin::Json).map_err(Error::from)
 }
 
-/// Marks an error as coming after the call ran: only its reply cannot be converted.
+/// Marks an error as having occurred after the call ran: the call succeeded, but its reply cannot be converted.
 fn ran(error: Error) -> Error {
     error.with_outcome(Outcome::Ran)
 }

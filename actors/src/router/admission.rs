@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_account_cannot_take_the_node_and_what_ends_is_given_back() {
+    fn each_account_has_its_own_limit_and_finished_calls_release_their_permits() {
         let admission = Arc::new(Admission::default());
         let (a, b): (Arc<str>, Arc<str>) = ("a".into(), "b".into());
         let held: Vec<_> =

@@ -1,6 +1,8 @@
-//! A background task that audits the cluster after a loss of writes, on the leader of the first data group (P31).
+//! A background task that audits the cluster after a loss of writes. It runs on the leader of the first data group
+//! (P31).
 //!
-//! It needs no command to start it, so an audit follows every forced removal and recovery, whatever is interrupted.
+//! The task starts audits by itself, so an audit follows every forced removal and recovery, even if that operation was
+//! interrupted.
 
 use super::Router;
 use crate::call::{Call, Pending};

@@ -136,7 +136,7 @@ impl EntityRouter {
         let (id, _ticket) = self.session.begin(&*self.cluster.env);
         target.call.request_id = id;
         match self.route(&target).await {
-            // The caller asked for no session, so other clients' sessions must not keep it out.
+            // The caller did not ask for a session, so its call must not fail because the shard has too many sessions.
             Err(error) if error.outcome == Outcome::NotRun && error.detail == SESSIONS_FULL => {
                 target.call.request_id = RequestId::None;
                 self.route(&target).await

@@ -100,8 +100,8 @@ fn first_share(needed: usize, groups: usize) -> usize {
     mean + 4 * mean.isqrt() + 4
 }
 
-/// Marks the parts that ended at `share` lines as incomplete, and returns the groups that may have more lines for the
-/// page. With the mark, a merge never passes over an unread line, whatever a second read of other groups finds.
+/// Marks the parts that were cut off at `share` lines as incomplete, and returns the groups that may have more lines
+/// for the page. The mark keeps the merge from skipping an unread line, whatever a second read of other groups finds.
 fn mark_incomplete(results: &mut GroupResults, share: usize, needed: usize, order: Order) -> Vec<GroupId> {
     let mut parts: Vec<(GroupId, &mut Part)> = Vec::new();
     for (group, result) in results {
@@ -169,7 +169,7 @@ mod tests {
     use super::*;
     use sdk::runtime::{Gathered, PageRequest};
 
-    /// One result for each text, whose letters are the places of its lines.
+    /// Builds one group result for each string. Each letter of the string is the sort key of one line.
     fn results(parts: &[&str]) -> GroupResults {
         let line = |place| Gathered { place: vec![place], item: wire::Bytes(vec![]) };
         let part = |places: &str| Part { lines: places.bytes().map(line).collect(), looked_to: None };

@@ -32,7 +32,7 @@ const REMOTE_MAX: usize = 1024;
 pub(super) struct TrustedReplicas(Arc<Mutex<BTreeMap<GroupId, (ReplicaId, Instant)>>>);
 
 impl TrustedReplicas {
-    /// Ends all trust, because the stream wrote or saw something that the local replicas may not have yet.
+    /// Stops trusting all replicas, because the stream wrote or saw something that the local replicas may not have yet.
     pub(super) fn clear(&self) {
         self.lock().clear();
     }
@@ -146,7 +146,7 @@ impl Watches {
             watchers.count += 1;
             watchers.changed.clone()
         };
-        // This comes after the insertion, so that a thread which sees that there are watchers also finds this one.
+        // This comes after the insertion, so that a thread that sees the "has watchers" flag also finds this watcher.
         replica.wait(true);
         Watch { watches: self, replica, entity_key, changed }
     }

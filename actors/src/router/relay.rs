@@ -21,7 +21,7 @@ const LAUNCHED_MAX: usize = 256;
 const LAUNCH_WAIT: Duration = Duration::from_secs(5);
 
 pub(super) struct RouterRelay {
-    /// It is set later, because the shards are configured before the router exists.
+    /// The router. It is set after construction, because the shards are configured before the router exists.
     router: OnceLock<WeakRouter>,
     launch_permits: Arc<Semaphore>,
     /// Commits are reported on threads outside the runtime, which need this handle to spawn tasks.

@@ -1,6 +1,6 @@
 //! Answers the requests of other nodes' routers.
 //!
-//! A request is run on this node or rejected with a hint of who leads. It is never forwarded.
+//! A request is either run on this node or rejected with a leader hint. It is never forwarded.
 
 use super::entity::{EntityCall, RunEntity};
 use super::gather::Gather;
@@ -124,7 +124,8 @@ impl Router {
                 return Err(reasons::NO_SUCH_ENDPOINT.refuse(detail));
             }
         };
-        // The error that says "it ran and is still settling" must reach the sender before the sender times out.
+        // The error that reports that the command ran but its saga has not ended must reach the sender before the
+        // sender times out.
         let reserve = if endpoint.settles { RESPONSE_RESERVE } else { Duration::ZERO };
         let deadline = deadline - reserve.min(deadline.saturating_duration_since(monotonic_now()) / 10);
         let (call, codec) = decode_call(service, header, request_id, deadline)?;

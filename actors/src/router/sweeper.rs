@@ -1,8 +1,9 @@
-//! A background task that gives shards work without a call (P15).
+//! A background task that triggers the work that shards must do even when no call arrives (P15).
 //!
 //! It sends a tick to every running actor, which then deletes expired rows or stops if it is idle. It also starts the
-//! actor of any shard that this node leads and that has expired rows, due timers or unsent messages. Before
-//! that it raises the node's clock to the groups' time, and records the time while the clock has a lead (P13).
+//! actor of any shard that this node leads and that has expired rows, due timers or unsent messages. Before that it
+//! advances the node's clock to the groups' time, and records the time while that clock is ahead of the wall clock
+//! (P13).
 
 use super::{Parts, Router};
 use crate::actor::ActorMessage;
@@ -39,7 +40,8 @@ pub(super) fn start(router: &Router, interval: Duration) {
 }
 
 fn keep_time(Parts { cluster, local, .. }: &Parts, log: &mut LeadLog) {
-    // The terms are read first, so that the clock has seen all that earlier leaders recorded.
+    // The terms are read before the clock is updated, so that the clock covers every time that earlier leaders
+    // recorded.
     let data_groups = cluster.groups().iter().filter(|(id, _)| **id != GroupId::META);
     let led: Vec<_> = data_groups.filter_map(|(_, group)| Some((&group.handle, group.handle.leading()?))).collect();
     if let Err(error) = local.clock.follow_replicas() {
@@ -67,8 +69,8 @@ fn sweep_group(Parts { cluster, services, local, .. }: &Parts, group: GroupId, c
     }
 }
 
-/// When each service of one group next has work. Finding that takes four scans, and the result holds until the
-/// service's high-water mark moves.
+/// Caches when each service of one group next has work. Computing that takes four scans, and the result is valid until
+/// the service's high-water mark moves.
 #[derive(Default)]
 struct WorkCache(BTreeMap<&'static str, NextWork>);
 

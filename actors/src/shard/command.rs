@@ -42,7 +42,7 @@ pub struct Command {
 }
 
 impl Command {
-    /// The size that it counts for in a mailbox.
+    /// The number of bytes that this command counts against a mailbox's limit.
     pub fn size_bytes(&self) -> usize {
         self.body.len() + self.entity.len() + 256
     }
@@ -102,7 +102,8 @@ impl Shard {
         if let RequestId::Session { client, n, .. } = command.request_id
             && !self.sessions.holds(&command.account, client, n)
         {
-            // The index knows every record of a session. Nearly every call is new, so this saves a read.
+            // The in-memory index lists every record of a session. Nearly every call is new, so checking the index
+            // saves a read.
             return Ok(None);
         }
         let staged = Layered { base: rows, delta: &self.staged };
@@ -264,7 +265,8 @@ impl Shard {
             }
         }
         if command.endpoint.frees {
-            // Such a command is not told whether the disk is full, and its messages may need space.
+            // A command that frees space is not told whether the disk is full, so its messages, which may need space,
+            // always go through the outbox.
             self.enqueue(std::mem::take(&mut encoded), &mut ops);
         }
         batch.launch(&account, launches);
@@ -291,7 +293,7 @@ pub(super) struct Execution<'a> {
     pub(super) endpoint: &'a Endpoint,
     pub(super) run: &'a RunCommand,
     pub(super) body: &'a [u8],
-    /// The timer that it comes from.
+    /// The timer that triggered the command, if any.
     pub(super) fired: Option<&'a Due>,
     /// Whether it comes from a message. Such a command may send beyond the backlog limit, because two full channels
     /// would otherwise wait for each other for ever.

@@ -27,14 +27,14 @@ pub(super) struct ChannelEnds {
     pub(super) receiver_skips: Vec<Range<u64>>,
 }
 
-/// Messages of one channel that only one end knows.
+/// The messages of one channel that one end has a record of and the other end has lost.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Gap {
     pub from: ShardAddress,
     pub to: ShardAddress,
     /// The receiver's high-water mark at the time, which identifies the gap within its channel.
     pub mark: u64,
-    /// The number of messages that the receiver had taken and has lost, together with their effects.
+    /// The number of messages that the receiver had processed and has lost, together with their effects.
     pub lost_by_receiver: u64,
     /// The number of messages that the receiver still has, while the sender has lost the commands that sent them.
     pub lost_by_sender: u64,

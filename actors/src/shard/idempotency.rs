@@ -44,7 +44,8 @@ enum StoredReply {
     Never,
     /// The reply is held until this saga has ended (P9). This variant exists since format 3.
     Pending(u64),
-    /// Like `Pending`, for an id whose key does not show its retention. This variant exists since format 5.
+    /// Like `Pending`, for an id whose retention time cannot be derived from its key. This variant exists since format
+    /// 5.
     PendingFor {
         saga: u64,
         retention: Duration,
@@ -52,7 +53,8 @@ enum StoredReply {
 }
 
 impl IdempotencyRecord {
-    /// `nonce` must be random. It is called only if the reply is encrypted.
+    /// Builds the record of a finished command. `nonce` must return random bytes, and is called only if the reply is
+    /// encrypted.
     pub(super) fn of(
         command: &Command,
         key: &[u8],
@@ -128,8 +130,8 @@ impl IdempotencyRecord {
         [Format::V4, Format::V3].into_iter().any(|format| self.hash == hash(command, cipher, format))
     }
 
-    /// The result for a call under this record's id, which `is_same` as the first call or not. The outer error rejects
-    /// the call.
+    /// Returns the result for a call under this record's id. `is_same` says whether that call is identical to the first
+    /// one. The outer error rejects the call.
     pub(super) fn replay(self, key: &[u8], is_same: bool, cipher: &ReplyCipher) -> Result<CommandResult, Error> {
         if !is_same && self.reply != StoredReply::Never {
             // This also applies while the other call's reply is pending, because that call ran.

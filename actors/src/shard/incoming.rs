@@ -1,4 +1,4 @@
-//! Receives messages: each message of a channel is taken once and in order (P7, P8).
+//! Receives messages: each message of a channel is *taken* (processed) once and in order (P7, P8).
 //!
 //! The channel's high-water mark advances in the same log entry as the message's effects.
 
@@ -116,7 +116,8 @@ impl Shard {
         }
         let (mut to_report, mut launches) = (message.link.as_ref(), vec![]);
         if let Some(done) = done {
-            // A single successor takes over this message's id in the saga, and reports for both of them.
+            // If this message sends exactly one further message, that one reuses this message's id in the saga and
+            // reports for both.
             let sent = done.outgoing.len();
             let hands_over = sent == 1 || (sent > 1 && self.mutants.has(Mutant::ShareSagaId));
             if let Some(link) = to_report.take_if(|_| hands_over) {

@@ -215,7 +215,7 @@ impl Shard {
         settled && is_quiet && self.sessions.is_empty() && self.settling.is_empty()
     }
 
-    /// Whether the outcome of a proposal or an acknowledgement would give it work.
+    /// Whether the shard has work that is waiting for a proposal's outcome or for an acknowledgement.
     pub fn awaits_event(&self) -> bool {
         let is_quiet = self.outbox.is_quiet() && self.timers.is_quiet(self.latest) && !self.sweeps.has_backlog();
         !self.is_open() || !is_quiet || !self.settling.is_empty()
@@ -264,7 +264,7 @@ impl Shard {
         self.latest = self.latest.max(time);
     }
 
-    /// The latest time that it has seen, on this node or in its last entry.
+    /// The latest time that the shard has seen, either on this node or in its last entry.
     pub fn latest(&self) -> Time {
         self.latest
     }
@@ -355,7 +355,8 @@ impl Shard {
             }
             let mut blocked_by = None;
             for (n, message) in (first..).zip(&messages) {
-                // Earlier messages came with an earlier copy of the batch. Those after a gap wait for the missing ones.
+                // Skip messages that were already received in an earlier copy of the batch. Messages after a gap must
+                // wait for the missing ones.
                 if n == received_up_to + 1 && blocked_by.is_none() {
                     let incoming = Incoming { from: &from, n: Some(n), message, disk_full: disk_full.as_ref() };
                     match self.receive(incoming, RunContext { rows, now, seed: seed() }, &mut batch) {

@@ -2,7 +2,8 @@
 //! acknowledges them (P7).
 //!
 //! A group that was rebuilt after losing its quorum may have forgotten messages that it sent. It therefore skips to
-//! numbers that it has never used, or its receivers would take new messages for copies of those (P29).
+//! numbers that it has never used. Otherwise its receivers would mistake new messages for duplicates of the forgotten
+//! ones (P29).
 
 use crate::messaging::{Ack, Message, MessageBatch, ShardAddress};
 use bytes::Bytes;
@@ -21,7 +22,7 @@ pub(super) const CHANNEL: u8 = 6;
 
 /// The most messages that may wait for one receiver. Commands that would send more are rejected.
 pub(super) const BACKLOG_MAX: u64 = if cfg!(test) { 300 } else { 10_000 };
-/// This is more channels than the services and groups of a cluster can form.
+/// An upper bound for scans of channel rows. The services and groups of a cluster cannot form this many channels.
 const CHANNELS_MAX: usize = 1 << 20;
 /// The most messages that one entry deletes.
 const ACKS_MAX: u64 = 2_000;
@@ -29,7 +30,7 @@ const ACKS_MAX: u64 = 2_000;
 const MESSAGES_MAX: usize = 256;
 const BATCH_BYTES_MAX: usize = 256 << 10;
 
-/// After its nth rebuild, a group numbers new messages from n times this.
+/// After its nth rebuild, a group numbers new messages starting from n times this value.
 const NUMBERS_PER_REBUILD: u64 = 1 << 40;
 
 /// All outgoing channels of a shard, in its speculative state.
@@ -52,7 +53,7 @@ struct Channel {
     deleted: u64,
     /// Whether a batch is in flight.
     in_flight: bool,
-    /// The number of batches in a row of which the receiver took nothing.
+    /// The number of consecutive batches from which the receiver accepted no message.
     failures: u32,
     /// The numbers that rebuilds skipped, in order. Each range starts at the last number before the gap.
     gaps: Vec<Range<u64>>,
@@ -120,8 +121,8 @@ impl Outbox {
         std::mem::take(&mut self.skips)
     }
 
-    /// Whether this shard accepts a batch that starts at `first` although it has not seen the numbers before. Either the
-    /// sender skipped them, or this group took them and lost them in a rebuild.
+    /// Whether this shard accepts a batch that starts at `first` although it has not seen the preceding numbers. Either
+    /// the sender skipped them, or this group received them and lost them in a rebuild.
     pub(super) fn allows_gap_before(&self, first: u64) -> bool {
         self.floor > 0 || first % NUMBERS_PER_REBUILD == 1
     }

@@ -16,11 +16,12 @@ use std::sync::Arc;
 use wire::error::reasons;
 use wire::ids::GroupId;
 
-/// Tag of a parked message's row.
+/// The tag of a parked message's row.
 const PARKED: u8 = 8;
-/// Rows read at a time.
+/// How many rows are read at a time.
 const ROWS_AT_ONCE: usize = 32;
-/// The characters of an account name that are escaped in an id. Ids are typed and pasted, so the common ones are kept.
+/// The characters of an account name that are escaped in an id. Operators type and paste ids, so common characters are
+/// left unescaped.
 const ACCOUNT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'@').remove(b'.');
 
 /// A parked message's row.
@@ -120,7 +121,7 @@ impl FromStr for ParkedId {
     }
 }
 
-/// The key prefix of a service's parked messages, or of one account's among them.
+/// The key prefix of a service's parked messages, optionally narrowed to one account.
 pub(super) fn within(service: &str, account: &str) -> Vec<u8> {
     let mut key = prefix(PARKED, service);
     if !account.is_empty() {
@@ -243,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_the_rows_and_can_be_typed() {
+    fn an_id_is_printable_and_can_be_recovered_from_its_text_and_its_row_key() {
         assert_eq!(id("local", 7, 3).to_string(), "wallet.3.local.17.user.5.7");
         for account in ["local", "a.b", "é@x.org", "a b/%2e", "\0\u{1}", ".", ""] {
             let id = id(account, 7, 3);
@@ -263,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn names_sort_as_keys_do_and_then_by_group() {
+    fn ids_sort_by_row_key_and_then_by_group() {
         let sorted = [id("a", 1, 2), id("a", 2, 1), id("a", 2, 3), id("ab", 1, 1)];
         assert!(sorted.is_sorted());
         assert!(sorted.map(|id| id.key()).is_sorted());

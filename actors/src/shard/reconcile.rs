@@ -14,14 +14,14 @@ use storage::state::Op;
 use wire::error::reasons;
 use wire::ids::GroupId;
 
-/// This is more rows of one kind than the services and groups of a cluster can produce.
+/// An upper bound for scans. The services and groups of a cluster cannot produce this many rows of one kind.
 const ROWS_MAX: usize = 1 << 20;
 
 /// The changes to make to each group's rows, and what remains lost.
 #[derive(Default)]
 pub struct Reconciled {
     pub ops: BTreeMap<GroupId, Vec<Op>>,
-    /// The number of messages that their receivers had taken and have lost, together with their effects.
+    /// The number of messages that their receivers had processed and have lost, together with their effects.
     pub lost: u64,
 }
 
@@ -111,7 +111,8 @@ mod tests {
         ShardAddress { service: service.into(), group: GroupId(group) }
     }
 
-    /// A sender that has sent `last` messages and deleted `deleted`, and a receiver that has taken `mark`.
+    /// Builds the rows of a sender that has sent `last` messages and deleted `deleted`, and of a receiver that has
+    /// processed `mark` messages.
     fn rows(last: u64, deleted: u64, mark: u64) -> BTreeMap<GroupId, Committed> {
         let (mut sender, mut receiver) = (Committed::default(), Committed::default());
         if last > 0 {
@@ -132,7 +133,8 @@ mod tests {
         BTreeMap::from([(GroupId(1), sender), (GroupId(2), receiver)])
     }
 
-    /// After reconciling: the sender's last number, the first that it sends, the receiver's mark, and the number lost.
+    /// Reconciles a channel. Returns the sender's last number, the first number that it sends, the receiver's
+    /// high-water mark, and the number of lost messages.
     fn reconciled(last: u64, deleted: u64, mark: u64) -> (u64, u64, u64, u64) {
         let mut all = rows(last, deleted, mark);
         let mut channels = Channels::default();
@@ -149,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn both_ends_of_a_channel_fit_whichever_went_back() {
+    fn both_ends_of_a_channel_agree_whichever_one_was_rolled_back() {
         assert_eq!(reconciled(9, 4, 6), (9, 5, 6, 0), "as they may well stand");
         assert_eq!(reconciled(9, 4, 2), (9, 5, 4, 2), "the receiver lost two that nobody has any more");
         assert_eq!(reconciled(9, 4, 12), (12, 0, 12, 0), "the sender goes on behind what the receiver has");

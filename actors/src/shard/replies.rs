@@ -49,7 +49,7 @@ impl ReplyTo {
 
     pub fn send(self, reply: Result<Bytes, Error>) {
         drop(self.in_flight);
-        // The caller may have gone at its deadline.
+        // The caller may have stopped waiting because its deadline passed.
         let _ = self.to.send(reply);
     }
 
@@ -112,7 +112,7 @@ impl Replies {
         self.waiting.is_empty() && self.acks.is_empty() && self.ran.is_empty()
     }
 
-    /// Records that their entry is about to be proposed.
+    /// Records that the log entry for these replies is about to be proposed.
     pub(crate) fn proposed(&self) {
         for stages in self.traced() {
             stages.proposed.get_or_init(|| (monotonic_now(), ProposalId { epoch: self.epoch, n: self.n }));

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use wire::error::reasons;
 
-/// A call ran, but messages that it waited for were lost together with a group's last writes.
+/// The error for a call that ran, but whose saga's messages were lost together with a group's last writes.
 pub const RESULT_LOST: Reason = Reason::internal("result_lost");
 
 /// The tag of a saga's row.
@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn a_saga_ends_with_its_last_report_in_any_order() {
-        // 1 sends 3 and 4, 3 sends 5.
+        // Message 1 sends messages 3 and 4, and message 3 sends message 5.
         let reports = [(1, vec![3, 4]), (2, vec![]), (3, vec![5]), (4, vec![]), (5, vec![])];
         let mut orders: Vec<Vec<usize>> = vec![vec![]];
         for _ in 0..reports.len() {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 const IDLE_NS: i64 = 10 * 60 * 1_000_000_000;
 /// The most sessions in a shard. Further clients are rejected.
 const SESSIONS_MAX: usize = 65_536;
-/// The detail of that rejection.
+/// The error detail for a client that is rejected because the shard has too many sessions.
 pub(crate) const SESSIONS_FULL: &str = "too many clients";
 
 #[derive(Default)]

@@ -99,7 +99,7 @@ impl Shard {
     }
 }
 
-/// Rows whose scans start at `first` at the earliest.
+/// A wrapper around [`Rows`] whose scans skip all keys before `first`.
 struct RowsFrom<'a> {
     rows: &'a dyn Rows,
     first: &'a [u8],

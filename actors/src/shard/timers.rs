@@ -26,7 +26,8 @@ pub(crate) const AHEAD_NS: i64 = 2_000_000_000;
 pub(super) struct Timers {
     /// No timer is due before this time.
     next_ns: Option<i64>,
-    /// Whether the index has no entry before `next_ns`. It may have some if a timer could not fire or be read.
+    /// Whether the timer index has no entry before `next_ns`. There may be earlier entries if a timer could not be
+    /// fired or read.
     is_next_first: bool,
     /// The proposal that carries the last round of timers.
     in_flight: Option<u64>,

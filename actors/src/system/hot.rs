@@ -105,7 +105,7 @@ mod tests {
     use crate::test_service::{BumpRequest, WhisperRequest};
 
     #[test]
-    fn the_busiest_are_reported_however_many_there_are() {
+    fn the_busiest_entities_are_reported_however_many_entities_there_are() {
         let began = Instant::now();
         let (hot, account): (_, Arc<str>) = (HotEntities::new(began), "a".into());
         let bump = Endpoint::of::<BumpRequest>();

@@ -194,8 +194,8 @@ impl GroupOperation for ReadRecords<'_> {
     fn run<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant) -> GroupFuture<'a> {
         Box::pin(async move {
             let System { cluster, local, .. } = self.0;
-            // By a clock that is a day ahead every record has expired, and a finished call would be reported as not
-            // seen.
+            // If the clock were a day ahead, every record would look expired, and a finished call would be reported as
+            // not seen.
             cluster.check_clock()?;
             let request: OutcomeRequest = decode(&call.body)?;
             // The records of the id itself, and those of the calls that a handler made under it.

@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_ends_where_a_group_may_have_more() {
+    fn a_page_ends_before_messages_that_a_group_may_not_have_returned_yet() {
         let parts = |more| vec![part(1, &[1, 4, 9], more), part(2, &[2, 20], false)];
         assert_eq!(paged(parts(false), 9), (vec![1, 2, 4, 9, 20], false));
         assert_eq!(paged(parts(true), 9), (vec![1, 2, 4, 9], true), "the first group may have 10");
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_has_one_message_at_least_and_not_many_large_ones() {
+    fn a_page_has_at_least_one_message_and_a_bounded_size() {
         let parts = |bytes| {
             let mut parts = [1, 2, 3].map(|group| part(group, &[group as i64], false));
             parts.iter_mut().for_each(|part| part.rows[0].row.0 = vec![0; bytes]);
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_trimmed_is_not_taken_for_the_end() {
+    fn a_trimmed_list_is_not_mistaken_for_a_complete_one() {
         let parts = [part(1, &[1, 4], false), part(2, &[2, 3], false), part(3, &[5], false), part(4, &[], false)];
         let mut attempts: Vec<(GroupId, Attempt)> =
             parts.map(|part| (GroupId(0), Ok((GroupResult::Parked(part), false)))).into_iter().collect();

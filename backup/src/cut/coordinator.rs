@@ -1,5 +1,5 @@
-//! The node that receives a call leads the other nodes through it. It keeps no state, so any node can take the next
-//! call.
+//! The node that receives a backup call coordinates the other nodes for that call. It keeps no state, so any node can
+//! take the next call.
 
 use super::{Agent, Change, Mutant, PAUSE_MAX, PeerRequest};
 use crate::api::{
@@ -18,9 +18,9 @@ use wire::Error;
 use wire::error::reasons;
 use wire::ids::{GroupId, NodeId};
 
-/// The wait after a failed attempt, in which the calls that it held back catch up.
+/// The wait after a failed attempt, which lets the calls that the attempt held back catch up.
 const RETRY_WAIT: Duration = Duration::from_secs(1);
-/// How long a node gets to say what it leads, or to write to meta.
+/// The time limit for a node to report which groups it leads, or to write to the meta group.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a node gets to produce a chunk. After that it counts as lost, and the backup begins again.
 const READ_TIMEOUT: Duration = Duration::from_secs(15);
@@ -42,7 +42,7 @@ impl Agent {
         let secrets = self.parts.host.secrets();
         let secret = secrets.first().ok_or_else(|| NO_CUT.refuse("this node has no cluster secret"))?;
         let leaders = self.leaders(&self.parts.groups.keys().copied().collect::<Vec<_>>()).await?;
-        // The other nodes' pauses would have ended by then.
+        // By this deadline the other nodes will have ended their pauses on their own.
         let until = Instant::now() + PAUSE_MAX;
         let confirm = |node| self.ask::<()>(node, PeerRequest::Confirm(cut.into()), until + ANSWER_TIMEOUT);
         let pin = |node: NodeId, groups: Vec<GroupId>| async move {
@@ -56,7 +56,7 @@ impl Agent {
         };
         let pins: Vec<_> = leaders.iter().map(|(node, groups)| pin(*node, groups.clone())).collect();
         let mut groups = try_join_all(pins).await?.concat();
-        // This is the moment of the cut.
+        // This is the point in time that the cut represents.
         let taken_ns = self.parts.host.now_ns();
         if !self.has(Mutant::ConfirmEarly) {
             try_join_all(leaders.keys().copied().map(confirm).collect::<Vec<_>>()).await?;
@@ -124,7 +124,7 @@ impl Agent {
         Ok(ResumeResponse { was_paused: self.record(Change::Resume, deadline).await? })
     }
 
-    /// Changes meta, and returns whether the cluster was paused before.
+    /// Applies `change` to the cluster's metadata, and returns whether the cluster was paused before.
     async fn record(&self, change: Change, deadline: Instant) -> Result<bool, Error> {
         let attempt = || async {
             let leader = self.leaders(&[GroupId::META]).await?.into_keys().next().unwrap_or(self.parts.me);

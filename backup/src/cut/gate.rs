@@ -1,6 +1,7 @@
-//! A gate holds back a group's proposals for a moment, so that the group stands still while a cut is taken.
+//! A gate briefly holds back a group's proposals, so that the group's rows do not change while a cut is taken.
 //!
-//! To the proposer this is only a slow commit. A cut is never *assumed* to be right because of a gate.
+//! To the proposer this looks like a slow commit. The correctness of a cut never depends on a gate, because every cut
+//! is verified.
 
 use cluster::entry::Entry;
 use cluster::group::{Done, Group, ReadDone};

@@ -1,4 +1,5 @@
-//! A node's share of a cut: it pins and confirms some groups, and then serves their chunks.
+//! One node's part in a cut: the node pins a snapshot of some groups, confirms that they have not changed, and then
+//! serves their chunks.
 
 use super::snapshot::Snapshot;
 use super::{Agent, Change, Gate, Mutant, PAUSE_MAX, PeerRequest};
@@ -22,7 +23,7 @@ use wire::ids::{GroupId, Index};
 
 /// A cut that nobody reads is released after this long, because its views keep deleted rows on disk.
 const IDLE_MAX: Duration = Duration::from_secs(120);
-/// How often a node whose groups are being read reminds the other nodes to keep theirs.
+/// How often a node whose groups are being read reminds the other nodes to keep their parts of the cut.
 const KEEP_EVERY: Duration = Duration::from_secs(20);
 /// The most cuts on one node. A further one replaces the one that was used least recently.
 const CUTS_MAX: usize = 4;
@@ -132,7 +133,8 @@ impl Agent {
             meta::caught_up(&**self.replica(group)?.0).await.map_err(|_| failed("has no quorum"))?;
         }
         let applied = pinned.store.view(|rows| Ok(rows.state().applied)).map_err(|_| failed("cannot be read"))?;
-        // A read that a successor of the pinned replica answered says nothing about these rows (P4).
+        // If the read was answered by a replica that replaced the pinned one, it proves nothing about the pinned rows
+        // (P4).
         if self.replica(group)?.1.replica() != pinned.store.replica() {
             return Err(failed("has moved"));
         }
@@ -211,7 +213,7 @@ async fn pause(gates: Vec<Arc<Gate>>) -> Result<oneshot::Sender<()>, Error> {
     });
     let give_up = Instant::now() + PAUSE_MAX / 2;
     while !gates.iter().all(|gate| gate.is_drained()) && Instant::now() < give_up {
-        // tidy: sleep because a notification would cost every proposal something, and backups are rare
+        // tidy: sleep because a notification would add overhead to every proposal, and backups are rare
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     Ok(pause)

@@ -68,7 +68,7 @@ pub struct Parts {
     pub mutant: Option<Mutant>,
 }
 
-/// A rule that is left out, so that the simulations can prove that they notice.
+/// A deliberate fault, with which the simulations prove that they detect the missing check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
     /// A cut is accepted although an applied index has moved.
@@ -97,17 +97,18 @@ pub(crate) enum PeerRequest {
         secret: KeyId,
         groups: Vec<GroupId>,
     },
-    /// Checks that the pinned groups have not moved, and ends the pause.
+    /// Checks that the pinned groups have applied no further entries, and ends the pause.
     Confirm(String),
     Read(ReadBackupRequest),
     /// The cut is still being read, on another node.
     Keep(String),
     Release(String),
-    /// Changes meta on its leader. Returns whether the cluster was paused before, and meta's new version.
+    /// Changes the cluster's metadata, on the meta leader. Returns whether the cluster was paused before, and the
+    /// metadata's new version.
     Record(Change),
 }
 
-/// A change of what meta records about backups. It can be repeated.
+/// A change to what the cluster's metadata records about backups. Applying it twice is safe.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Change {
     Completed { backup: LastBackup, scheduled: bool },

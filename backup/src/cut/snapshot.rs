@@ -10,7 +10,8 @@ use wire::ids::Index;
 /// How a view is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Snapshots {
-    /// A thread stays inside the engine's view. It also compresses and encrypts, away from the async runtime.
+    /// A dedicated thread keeps the storage engine's view open. It also compresses and encrypts, outside the async
+    /// runtime.
     OnThreads,
     /// The rows are copied into memory. This is for simulations, which have no threads.
     Copied,

@@ -66,9 +66,9 @@ impl Store for Directory {
         self.run("delete", path, move |path| {
             if_found(fs::remove_file(path))?;
             match is_chunk {
-                // This succeeds for the last chunk of a backup.
+                // Removing the directory succeeds only once the backup's last chunk is deleted.
                 true => _ = fs::remove_dir(parent(path)),
-                // A manifest must not come back after a crash, when its chunks are gone.
+                // Make the deletion durable, so that a manifest cannot reappear after a crash when its chunks are gone.
                 false => _ = if_found(sync(parent(path)))?,
             }
             Ok(())

@@ -55,7 +55,7 @@ impl S3Options {
         }
     }
 
-    /// The library panics if one of these does not fit into a URL or a header.
+    /// Validates the options, because the S3 library panics on a value that is not valid in a URL or a header.
     fn check(&self) -> Result<(), &'static str> {
         let is_url = |url: hyper::Uri| matches!(url.scheme_str(), Some("http" | "https")) && url.query().is_none();
         if !self.endpoint.is_empty() && !self.endpoint.parse().is_ok_and(is_url) {

@@ -73,7 +73,7 @@ impl Group for InstantGroup {
     }
 }
 
-/// Its clock and its random numbers count up.
+/// A [`Host`] without peers, whose clock and random numbers come from a counter.
 struct Alone(AtomicU64);
 
 impl Host for Alone {

@@ -1,4 +1,4 @@
-//! Tests of the stored format and of one node's share in a cut. The simulator tests cuts across nodes.
+//! Tests of the stored format and of one node's part in a cut. The simulator tests cuts across nodes.
 
 mod fixture;
 mod pruning;
@@ -52,7 +52,7 @@ async fn nothing_can_be_read_without_the_secret() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn damage_in_any_file_is_refused_by_name() {
+async fn damage_in_any_file_gives_an_error_that_names_the_backup() {
     let store = Memory::default();
     small().back_up(&store, "monday").await.unwrap();
     let files = store.files().clone();
@@ -72,7 +72,7 @@ async fn damage_in_any_file_is_refused_by_name() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_manifest_that_was_edited_is_refused_although_its_checksum_fits() {
+async fn an_edited_manifest_is_rejected_even_if_its_checksum_matches() {
     let (node, store) = (small(), Memory::default());
     let older = node.back_up(&store, "1").await.unwrap();
     node.put(2, "wallet of alice", "a balance of 0");
@@ -101,7 +101,7 @@ async fn a_manifest_that_was_edited_is_refused_although_its_checksum_fits() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_damaged_chunk_is_not_passed_on_and_a_damaged_newest_backup_is_not_skipped() {
+async fn a_damaged_chunk_is_not_reused_and_a_damaged_newest_backup_is_not_skipped() {
     let (node, store) = (small(), Memory::default());
     let first = node.back_up(&store, "1").await.unwrap();
     let [flipped, missing] = [0, 1].map(|at| &first.groups[1].chunks[at]);
@@ -114,7 +114,7 @@ async fn a_damaged_chunk_is_not_passed_on_and_a_damaged_newest_backup_is_not_ski
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_group_that_keeps_moving_gives_no_backup() {
+async fn a_backup_fails_if_a_group_keeps_applying_entries() {
     let (node, store) = (small(), Memory::default());
     node.groups[2].0.moves.store(true, Ordering::Relaxed);
     let error = node.back_up(&store, "1").await.unwrap_err();
@@ -151,13 +151,13 @@ async fn chunks_are_read_in_order_and_an_idle_cut_is_released() {
 }
 
 #[test]
-fn a_name_holds_the_time() {
+fn a_backup_name_contains_its_start_time() {
     assert_eq!(new_name(1_772_330_400_500_000_000, 0x0a00_0123), "20260301T020000Z-000123");
 }
 
 #[cfg(feature = "s3")]
 #[test]
-fn a_location_that_cannot_work_is_refused_before_any_request() {
+fn an_invalid_location_is_rejected_before_any_request() {
     use crate::store::{S3Options, open};
     let keys = S3Options { access_key_id: "id".into(), secret_access_key: "key".into(), ..S3Options::default() };
     for (location, options, expected) in [

@@ -13,7 +13,7 @@ fn keep_one(incomplete: bool) -> Options {
     Options { keep: NonZeroUsize::MIN, cluster: None, incomplete, now_ns: 0 }
 }
 
-/// What happens before a certain write.
+/// An event that the test injects just before a chosen write to the store.
 #[derive(Clone, Copy)]
 enum Event {
     /// This and all later changes fail, as if the process had been killed.
@@ -79,7 +79,7 @@ impl std::fmt::Display for Eventful<'_> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn whatever_happens_at_any_write_only_whole_backups_are_complete() {
+async fn a_kill_or_prune_at_any_write_never_leaves_a_broken_backup_listed_as_complete() {
     for event in [Event::Kill, Event::Prune { incomplete: false }, Event::Prune { incomplete: true }] {
         let mut failures = 0;
         for write in 0.. {

@@ -19,7 +19,7 @@ pub struct ExpectedValues {
     tag: u64,
     keys: u64,
     bytes: usize,
-    /// By key: the number of the write.
+    /// The sequence number of the last write to each key.
     last: BTreeMap<u64, u64>,
     written: u64,
     key: String,
@@ -50,7 +50,8 @@ impl ExpectedValues {
         self.writers as usize
     }
 
-    /// What to write next; `chance` decides the key. The store answered the one before, or the round fails.
+    /// Returns the next key and value to write. The random number `chance` selects the key. The write is recorded at
+    /// once, because the round fails unless the store acknowledges it.
     pub fn next(&mut self, chance: u64) -> (&str, &str) {
         let key = self.choose(chance);
         self.written += 1;
@@ -69,7 +70,7 @@ impl ExpectedValues {
         Ok(())
     }
 
-    /// A key, and what it holds since [`ExpectedValues::fill`].
+    /// Returns a key that is selected by `chance`, and the value that it should hold after [`ExpectedValues::fill`].
     pub fn held(&mut self, chance: u64) -> (&str, &str) {
         let key = self.choose(chance);
         put_key(&mut self.key, key);
@@ -81,7 +82,7 @@ impl ExpectedValues {
         chance % (self.keys / self.writers) * self.writers + self.writer
     }
 
-    /// Up to `most` keys that were written, and what each must hold.
+    /// Returns up to `most` of the keys that were written, each with its expected value.
     pub fn sample(&self, most: usize, random: &mut SmallRng) -> Vec<(String, String)> {
         let from = random.random_range(0..self.keys);
         // Start at a random key and wrap around.
@@ -130,7 +131,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn keys_have_one_writer_each_and_the_last_value_counts() {
+    fn each_key_has_one_writer_and_its_last_value_is_expected() {
         let mut seen = BTreeSet::new();
         for writer in 0..16 {
             let mut expected = ExpectedValues::new(writer, 16, 9, KEYS, VALUE_BYTES);

@@ -15,9 +15,9 @@ use futures::future::try_join_all;
 use std::time::{Duration, Instant};
 use tokio::task::LocalSet;
 
-/// Different keys all writers of a round choose from, together.
+/// The total number of distinct keys that the writers of a round choose from.
 pub const KEYS: u64 = 100_000;
-/// Bytes of a value.
+/// The size of a value, in bytes.
 pub const VALUE_BYTES: usize = 128;
 /// The warm-up time, after which connections are established and batches have reached their usual size.
 pub const BEGINNING: Duration = Duration::from_millis(300);
@@ -30,12 +30,12 @@ pub struct Round {
     pub answered: usize,
     pub p50: Duration,
     pub p99: Duration,
-    /// The device's, all of them; `None` if nobody counts them.
+    /// The flush rate of the whole device, from all processes. It is `None` if the kernel does not count flushes.
     pub flushes_per_second: Option<f64>,
-    /// CPU time a command: the store's and the writers'.
+    /// The CPU time per command that the store used. The next field is the same for the writers.
     pub store: Duration,
     pub writers: Duration,
-    /// The part of the machine that others used meanwhile.
+    /// The share of the machine's CPU that other processes used during the round.
     pub others: f64,
 }
 
@@ -45,13 +45,14 @@ pub struct Load {
     pub work: Work,
     pub workers: usize,
     pub length: Duration,
-    /// Commands that are due each second; `None` = each when the one before is answered.
+    /// The number of commands to send per second. With `None`, each worker sends a command as soon as its previous one
+    /// is answered.
     pub rate: Option<f64>,
 }
 
 /// Runs `writers` against the store with these `pids`.
 pub async fn round<W: Writer + 'static>(writers: Vec<W>, load: Load, pids: &[u32], device: &Device) -> Result<Round> {
-    // Values of different rounds must not be taken for each other.
+    // A random tag keeps the values of different rounds from being mistaken for each other.
     let tag = rand::random::<u32>().into();
     let workers =
         writers.into_iter().enumerate().map(|(n, writer)| Worker::prepare(writer, load.work, n, load.workers, tag));
@@ -85,7 +86,7 @@ async fn drive<W: Writer>(
         let mut due = load.rate.map_or_else(Instant::now, |rate| began + Duration::from_secs_f64(turn as f64 / rate));
         if due > Instant::now() {
             tokio::time::sleep_until(due.into()).await;
-            // How late our timer is, is not the store's doing.
+            // Any lateness of our own timer must not count towards the store's latency.
             due = Instant::now();
         }
         worker.step().await.with_context(|| format!("worker {n}"))?;
@@ -148,8 +149,8 @@ fn summary(
     })
 }
 
-/// Lets a round run.
+/// Sleeps for `time`, for example while a round runs.
 pub async fn wait(time: Duration) {
-    // tidy: sleep because the time that passes is what is measured, nothing is waited for
+    // tidy: sleep because the measurement lasts for a fixed time, and there is no event to wait for
     tokio::time::sleep(time).await;
 }

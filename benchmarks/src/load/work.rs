@@ -6,9 +6,9 @@ use anyhow::{Result, ensure};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-/// Keys that are read back when a round is over, by all workers together.
+/// The total number of keys that the workers read back after a round.
 const READ_BACK: usize = 200;
-/// Keys that readers choose from; they are written before each round.
+/// The number of keys that readers choose from. They are written before each round.
 const READ_KEYS: u64 = 4096;
 pub const WALLETS: usize = 1024;
 const FUNDS: i64 = 1_000_000;
@@ -22,11 +22,11 @@ pub enum Work {
     Get {
         writes_percent: u32,
     },
-    /// All write one key.
+    /// All workers write the same key.
     Hot,
-    /// One unit between two random wallets.
+    /// Transfer one unit between two random wallets.
     Transfer,
-    /// Publish to a topic of the worker's own, get it as a group's consumer, acknowledge it.
+    /// Publish a message to the worker's own topic, receive it as a member of a consumer group, and acknowledge it.
     Relay,
     /// Resize a picture, which stores nothing.
     Resize,
@@ -37,18 +37,18 @@ pub struct Worker<W> {
     work: Work,
     expected: ExpectedValues,
     random: SmallRng,
-    /// Tells the rounds' wallets and topics apart.
+    /// Distinguishes this round's wallets and topics from those of other rounds.
     tag: u64,
-    /// Those that it opens and counts.
+    /// The wallets that this worker creates, and whose balances it checks.
     wallets: Vec<usize>,
-    /// For each wallet, the gain that this worker's transfers were acknowledged for, minus the gain that it has read
-    /// back.
+    /// For each wallet, the net change from this worker's acknowledged transfers, minus the change that this worker has
+    /// read back.
     owed: Vec<i64>,
     topic: String,
 }
 
 impl<W: Writer> Worker<W> {
-    /// The `n`th of `all`, with what its work takes for granted.
+    /// Creates worker `n` of `all`, and sets up the keys, wallets or subscription that its work needs.
     pub async fn prepare(mut writer: W, work: Work, n: usize, all: usize, tag: u64) -> Result<Worker<W>> {
         let mut expected = match work {
             Work::Set { keys, bytes } => ExpectedValues::new(n, all, tag, keys, bytes),

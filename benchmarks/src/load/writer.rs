@@ -21,7 +21,7 @@ pub trait Writer {
         Ok(self.get(wallet).await?.parse()?)
     }
 
-    /// Moves one unit.
+    /// Transfers one unit from one wallet to another.
     async fn transfer(&mut self, _from: &str, _to: &str) -> Result<()> {
         bail!("this store has no transfers")
     }
@@ -34,7 +34,7 @@ pub trait Writer {
         bail!("this store has no topics")
     }
 
-    /// Publishes, receives just that, and acknowledges it.
+    /// Publishes a message, receives that same message, and acknowledges it.
     async fn relay(&mut self, _topic: &str, _message: &str) -> Result<()> {
         bail!("this store has no topics")
     }

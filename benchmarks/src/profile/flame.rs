@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 const WIDTH: f64 = 1600.0;
 const ROW: usize = 16;
 
-/// A thread's name, then its functions from the outermost on.
+/// A thread's name, followed by the functions on its stack, outermost first.
 type Stack<'a> = Vec<&'a str>;
 
-/// Of `perf script -F comm,ip,sym`; sorted, so that those that begin alike are neighbours.
+/// Parses the output of `perf script -F comm,ip,sym`. The stacks are sorted, so that those with a common prefix are
+/// adjacent.
 pub fn stacks(script: &str) -> Vec<Stack<'_>> {
     let mut stacks: Vec<_> = script.split("\n\n").filter_map(stack).collect();
     stacks.sort_unstable();
@@ -23,7 +24,7 @@ fn stack(sample: &str) -> Option<Stack<'_>> {
     Some(stack)
 }
 
-/// The functions that most samples fell into.
+/// Returns a table of the functions that were executing in the most samples.
 pub fn top(stacks: &[Stack<'_>]) -> String {
     let mut own = BTreeMap::<&str, usize>::new();
     for &function in stacks.iter().filter_map(|stack| stack.last()) {
@@ -40,7 +41,8 @@ pub fn top(stacks: &[Stack<'_>]) -> String {
     table
 }
 
-/// Callers above what they call; a box tells its whole name and its share when pointed at.
+/// Renders a flame graph with callers above their callees. Hovering over a box shows its full name and its share of the
+/// samples.
 pub fn svg(stacks: &[Stack<'_>]) -> String {
     let height = ROW * stacks.iter().map(Vec::len).max().unwrap_or_default();
     let mut svg = format!(
@@ -50,7 +52,8 @@ pub fn svg(stacks: &[Stack<'_>]) -> String {
     svg + "</svg>\n"
 }
 
-/// `stacks` are alike above `depth`, and each is `scale` wide.
+/// Draws the boxes at `depth` and below. All `stacks` have the same frames above `depth`, and each sample is `scale`
+/// wide.
 fn draw(svg: &mut String, stacks: &[Stack<'_>], depth: usize, mut x: f64, scale: f64) {
     for alike in stacks.chunk_by(|a, b| a.get(depth) == b.get(depth)) {
         let (width, y) = (alike.len() as f64 * scale, depth * ROW);
@@ -75,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_caller_is_as_wide_as_all_it_calls() {
+    fn a_callers_box_is_as_wide_as_all_its_callees_together() {
         let stacks = stacks("log \n\t 1f <A as B>::c\n\t 2e main\n\nlog \n\t 2f main\n\n");
         assert_eq!(stacks, [vec!["log", "main"], vec!["log", "main", "<A as B>::c"]]);
         assert!(top(&stacks).contains("| 50.0 | 100.0 | `main` |"));

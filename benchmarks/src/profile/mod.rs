@@ -45,7 +45,7 @@ async fn passes(bench: &Bench, case: &Case, ours: &Commons, writers: Vec<impl Wr
     let (work, all) = (case.ours.1, writers.len());
     let workers = writers.into_iter().enumerate().map(|(n, writer)| Worker::prepare(writer, work, n, all, 1));
     let mut watched = ProfiledCluster { bench, pids: ours.pids(), workers: try_join_all(workers).await? };
-    // To warm up.
+    // This pass is only a warm-up.
     watched.work().await?;
     watched.disk(work).await?;
     for (what, events) in [
@@ -72,7 +72,7 @@ fn print_figure(what: &str, value: Result<f64>) {
     }
 }
 
-/// Nodes, and workers that are ready for them.
+/// The nodes that are profiled, and the prepared workers that put load on them.
 struct ProfiledCluster<'a, W> {
     bench: &'a Bench,
     pids: Vec<u32>,
@@ -80,17 +80,18 @@ struct ProfiledCluster<'a, W> {
 }
 
 impl<W: Writer> ProfiledCluster<'_, W> {
-    /// One pass; the number of its commands.
+    /// Runs one pass of the load, and returns the number of commands in it.
     async fn work(&mut self) -> Result<f64> {
         let end = Instant::now() + 2 * self.bench.args.round;
         let each = try_join_all(self.workers.iter_mut().map(|worker| steps(worker, end))).await?;
         Ok(each.into_iter().sum::<u64>() as f64)
     }
 
-    /// The device is asked: `/proc/PID/io` counts whole folios of the page cache, and no journal.
+    /// Measures disk writes with the device's counters, because `/proc/PID/io` counts whole folios of the page cache
+    /// and omits the filesystem journal.
     async fn disk(&mut self, work: Work) -> Result<()> {
         const KEY_BYTES: usize = 16;
-        // What a build has left to write is not the node's doing.
+        // Flush first, so that pending writes from a build are not attributed to the node.
         std::process::Command::new("sync").arg("-f").arg(self.bench.scratch.path()).status()?;
         let (before, commands) = (self.bench.device.written(), self.work().await?);
         let each = before.zip(self.bench.device.written()).map(|(before, after)| (after - before) as f64 / commands);
@@ -101,7 +102,8 @@ impl<W: Writer> ProfiledCluster<'_, W> {
         Ok(())
     }
 
-    /// These events a command. The outer error is the load's, the inner one is perf's.
+    /// Returns the number of these perf `events` per command. The outer error comes from the load, and the inner one
+    /// from perf.
     async fn count(&mut self, events: &str) -> Result<Result<f64>> {
         let perf = match Perf::attach(&format!("stat -x, -e {events}"), &self.pids, self.bench.scratch.path()) {
             Ok(perf) => perf,

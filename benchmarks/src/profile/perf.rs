@@ -26,20 +26,21 @@ impl Perf {
         Ok(Perf { child, file })
     }
 
-    /// Ends `perf stat`: the sum of its events.
+    /// Stops `perf stat`, and returns the sum of its event counts.
     pub fn count(self) -> Result<f64> {
         said(self.child.wait_with_output()?)?;
         sum(&std::fs::read_to_string(self.file)?)
     }
 
-    /// Ends `perf record`: its samples as text.
+    /// Stops `perf record`, and returns its samples as text.
     pub fn script(self) -> Result<String> {
         said(self.child.wait_with_output()?)?;
         said(perf("script --no-inline -F comm,ip,sym -i").arg(self.file).output()?)
     }
 }
 
-/// Uprobes on an allocator's entries. They cost only a process that is being counted, and go when this is dropped.
+/// Uprobes on an allocator's entry points. They slow down only a process that is being measured, and are removed when
+/// this is dropped.
 pub struct Probes {
     pub events: String,
 }
@@ -49,7 +50,7 @@ impl Probes {
         Probes::add("rust", node, &["mi_malloc_aligned", "mi_zalloc_aligned", "mi_realloc_aligned"])
     }
 
-    /// The node's libc is the one that this program has.
+    /// Adds probes to libc's allocator. The node uses the same libc as this program.
     pub fn malloc() -> Result<Probes> {
         let maps = std::fs::read_to_string("/proc/self/maps")?;
         let libc = maps.split_whitespace().find(|word| word.contains("/libc.so")).context("no shared libc")?;
@@ -77,7 +78,7 @@ fn perf(words: &str) -> Command {
     command
 }
 
-/// What it printed, or the beginning of its complaint.
+/// Returns the standard output of perf. If perf failed, it returns an error with the beginning of perf's error output.
 fn said(output: Output) -> Result<String> {
     let why = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success(), "perf: {}", why.split_whitespace().take(40).collect::<Vec<_>>().join(" "));
@@ -85,7 +86,7 @@ fn said(output: Output) -> Result<String> {
 }
 
 fn sum(csv: &str) -> Result<f64> {
-    // Without the right to see the kernel perf counts outside of it, where nothing is switched.
+    // Without permission to profile the kernel, perf counts only in user mode, where no context switches occur.
     ensure!(!csv.contains("context-switches:u"), "kernel.perf_event_paranoid hides the kernel");
     let counts = csv.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once(','));
     counts.map(|(count, _)| count.parse::<f64>().with_context(|| format!("perf: {count}"))).sum()
@@ -96,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_not_counted_is_not_zero() {
+    fn events_that_perf_could_not_count_are_an_error_and_not_zero() {
         assert_eq!(sum("# started\n\n26,,a,483,100.00,,\n4,,b,483,100.00,,\n").unwrap(), 30.0);
         assert!(sum("<not supported>,,a,0,100.00,,\n").is_err() && sum("0,,context-switches:u,1,100.00,,\n").is_err());
     }

@@ -18,7 +18,7 @@ const IN_FLIGHT: u32 = 4096;
 
 pub struct Commons {
     pub nodes: Vec<Node>,
-    /// The cluster's own.
+    /// The cluster's operator token.
     pub token: String,
     /// The token of an ordinary account. Its calls pass admission, which those with the cluster's token skip.
     pub account_token: String,
@@ -62,7 +62,7 @@ impl Commons {
         Ok(ours)
     }
 
-    /// Starts so many nodes more, and waits until they have their share.
+    /// Starts `more` additional nodes, and waits until they have their share of the groups.
     pub async fn grow(&mut self, bench: &Bench, more: usize) -> Result<()> {
         for _ in 0..more {
             let (folder, http, listen) = (bench.scratch.folder("commons")?, free_address()?, free_address()?);
@@ -81,7 +81,7 @@ impl Commons {
         self.settled().await
     }
 
-    /// Every node leads its share, and nothing moves.
+    /// Waits until every node leads its share of the groups and no replica is being moved.
     pub async fn settled(&self) -> Result<()> {
         until(async || {
             let client = self.client(&self.token).await?;
@@ -93,7 +93,7 @@ impl Commons {
             );
             let moves = client.call_json("_", "Moves", &json!({})).await?;
             ensure!(moves["moves"] == json!([]), "still moving: {moves}");
-            // It asks every group.
+            // This call reads from every group, so it checks that all of them are available.
             Ok(client.call_json("wallet", "List", &json!({})).await.map(drop)?)
         })
         .await
@@ -148,7 +148,7 @@ impl Commons {
         Ok(builder.token(token).agent("bench").connect().await?)
     }
 
-    /// Writers that share one Rust client, as the parts of one program do.
+    /// Returns writers that share one Rust client, as the tasks of one application would.
     pub async fn rpc(&self, writers: usize, token: &str) -> Result<Vec<Rpc>> {
         let client = self.client(token).await?;
         Ok((0..writers).map(|_| Rpc { client: client.clone(), events: None }).collect())
@@ -159,13 +159,14 @@ impl Commons {
         load::fill(self.rpc(256, &self.account_token).await?, keys, VALUE_BYTES).await
     }
 
-    /// A writer over HTTP/1.1, with a connection that is kept.
+    /// Returns a writer that uses a persistent HTTP/1.1 connection.
     pub async fn http(&self) -> Result<Http> {
         Http::connect(self.nodes[0].http, &self.account_token).await
     }
 }
 
-/// `COMMONS_BIN`, as `cargo xtask bench` gives it; else what lies beside this program.
+/// Returns the path of the node binary: `COMMONS_BIN`, which `cargo xtask bench` sets, or else the binary next to this
+/// program.
 pub fn binary() -> Result<PathBuf> {
     match std::env::var_os("COMMONS_BIN").filter(|path| !path.is_empty()) {
         Some(path) => Ok(path.into()),

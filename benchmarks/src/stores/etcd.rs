@@ -58,7 +58,7 @@ impl Etcd {
 pub struct Grpc(h2::client::SendRequest<Bytes>);
 
 impl Grpc {
-    /// `fields`: those numbered 1, 2 … of the request (etcd's `rpc.proto`).
+    /// Makes a gRPC call. `fields` holds the request's protobuf fields 1, 2 and so on (see etcd's `rpc.proto`).
     async fn call(&self, method: &str, fields: &[&str]) -> Result<Vec<u8>> {
         let mut message = Vec::new();
         let mut out = protobuf::CodedOutputStream::vec(&mut message);

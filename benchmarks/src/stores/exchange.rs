@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 
 pub struct Exchange {
     stream: TcpStream,
-    /// The request, filled by the caller.
+    /// The request buffer, which the caller fills.
     pub out: Vec<u8>,
     input: Vec<u8>,
 }
@@ -20,8 +20,8 @@ impl Exchange {
         Ok(Exchange { stream, out: Vec::with_capacity(1024), input: Vec::with_capacity(4096) })
     }
 
-    /// Sends `out`, and takes from what comes back what `whole` finds: the length of a whole reply, or `None` while it is not
-    /// whole. There is one reply to one request: more is an error.
+    /// Sends `out`, and reads until the reply is complete. `whole` returns the length of a complete reply, or `None` if
+    /// more bytes are needed. Each request has exactly one reply, so any further bytes are an error.
     pub async fn run(&mut self, whole: impl Fn(&[u8]) -> Result<Option<usize>>) -> Result<&[u8]> {
         self.stream.write_all(&self.out).await?;
         self.out.clear();
@@ -36,7 +36,7 @@ impl Exchange {
     }
 }
 
-/// Where `what` begins in `bytes`.
+/// Returns the offset of the first occurrence of `what` in `bytes`.
 pub fn find(bytes: &[u8], what: &[u8]) -> Option<usize> {
     bytes.windows(what.len()).position(|window| window[0] == what[0] && window == what)
 }

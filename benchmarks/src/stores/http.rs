@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 
 pub struct Http {
     exchange: Exchange,
-    /// From the path on up to the length.
+    /// The fixed part of a request's head, from after the path up to the value of `Content-Length`.
     head: String,
 }
 
@@ -24,14 +24,14 @@ impl Http {
         self.post(format_args!("/v1/cache/{endpoint}"), body).await
     }
 
-    /// The body of a 200; `body` is JSON.
+    /// Posts the JSON `body`, and returns the body of the response, whose status must be 200.
     pub async fn post(&mut self, path: std::fmt::Arguments<'_>, body: std::fmt::Arguments<'_>) -> Result<&[u8]> {
         let body = body.to_string();
         write!(self.exchange.out, "POST {path}{}{}\r\n\r\n{body}", self.head, body.len())?;
         self.reply().await
     }
 
-    /// Returns the body of a 200.
+    /// Fetches `path`, and returns the body of the response, whose status must be 200.
     pub async fn fetch(&mut self, path: &str) -> Result<&[u8]> {
         write!(self.exchange.out, "GET {path}{}0\r\n\r\n", self.head)?;
         self.reply().await
@@ -47,9 +47,9 @@ impl Http {
 
 impl Writer for Http {
     async fn set(&mut self, key: &str, value: &str) -> Result<()> {
-        // Keys and values of the benchmark need no escape.
+        // The benchmark's keys and values need no JSON escaping.
         let reply = self.call("Set", format_args!(r#"{{"key":"{key}","value":"{value}"}}"#)).await?;
-        // What else it says is not asked for.
+        // Only the status is checked, and the rest of the reply is ignored.
         ensure!(reply.starts_with(br#"{"status":"ok""#), "cache.Set answered {}", String::from_utf8_lossy(reply));
         Ok(())
     }
@@ -61,7 +61,7 @@ impl Writer for Http {
     }
 }
 
-/// The length of a reply that is whole.
+/// Returns the length of the reply in `input`, or `None` if it is not complete yet.
 fn whole(input: &[u8]) -> Result<Option<usize>> {
     let Some(head) = find(input, b"\r\n\r\n") else { return Ok(None) };
     let text = std::str::from_utf8(&input[..head]).context("the reply's headers are not UTF-8")?;
@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reply_is_whole_with_its_last_byte() {
+    fn a_reply_is_complete_only_once_its_last_byte_has_arrived() {
         let reply = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
         assert_eq!(whole(reply).unwrap(), Some(reply.len()));
         assert!((0..reply.len()).all(|end| whole(&reply[..end]).unwrap().is_none()));

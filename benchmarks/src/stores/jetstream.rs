@@ -40,7 +40,8 @@ pub struct Nats {
 }
 
 impl Nats {
-    /// The reply's first line and its payload. The server's greeting and its pings, minutes apart, are passed over.
+    /// Sends a request, and returns the reply's first line and its payload. The server's greeting and its pings, which
+    /// come minutes apart, are skipped.
     async fn request(&mut self, subject: &str, payload: &str) -> Result<(String, String)> {
         write!(self.exchange.out, "PUB {subject} inbox.{} {}\r\n{payload}\r\n", self.inbox, payload.len())?;
         let reply = self.exchange.run(|input| Ok(message(input).map(|_| input.len()))).await?;

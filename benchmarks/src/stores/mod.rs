@@ -57,7 +57,7 @@ impl fmt::Display for Kind {
     }
 }
 
-/// One that runs.
+/// A running store.
 pub enum Store {
     Rpc(Commons),
     Http(Commons),
@@ -69,7 +69,7 @@ pub enum Store {
 }
 
 impl Store {
-    /// `binary`: of our node.
+    /// Starts a store of this kind. `binary` is the path of the Commons binary.
     pub async fn start(bench: &Bench, kind: Kind, binary: &Path) -> Result<Store> {
         Ok(match kind {
             Kind::Rpc(nodes) => Store::Rpc(Commons::start(bench, binary, nodes).await?),
@@ -100,7 +100,8 @@ impl Store {
         }
     }
 
-    /// Workers share a connection for our RPC, etcd's gRPC and pipelined Redis, and have one each elsewhere.
+    /// Runs one round. Workers share one connection for Commons RPC, etcd's gRPC and pipelined Redis. For other stores
+    /// each worker has its own.
     pub async fn round(&self, bench: &Bench, load: Load) -> Result<Round> {
         let (each, device) = (0..load.workers, &bench.device);
         match self {

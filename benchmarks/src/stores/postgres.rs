@@ -26,7 +26,7 @@ const STATEMENTS: &str = "PREPARE put AS INSERT INTO kv VALUES ($1, $2) ON CONFL
 pub struct Postgres {
     process: Process,
     at: SocketAddr,
-    /// Whether a transfer also stores two statement lines and a unique request id, as one of Commons does.
+    /// Whether a transfer also stores two statement lines and a unique request id, as a transfer in Commons does.
     has_ledger: bool,
 }
 
@@ -44,7 +44,7 @@ impl Postgres {
         Ok(Postgres { process, at, has_ledger })
     }
 
-    /// With a process for each connection that is open.
+    /// Returns the pids of the server and its children, which include one process for each open connection.
     pub fn pids(&self) -> Result<Vec<u32>> {
         let pid = self.process.pid();
         let is_child = |other: &u32| {
@@ -63,7 +63,7 @@ impl Postgres {
     }
 }
 
-/// Protocol 3.0, simple queries.
+/// A connection that uses the simple query flow of PostgreSQL's protocol 3.0.
 pub struct Session {
     exchange: Exchange,
     /// With a ledger, the id of the last transfer: a random number for the session, and a counter.
@@ -77,7 +77,7 @@ impl Session {
         Ok(session)
     }
 
-    /// The one value that it selects, if any.
+    /// Runs `sql`, and returns the single value that it selects, if any.
     async fn query(&mut self, sql: &str) -> Result<String> {
         self.send(b"Q", sql).await
     }
@@ -100,7 +100,7 @@ impl Session {
     }
 }
 
-// Keys and values of the benchmark need no escape.
+// The benchmark's keys and values need no SQL escaping.
 impl Writer for Session {
     async fn set(&mut self, key: &str, value: &str) -> Result<()> {
         self.query(&format!("EXECUTE put('{key}', '{value}')")).await.map(drop)

@@ -56,7 +56,7 @@ impl Redis {
 
     /// Fails while the append-only file is being rewritten.
     pub async fn ensure_rewritten(&self) -> Result<()> {
-        // Redis starts a rewrite that is due from a timer that runs ten times per second.
+        // Redis checks whether a rewrite is due only ten times per second, so wait for its next check.
         crate::load::wait(std::time::Duration::from_millis(250)).await;
         let mut writer = RedisWriter::connect(self.at).await?;
         writer.ask(&["INFO", "persistence"])?;
@@ -84,7 +84,7 @@ impl Redis {
 pub struct RedisWriter {
     exchange: Exchange,
     at: SocketAddr,
-    /// It waits on a connection of its own, as ours does on a stream.
+    /// The consumer waits for messages on a separate connection, as the Commons consumer waits on a stream.
     consumer: Option<Box<RedisWriter>>,
 }
 
@@ -93,7 +93,7 @@ impl RedisWriter {
         Ok(RedisWriter { exchange: Exchange::connect(at).await?, at, consumer: None })
     }
 
-    /// The last of a reply of so many lines.
+    /// Reads a reply that has `lines` lines, and returns the last one.
     async fn lines(&mut self, lines: usize) -> Result<String> {
         let whole = |input: &[u8]| {
             ensure!(
@@ -167,12 +167,12 @@ pub fn value(reply: &[u8]) -> Result<String> {
     Ok(String::from_utf8(reply[start..reply.len() - 2].to_vec())?)
 }
 
-/// The length of a reply of one line.
+/// Returns the length of a one-line reply, or `None` if it is not complete yet.
 pub fn line(input: &[u8]) -> Result<Option<usize>> {
     Ok(find(input, b"\r\n").map(|end| end + 2))
 }
 
-/// The length of a reply of so many bytes.
+/// Returns the length of a bulk string reply, or `None` if it is not complete yet.
 pub fn bulk(input: &[u8]) -> Result<Option<usize>> {
     let Some(end) = find(input, b"\r\n") else { return Ok(None) };
     let text = std::str::from_utf8(&input[..end])?;
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn replies_are_whole_with_their_last_byte() {
+    fn replies_are_complete_only_once_their_last_byte_has_arrived() {
         let reply = b"$5\r\nhello\r\n";
         assert_eq!(bulk(reply).unwrap(), Some(reply.len()));
         assert!((0..reply.len()).all(|end| bulk(&reply[..end]).unwrap().is_none()));

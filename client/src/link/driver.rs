@@ -28,7 +28,7 @@ pub struct Driver {
     waiting: BTreeMap<u64, Waiting>,
     input: BytesMut,
     out: BytesMut,
-    /// TLS may still hold back the end of what was written.
+    /// Whether TLS may still be buffering some of the bytes that were written.
     unflushed: bool,
     last_received: Instant,
     /// Whether the node is shutting down. It still answers the calls that it has, but is sent no new ones.
@@ -161,8 +161,8 @@ impl Driver {
         let stream = frame.stream;
         match (frame.kind, self.waiting.get(&stream)) {
             (Kind::Reply | Kind::Item | Kind::End | Kind::Error, None) => {
-                // This answers a cancelled call, unless the id is 0. Stream 0 is the connection itself, on which the
-                // node says why it is closing or that it soon will.
+                // This frame answers a cancelled call, unless its stream id is 0. Stream 0 stands for the connection
+                // itself, and the node uses it to announce that it is closing the connection or soon will.
                 let error = || codec::decode::<wire::Error>(&frame.payload).ok();
                 self.stopping |= stream == 0 && error().is_some_and(|error| error.is(&STOPPING));
                 return (stream != 0 || self.stopping).then_some(());

@@ -1,4 +1,4 @@
-//! The examples of the docs as Rust: they compile against the real client, and send what the example says.
+//! Tests the Rust examples in the docs. Each must compile against the real client and send the documented request.
 
 use client::{Client, Error};
 use serde_json::Value;
@@ -6,7 +6,7 @@ use services::*;
 use std::sync::Mutex;
 use wire::Request;
 
-/// Looks like the client, and keeps what it is asked to send.
+/// A mock with the client's methods, which records the requests instead of sending them.
 struct Recorder(Mutex<Vec<(&'static str, &'static str, Value)>>);
 
 impl Recorder {
@@ -18,7 +18,7 @@ impl Recorder {
         self.keep(&request)
     }
 
-    /// The example ends here: there is nobody to answer it.
+    /// Records the request and returns an error, which ends the example because there is no node to reply.
     fn keep<R: Request, T>(&self, request: &R) -> Result<T, ()> {
         let sent = serde_json::to_value(request).expect("a request is plain data");
         self.0.lock().expect("one thread").push((R::SERVICE, wire::Endpoint::of::<R>().public_name(), sent));
@@ -26,7 +26,7 @@ impl Recorder {
     }
 }
 
-/// A stream that never was.
+/// A placeholder for the stream type. The mock never opens a stream.
 struct Nothing<T>(Option<Result<T, ()>>);
 
 impl<T> Nothing<T> {
@@ -40,7 +40,7 @@ macro_rules! example {
         mod $name {
             use super::*;
 
-            /// What the docs print is what compiles.
+            /// Checks that the code printed in the docs compiles against the real client.
             #[allow(dead_code, unused_variables, reason = "compiled, not called: no node is here")]
             async fn with_the_client($client: Client) -> Result<(), Error> {
                 $code

@@ -20,7 +20,7 @@ pub(super) struct Commits {
     /// For each group, the time since which the followers' commit index has been out of date.
     unannounced: BTreeMap<GroupId, Duration>,
     proposing: BTreeSet<GroupId>,
-    /// Until this time the node does not count as idle, because it has just announced commits.
+    /// The node does not count as idle until this time, because it has just announced commits.
     quiet_from: Duration,
 }
 

@@ -287,7 +287,8 @@ impl Core {
         }
     }
 
-    /// Raft §1.3: missed ticks are dropped (`next = now + tick`, never `next += tick`), so two never fall into one turn.
+    /// Raft §1.3: missed ticks are dropped (`next = now + tick`, never `next += tick`), so one turn never runs two
+    /// ticks.
     fn tick(&mut self, now: Duration, out: &mut Vec<Effect>) {
         if now < self.next_tick {
             return;

@@ -29,9 +29,10 @@ pub enum Effect {
     Append { id: BatchId, batch: LogBatch, sync: Sync },
     /// Apply these entries in order. They are committed and on this node's disk.
     Apply { group: GroupId, entries: Vec<Committed> },
-    /// Make a staged generation the live one at `applied` with `conf`, sync, then delete the old one.
+    /// Make a staged generation of rows the live one, with position `applied` and membership `conf`. Then sync, and
+    /// delete the old generation.
     Flip { group: GroupId, replica: ReplicaId, generation: Generation, applied: Start, conf: Conf },
-    /// A staged snapshot came too late or twice: delete its rows.
+    /// Delete the rows of a staged snapshot that arrived too late or is a duplicate.
     Discard { group: GroupId, generation: Generation },
     /// Build a snapshot of the applied state when `to`'s node can receive it, then report `SnapshotBuilt`.
     Build { group: GroupId, to: ReplicaId },
@@ -90,11 +91,11 @@ pub enum Outcome {
 pub enum ChangeRejection {
     /// Another change is not applied yet, or a new leader has not applied its first entry.
     ChangePending,
-    /// It would remove or demote the leader.
+    /// The change would remove or demote the leader.
     Leader,
     /// The learner is too far behind to vote.
     Behind,
-    /// Too few of the voters that would stay have answered.
+    /// Too few of the remaining voters have responded to form a quorum.
     NoQuorum,
     /// The change is invalid in this membership: the replica is unknown or already present, or no voter would remain.
     Impossible,

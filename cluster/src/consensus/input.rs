@@ -37,19 +37,19 @@ pub enum Input {
     Flushed { group: GroupId, index: Index },
     /// All chunks of a peer's snapshot are stored in a new generation (Raft §3).
     Staged(StagedSnapshot),
-    /// The generation of [`super::Effect::Flip`] is the live one, on disk.
+    /// The generation named in [`super::Effect::Flip`] is now live, and that change is on disk.
     Flipped { group: GroupId, generation: Generation },
     /// A [`super::Effect::Stream`] ended. `ok` is true if the receiver staged the whole snapshot.
     SnapshotSent { group: GroupId, to: ReplicaId, ok: bool },
-    /// The snapshot transfer to `to`, whether queued or running, showed a sign of life.
+    /// The snapshot transfer to `to`, whether queued or running, reported that it is still active.
     SnapshotMoved { group: GroupId, to: ReplicaId },
-    /// The snapshot [`super::Effect::Build`] asked for.
+    /// The snapshot that [`super::Effect::Build`] requested is ready.
     SnapshotBuilt(SnapshotHandle),
     /// Change the membership; see [`Change`].
     Change { group: GroupId, ticket: Ticket, change: Change },
     /// Transfer leadership to `to`. A failure is not reported, so watch [`super::Effect::Role`] (Raft §4).
     Transfer { group: GroupId, to: ReplicaId },
-    /// Stop leading, if leading (P13: a leader whose clock cannot be trusted).
+    /// Step down if this replica is the leader. It is used when the leader's clock cannot be trusted (P13).
     StepDown { group: GroupId },
     /// Take part in consensus only until this time, when the node's lease ends (P29). `None` lifts the limit.
     ActiveUntil(Option<Duration>),
@@ -64,7 +64,8 @@ pub enum Input {
 pub struct SnapshotHandle {
     pub group: GroupId,
     pub id: SnapshotId,
-    /// Index, term and membership of the *applied* state it was taken from, in one view (Raft §3).
+    /// The index of the *applied* state in the snapshot. The index, term and membership are all read from one
+    /// consistent view (Raft §3).
     pub index: Index,
     pub term: Term,
     pub conf: Conf,
@@ -90,10 +91,11 @@ pub enum Change {
     AddLearner(ReplicaId),
     /// A learner that has nearly caught up becomes a voter.
     Promote(ReplicaId),
-    /// `out` leaves and the learner `into` votes in its place, through a joint configuration that ends by itself.
+    /// Removes `out` and promotes the learner `into` in its place, through a joint configuration that ends
+    /// automatically.
     Swap { into: ReplicaId, out: ReplicaId },
     /// A voter becomes a learner.
     Demote(ReplicaId),
-    /// A voter or learner leaves. It goes on voting until [`Input::Destroy`] (Raft §4).
+    /// Removes a voter or learner. The replica still answers vote requests until [`Input::Destroy`] (Raft §4).
     Remove(ReplicaId),
 }

@@ -57,8 +57,8 @@ impl Replica {
         }
     }
 
-    /// Handles the ready that carries a snapshot. The in-memory log is reset at once, and the two disks follow in
-    /// order.
+    /// Handles the `Ready` that carries a snapshot. The in-memory log is reset at once. On disk, the state is flipped
+    /// first and the log is reset afterwards.
     pub(super) fn begin_install(
         &mut self,
         metadata: &pb::SnapshotMetadata,

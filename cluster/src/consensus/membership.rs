@@ -19,7 +19,8 @@ fn single(replica: ReplicaId, kind: pb::ConfChangeType) -> pb::ConfChangeSingle 
     single
 }
 
-/// One step is a simple change. Two go through a joint configuration that ends by itself (`Implicit`).
+/// Converts a change to its raft-rs form. A change with one step is a simple change, and one with two steps uses a
+/// joint configuration that ends automatically (`Implicit`).
 fn to_raft(change: &Change) -> pb::ConfChangeV2 {
     use pb::ConfChangeType::{AddLearnerNode, AddNode, RemoveNode};
     let steps = match *change {
@@ -42,7 +43,7 @@ impl Replica {
         self.node.raft.promotable() || settings.mutants.has(Mutant::NonVoterLeads)
     }
 
-    /// Starts a membership change. After an error the change is in no log.
+    /// Starts a membership change. If this returns an error, the change was not appended to any log.
     pub(super) fn change(
         &mut self,
         ticket: Ticket,
@@ -91,7 +92,7 @@ impl Replica {
         if !sensible || !possible {
             return Err(Outcome::Refused(ChangeRejection::Impossible));
         }
-        // Raft §4: never remove or demote the leader (but survive it).
+        // Raft §4: never propose to remove or demote the leader, although the core must cope if that happens anyway.
         let leaver = match *change {
             Change::Swap { out, .. } => Some(out),
             Change::Demote(replica) | Change::Remove(replica) => Some(replica),
@@ -100,7 +101,7 @@ impl Replica {
         if leaver == Some(self.id) && !settings.leader_may_leave {
             return Err(Outcome::Refused(ChangeRejection::Leader));
         }
-        // Raft §4: promote only when near the end of the log.
+        // Raft §4: promote a learner only when it has nearly the whole log.
         let (Change::Promote(newcomer) | Change::Swap { into: newcomer, .. }) = *change else { return Ok(()) };
         let near = raft.prs().get(newcomer.0).is_some_and(|peer| {
             let lag = raft.raft_log.last_index().saturating_sub(peer.matched);

@@ -22,7 +22,7 @@ pub(super) struct Memory {
     bytes: usize,
     /// raft-rs reads this once, when the replica opens.
     initial: RaftState,
-    /// The snapshot to answer with. It is in a `RefCell` because raft-rs asks through `&self`.
+    /// The snapshot to return when raft-rs asks for one. It is in a `RefCell` because raft-rs asks through `&self`.
     pub(super) snapshot_cache: RefCell<SnapshotCache>,
 }
 
@@ -73,7 +73,8 @@ impl Memory {
         self.bytes = 0;
     }
 
-    /// The point up to which to purge so that at most `keep` bytes stay, but never beyond `limit`.
+    /// Returns the position up to which the log must be purged so that at most `keep` bytes remain. It is never beyond
+    /// `limit`.
     pub(super) fn purge_point(&self, keep: usize, limit: u64) -> Option<Start> {
         let mut left = self.bytes;
         let mut point = None;

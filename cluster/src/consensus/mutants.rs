@@ -11,7 +11,7 @@ pub enum Mutant {
     AckBeforeSync,
     /// Sends the persisted messages before the fsync (Raft §1.4).
     MessagesBeforeSync,
-    /// An empty ready is reported at once whatever is outstanding (Raft §1.6).
+    /// Reports an empty `Ready` as persisted at once, even while earlier ones are outstanding (Raft §1.6).
     EmptyShortcut,
     /// Allows ticks, `MsgTimeoutNow` and a second snapshot during an installation (Raft §3).
     TickInstalling,
@@ -25,23 +25,23 @@ pub enum Mutant {
     SoleVoterSends,
     /// A sole voter ticks with an unsynced tail (Raft §4).
     SoleVoterTicks,
-    /// Proposals from peers are taken (Raft §1.2).
+    /// Accepts proposals from peers (Raft §1.2).
     PeersPropose,
-    /// Read contexts repeat over restarts (Raft §5).
+    /// Reuses read contexts after a restart (Raft §5).
     RepeatedContexts,
     /// Grants votes immediately after a start (Raft §6).
     NoRefusal,
-    /// A lease goes on after a transfer (Raft §6).
+    /// A lease stays valid after a leadership transfer (Raft §6).
     LeaseAfterTransfer,
     /// Missed ticks are made up in a burst (Raft §6).
     TickDebt,
     /// Leases last 50 % too long (Raft §6).
     LeaseTooLong,
-    /// The library's `batch_append`, which loses entries.
+    /// Enables `batch_append` in raft-rs, which loses entries.
     BatchAppend,
-    /// Elections draw from the thread's own randomness (Raft §7).
+    /// Election timeouts come from the thread's random number generator instead of the seed (Raft §7).
     RandomTimeouts,
-    /// A group shrinks without asking whether those who stay are alive.
+    /// A voter is removed without checking that the remaining voters are alive.
     ShrinkUnasked,
 }
 

@@ -13,7 +13,8 @@ pub(super) struct Proposals {
     open: BTreeMap<(u64, u64), Ticket>,
     /// Proposals that are committed and emitted, in index order. They are answered when applied.
     applying: VecDeque<(u64, Ticket)>,
-    /// The newest committed term. Only a newer term can rule out proposals at later indexes.
+    /// The newest term of a committed entry. Only a commit in a newer term can prove that proposals at later indexes
+    /// have failed.
     seen_term: u64,
 }
 

@@ -20,7 +20,8 @@ struct ReadRound {
     context: Vec<u8>,
     reads: Vec<PendingRead>,
     started: Duration,
-    /// The term and role in which the round began. A change of either may have dropped it silently (Raft §5).
+    /// The term and role in which the round began. If either changes, raft-rs may have dropped the round silently (Raft
+    /// §5).
     term: u64,
     role: StateRole,
 }
@@ -71,7 +72,7 @@ impl Reads {
         out.extend(unconfirmed.chain(confirmed).map(|ticket| Effect::Answer { ticket, outcome: Outcome::NotRun }));
     }
 
-    /// Puts a round's reads back, before the newer ones.
+    /// Returns the reads of the current round to the waiting queue, ahead of the newer reads.
     fn return_round(&mut self) {
         if let Some(mut round) = self.round.take() {
             round.reads.append(&mut self.waiting);
@@ -114,7 +115,7 @@ impl Replica {
             return;
         }
         let can_read = match role {
-            // P26: nothing is read from a leader that is not a voter (it steps down by itself, `membership`).
+            // P26: a leader that is not a voter serves no reads. The `membership` module makes such a leader step down.
             StateRole::Leader => self.may_lead(settings),
             StateRole::Follower => raft.leader_id != raft::INVALID_ID,
             StateRole::Candidate | StateRole::PreCandidate => false,
@@ -146,7 +147,8 @@ impl Replica {
         }
     }
 
-    /// The index at which a read may be served now without a round; it must still wait until that is applied.
+    /// Returns the index at which a read may be served now without a ReadIndex round. The read must still wait until
+    /// that index is applied.
     pub(super) fn lease(&self, now: Duration, settings: &Settings) -> Option<Index> {
         let raft = &self.node.raft;
         if raft.state != StateRole::Leader || !raft.commit_to_current_term() || !self.may_lead(settings) {

@@ -94,7 +94,7 @@ impl Replica {
         }
         let append = self.append.get_or_insert_with(|| empty_append(self.id));
         if let Some(first) = entries.first() {
-            // A later ready of the same turn may cut what an earlier one wrote.
+            // A later `Ready` of the same turn may truncate the entries of an earlier one.
             let keep = append.entries.partition_point(|entry| entry.index.0 < first.index);
             append.entries.truncate(keep);
             append.entries.extend(Memory::entries_to_log(entries));

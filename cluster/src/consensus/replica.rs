@@ -1,4 +1,4 @@
-//! One replica: the `RawNode` of raft-rs, and the state that our rules keep beside it.
+//! One replica: the `RawNode` of raft-rs, and the additional state that our own rules need.
 
 use super::effect::{Effect, Outcome};
 use super::input::{Generation, Ticket};
@@ -57,9 +57,10 @@ pub(super) struct Replica {
     flush_requested: bool,
     /// The index of the newest change of voters for which no flush has been requested yet.
     pub(super) unflushed_voter_change: Option<u64>,
-    /// Until then votes are refused (P25).
+    /// Vote requests are refused until this time (P25).
     pub(super) refuse_votes_until: Duration,
-    /// The number of elections that this replica's timeouts began. It varies the next timeout (Raft §7).
+    /// The number of elections that this replica has started after a timeout. It is used to vary the next timeout (Raft
+    /// §7).
     pub(super) campaigns: u64,
     /// True until the first tick after opening.
     pub(super) fresh: bool,
@@ -79,7 +80,7 @@ impl Replica {
             min_election_tick: settings.election_ticks,
             max_election_tick: 2 * settings.election_ticks,
             heartbeat_tick: settings.heartbeat_ticks,
-            // Raft §2: the *flushed* applied index, with the membership of the same batch.
+            // Raft §2: this is the *flushed* applied index, which was written in the same batch as the membership.
             applied,
             max_size_per_msg: settings.message_bytes_max,
             max_inflight_msgs: settings.messages_in_flight_max,
@@ -144,7 +145,7 @@ impl Replica {
 
     /// Handles the driver's notice that all entries up to `index` are applied.
     pub(super) fn applied(&mut self, index: Index, out: &mut Vec<Effect>) {
-        // A flip may have overtaken it.
+        // A snapshot installation may already have advanced the applied index beyond this notice.
         if index.0 <= self.applied {
             return;
         }

@@ -11,7 +11,7 @@ use wire::ids::{Index, ReplicaId, Term};
 /// A replica's log after it has been checked and repaired.
 pub(super) struct Recovered {
     pub(super) memory: Memory,
-    /// What the repair still has to write, before anything else.
+    /// The write that completes the repair. It must precede all other writes.
     pub(super) repair: Option<ReplicaAppend>,
     /// The term known to be durable.
     pub(super) durable_term: u64,

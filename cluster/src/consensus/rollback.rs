@@ -12,7 +12,7 @@ use raft::eraftpb as pb;
 use raft::eraftpb::MessageType::MsgHeartbeat;
 
 impl Replica {
-    /// A heartbeat names the term of the entry that it commits, in a field that the library leaves unused.
+    /// Adds to a heartbeat the term of the entry that it commits, in a field that raft-rs leaves unused.
     pub(super) fn stamp_heartbeat(&self, message: &mut pb::Message) {
         if message.get_msg_type() == MsgHeartbeat {
             message.log_term = self.node.raft.raft_log.term(message.commit).unwrap_or(0);

@@ -13,7 +13,7 @@ pub struct Conf {
     pub voters_outgoing: Vec<ReplicaId>,
     /// The replicas that become learners when the joint configuration ends.
     pub learners_next: Vec<ReplicaId>,
-    /// The joint phase ends by itself.
+    /// Whether the joint configuration ends automatically.
     pub auto_leave: bool,
 }
 
@@ -45,7 +45,7 @@ pub enum LogHealth {
     Damaged,
 }
 
-/// One replica as its disks have it.
+/// The data of one replica, as it was read from disk.
 #[derive(Clone, Debug)]
 pub struct ReplicaSeed {
     pub group: GroupId,

@@ -16,7 +16,7 @@ pub struct Settings {
     pub heartbeat_ticks: usize,
     /// A ReadIndex round that takes longer is retried with a new context (Raft §5).
     pub read_round_max: Duration,
-    /// A read that found no index by then is answered `NotRun`.
+    /// A read that has not obtained a read index within this time is answered `NotRun`.
     pub read_max: Duration,
     /// A queued or running snapshot transfer that shows no progress for this long is reported as failed (Raft §3). The
     /// log is also retained this long for an interrupted transfer to resume.
@@ -33,10 +33,10 @@ pub struct Settings {
     pub window_bytes_max: usize,
     /// The most log bytes that a replica retains for peers that catch up from a snapshot. Beyond that they start over.
     pub held_bytes_max: usize,
-    /// Entry bytes in one message to a peer.
+    /// The most bytes of entries in one message to a peer.
     pub message_bytes_max: u64,
     pub messages_in_flight_max: usize,
-    /// Entry bytes handed to one `Apply` (finite, Raft §1).
+    /// The most bytes of entries in one `Apply`. The limit must be finite (Raft §1).
     pub apply_bytes_max: u64,
     /// The most bytes that may be proposed but uncommitted. Further proposals get `NotRun`.
     pub uncommitted_bytes_max: u64,
@@ -74,7 +74,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// The longest election time-out: how long votes are refused after a start (P25).
+    /// Returns the longest election timeout, which is also how long votes are refused after a start (P25).
     pub fn election_max(&self) -> Duration {
         self.tick * (2 * self.election_ticks as u32)
     }

@@ -23,7 +23,7 @@ pub(super) struct Shrink {
 }
 
 impl Replica {
-    /// The voter that `change` takes away without a successor.
+    /// Returns the voter that `change` removes or demotes without a replacement, if there is one.
     pub(super) fn shrinks_by(&self, change: &Change) -> Option<ReplicaId> {
         let (Change::Remove(leaver) | Change::Demote(leaver)) = *change else { return None };
         self.conf.votes(leaver).then_some(leaver)

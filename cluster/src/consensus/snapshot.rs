@@ -141,7 +141,7 @@ impl Replica {
 
     pub(super) fn snapshot_built(&mut self, handle: SnapshotHandle, now: Duration, settings: &Settings) {
         if let Some((to, _)) = self.outgoing.building.take() {
-            // Retain the log already, although raft-rs has not decided to send the snapshot yet.
+            // Start retaining the log now, although raft-rs has not decided to send the snapshot yet.
             let (index, deadline) = (handle.index.0, now + settings.snapshot_max);
             let stream = PeerTransfer { hold: Some(index), index, deadline, install_deadline: None };
             self.outgoing.streams.entry(to).or_insert(stream);
@@ -169,7 +169,8 @@ impl Replica {
         }
     }
 
-    /// Raft §3: the library never leaves `Snapshot` by itself if the message is lost, so a deadline is mandatory.
+    /// Expires overdue snapshot transfers. The deadline is mandatory, because raft-rs keeps a peer in the state
+    /// `Snapshot` forever if the message is lost (Raft §3).
     pub(super) fn expire_snapshots(&mut self, now: Duration, settings: &Settings) {
         self.outgoing.building.take_if(|(_, deadline)| now >= *deadline);
         let leads = self.node.raft.state == StateRole::Leader;

@@ -39,13 +39,13 @@ impl Replica {
             tracing::warn!(group = %self.group, "dropped a Raft message that could not be decoded");
             return Ok(());
         };
-        // Raft §4: replica ids are used once; a message for another one is not for us.
+        // Raft §4: replica ids are never reused, so a message addressed to another id is not meant for this replica.
         if to != self.id || message.to != self.id.0 || message.from == raft::INVALID_ID {
             return Ok(());
         }
         let mutants = settings.mutants;
         let dropped = match message.get_msg_type() {
-            // A follower would forward it silently, `Ok(())` without an index (Raft §1.2).
+            // A follower would silently forward the proposal and return `Ok(())` without an index (Raft §1.2).
             MsgPropose => !mutants.has(Mutant::PeersPropose),
             // Only this node may request a transfer of its leadership.
             MsgTransferLeader => true,

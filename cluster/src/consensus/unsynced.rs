@@ -4,16 +4,17 @@ use super::effect::BatchId;
 use raft::eraftpb as pb;
 use std::collections::VecDeque;
 
-/// One ready handed out and not yet reported as persisted.
+/// A `Ready` that raft-rs has returned and that has not been reported as persisted yet.
 pub(super) struct Pending {
     /// The batch it waits for; `None` while its group's writes are held for a flip (Raft §3).
     pub(super) batch: Option<BatchId>,
-    /// The library's number of the ready.
+    /// The number that raft-rs gave to the `Ready`.
     pub(super) number: u64,
     pub(super) messages: Vec<pb::Message>,
 }
 
-/// A replica's readies in order. Reporting one reports all before it (P28), so they leave from the front only.
+/// A replica's unsynced readies, in order. Reporting one as persisted also reports all earlier ones (P28), so they are
+/// removed only from the front.
 #[derive(Default)]
 pub(super) struct Unsynced {
     queue: VecDeque<Pending>,

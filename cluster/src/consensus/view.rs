@@ -6,14 +6,14 @@ use super::settings::Settings;
 use raft::{ProgressState, StateRole};
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// What a replica does in its group.
+/// The role of a replica in its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     Follower,
     /// The replica is in a pre-vote or an election.
     Candidate,
     Leader,
-    /// Its log is damaged: it takes no part (P17).
+    /// The replica's log is damaged, so it takes no part in its group (P17).
     Damaged,
 }
 
@@ -24,7 +24,7 @@ pub struct GroupView {
     pub replica: ReplicaId,
     pub role: Role,
     pub term: Term,
-    /// Who leads, as far as known.
+    /// The group's leader, as far as this replica knows.
     pub leader: Option<ReplicaId>,
     /// The replica leads and has applied an entry of its own term, so writers may open a view (P1) and membership
     /// changes may be proposed.
@@ -36,7 +36,7 @@ pub struct GroupView {
     pub applied: Index,
     pub flushed: Index,
     pub conf: Conf,
-    /// A snapshot is being made live.
+    /// Whether a snapshot is being installed.
     pub installing: bool,
     /// Bytes of log held in memory.
     pub log_bytes: usize,

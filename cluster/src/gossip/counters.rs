@@ -40,14 +40,14 @@ pub enum DropReason {
 /// The totals since the start.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
-    /// Datagrams that were handed to the system.
+    /// Datagrams that were passed to the operating system.
     pub sent: u64,
     /// The size of the largest datagram sent. The limit is 65,507 bytes.
     pub largest: u64,
     /// Datagrams that were accepted.
     pub received: u64,
     /// Authentic datagrams without our token, which were answered with a hello. Each incarnation of a peer causes one
-    /// or two, and many suggest replays.
+    /// or two, so a high count suggests replays.
     pub introduced: u64,
     /// Authentic datagrams that had no effect: a hello or bye to an earlier incarnation of this node, or a replay.
     pub stale: u64,
@@ -67,9 +67,9 @@ pub struct Counters {
     pub own: u64,
     pub send_errors: u64,
     pub receive_errors: u64,
-    /// Names of seeds that could not be resolved, counted at each try.
+    /// Failed attempts to resolve the name of a seed.
     pub unresolved: u64,
-    /// Polls that were too late to declare any node dead.
+    /// Polls that ran late, and were therefore not allowed to declare any node dead.
     pub late: u64,
     /// The longest gap between two polls.
     pub longest_gap: Duration,

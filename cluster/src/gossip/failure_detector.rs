@@ -45,17 +45,18 @@ struct Instance {
     member: Member,
     topology_version: u64,
     heartbeat: u64,
-    /// When the heartbeat last rose.
+    /// When the heartbeat counter last increased.
     last_heartbeat_at: Duration,
-    /// The previous rise was recent too. A single rise may be old news relayed by a third node.
+    /// Whether the previous increase was recent too. A single increase may be stale information relayed by a third
+    /// node.
     rose_twice: bool,
-    /// It has been seen alive. Only such instances are reported.
+    /// Whether the instance has ever been seen alive. Only such instances are reported.
     met: bool,
     health: Liveness,
     since: Duration,
-    /// It announced its shutdown.
+    /// Whether the instance has announced its shutdown.
     left: bool,
-    /// chitchat still knows it.
+    /// Whether the instance is still in chitchat's state.
     known: bool,
 }
 
@@ -80,7 +81,8 @@ impl FailureDetector {
         }
     }
 
-    /// Updates the verdicts from chitchat's state, `after` the previous poll. Returns whether this poll was late.
+    /// Updates the liveness of each instance from chitchat's state. `after` is the time since the previous poll.
+    /// Returns whether this poll was late.
     pub fn poll(&mut self, after: Duration, observation: impl IntoIterator<Item = Observation>) -> bool {
         let late = after > self.tuning.late;
         self.awake += if late { self.tuning.tick } else { after };
@@ -144,7 +146,8 @@ impl FailureDetector {
         }
     }
 
-    /// Drops dead instances after the retention time, or as soon as chitchat does if they were replaced or never alive.
+    /// Drops dead instances after the retention time. Those that were replaced or never alive are dropped as soon as
+    /// chitchat drops them.
     fn forget(&mut self) {
         let latest = self.latest();
         let (awake, forget) = (self.awake, self.tuning.forget);

@@ -53,7 +53,7 @@ const HTTP: Field = ("http", 262);
 const VERSION: Field = ("version", 64);
 const ZONE: Field = ("zone", 64);
 pub(super) const TOPOLOGY: &str = "topology";
-/// Digits of the largest u64.
+/// The number of digits in the largest u64.
 const NUMBER: usize = 20;
 
 /// The size limit of one node's state: keys, values, and about 30 bytes for chitchat's id.

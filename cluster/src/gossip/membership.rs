@@ -14,7 +14,7 @@ pub trait Membership: Send + Sync {
     fn seen(&self) -> Vec<MemberStatus>;
     /// Watches the same list for changes. Each `since` is as of the time of the change.
     fn watch(&self) -> watch::Receiver<Vec<MemberStatus>>;
-    /// Tells the others which topology this node knows.
+    /// Announces this node's topology version to the other nodes.
     fn set_topology_version(&self, version: u64);
 }
 
@@ -52,7 +52,7 @@ impl Scripted {
         });
     }
 
-    /// The node is seen dead from now on, if it was seen at all.
+    /// Marks the node as dead, if it is known.
     pub fn dead(&self, node: NodeId) {
         self.change(|seen| {
             if let Some(seen) = seen.get_mut(&node).filter(|seen| seen.health == Liveness::Alive) {
@@ -61,7 +61,7 @@ impl Scripted {
         });
     }
 
-    /// The node is not seen any more.
+    /// Removes the node from the list of known nodes.
     pub fn forget(&self, node: NodeId) {
         self.change(|seen| {
             seen.remove(&node);

@@ -73,7 +73,8 @@ pub struct Options {
     pub member: Member,
     /// Where datagrams are received. Port 0 lets the system choose.
     pub bind: SocketAddr,
-    /// host:port that others send to, if it is not where this node binds; resolved once, at the start. Port 0 stands for the bound one.
+    /// The host:port that other nodes send to, if it differs from `bind`. It is resolved once, at startup. Port 0 means
+    /// the bound port.
     pub advertise: Option<String>,
     /// The keys are fetched for each datagram, so rotating the secret needs no restart.
     pub keyring: Keyring,
@@ -205,7 +206,7 @@ impl Gossip {
         self.view.borrow().duplicate.clone()
     }
 
-    /// Tells the others which topology this node knows.
+    /// Announces this node's topology version to the other nodes.
     pub fn set_topology_version(&self, version: u64) {
         self.announced.send_modify(|announced| announced.topology_version = version);
     }

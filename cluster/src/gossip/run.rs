@@ -46,7 +46,7 @@ impl ThreadConfig {
     }
 }
 
-/// What connects the thread with its owner.
+/// The channels between the gossip thread and its owner.
 pub struct Channels {
     pub tuning: Tuning,
     pub stats: Arc<Stats>,
@@ -168,7 +168,7 @@ impl GossipLoop {
                     return Err(end.err().map_or_else(|| "chitchat ended by itself".into(), |error| error.to_string()));
                 }
                 now = tick.tick() => {
-                    // `now` is when the tick was due, not when it came.
+                    // The ticker returns the time at which the tick was due, so read the actual time instead.
                     let _ = now;
                     let now = Instant::now();
                     self.poll(now.saturating_duration_since(last)).await;

@@ -159,7 +159,8 @@ impl Session {
         peer.senders.iter().find(|sender| sender.token == head.token)
     }
 
-    /// Records a datagram in its sender's replay window. It must carry our token, or it could be an old recording.
+    /// Records a datagram in its sender's replay window. The datagram must carry our token, or it could be a replay of
+    /// an old one.
     fn take(&mut self, head: &Header, key: &[u8; 32]) -> Result<(), DropReason> {
         let peer = self.peers.entry(head.node).or_default();
         if head.incarnation > peer.incarnation {
@@ -182,7 +183,8 @@ impl Session {
         if sender.window.take(head.number) { Ok(()) } else { Err(DropReason::Replayed) }
     }
 
-    /// Answers with a hello and learns nothing, since the datagram may be a replay. A live sender will resend it.
+    /// Answers with a hello and stores nothing from the datagram, since it may be a replay. A live sender will resend
+    /// it.
     fn introduce(&mut self, head: &Header, from: SocketAddr) -> Incoming {
         if head.kind != Kind::Gossip {
             return Incoming::Stale;

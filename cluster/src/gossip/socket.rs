@@ -86,7 +86,7 @@ impl EncryptedSocket {
         }
     }
 
-    /// The message in a datagram, if it has one for chitchat.
+    /// Returns the chitchat message in a datagram, if it contains one.
     fn take(&self, from: SocketAddr, datagram: &mut [u8]) -> Option<ChitchatMessage> {
         let opened = self.session().open(from, datagram);
         let message = match opened {
@@ -145,7 +145,7 @@ impl EncryptedSocket {
                 }
                 *errors = errors.saturating_add(1);
                 if *errors > ERRORS_BEFORE_PAUSE {
-                    // tidy: sleep because an error that stays must not take the whole processor; nothing is waited for
+                    // tidy: sleep because a persistent error must not cause a busy loop; there is no event to wait for
                     tokio::time::sleep(PAUSE).await;
                 }
                 None

@@ -23,14 +23,14 @@ use std::time::{Duration, SystemTime};
 pub const FILE: &str = "starts";
 const FIRST: &str = "commons starts 1";
 
-/// Starts that are remembered.
+/// The number of recent starts that are kept in the file.
 const STARTS_MAX: usize = 8;
 /// A run that ends sooner than this after gossip began counts as a crash.
 const SHORT: Duration = Duration::from_secs(10);
 /// This many consecutive short runs cause no delay, so that manual restarts are not slowed down.
 const FREE: u32 = 2;
 const FIRST_WAIT: Duration = Duration::from_secs(1);
-/// This is shorter than the time for which chitchat keeps dead nodes.
+/// The longest delay before gossiping. It is shorter than the time for which chitchat keeps dead nodes.
 const LONGEST_WAIT: Duration = Duration::from_secs(16);
 
 /// One start of this node.
@@ -133,14 +133,14 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_went_back_is_no_crash() {
+    fn a_clock_that_was_set_back_does_not_count_as_a_crash() {
         let before: Vec<_> = [90, 91, 92, 93, 94].map(|s| Started { at: at(s), waited: Duration::ZERO }).into();
         assert_eq!(backoff(&before, at(0)), Duration::ZERO);
         assert_eq!(backoff(&[], at(0)), Duration::ZERO);
     }
 
     #[test]
-    fn the_file_keeps_the_last_eight() {
+    fn the_file_keeps_the_last_eight_starts() {
         let dir = Dir::new("kept");
         for start in 0..20 {
             record(&dir.0, at(100 * start)).unwrap();

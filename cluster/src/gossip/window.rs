@@ -52,7 +52,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn each_number_is_taken_once() {
+    fn each_sequence_number_is_accepted_only_once() {
         let mut window = Window::default();
         for number in [1, 2, 5, 3, 4] {
             assert!(window.take(number), "{number}");

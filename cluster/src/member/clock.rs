@@ -29,7 +29,7 @@ pub(super) struct ClockMonitor(Mutex<ClockState>);
 struct ClockState {
     skew: Skew,
     standing: SkewStatus,
-    /// When this node started, according to the first wall clock that was fit to serve.
+    /// When this node started, according to the first wall clock reading that was accurate enough for serving requests.
     started_ms: Option<i64>,
 }
 
@@ -57,7 +57,7 @@ impl Member {
         Some(started_ms * 1_000_000 + self.inner.started.elapsed().as_nanos() as i64)
     }
 
-    /// How far ahead of this node's clock another's is, in milliseconds.
+    /// Returns how far another node's clock is ahead of this node's, in milliseconds.
     pub fn clock_offset_ms(&self, node: NodeId) -> Option<i64> {
         if node == self.inner.me() {
             return Some(0);
@@ -66,7 +66,7 @@ impl Member {
     }
 }
 
-/// Compares clocks periodically until it is dropped.
+/// Compares clocks periodically until the future is dropped.
 pub(super) async fn keep(inner: Arc<MemberState>) {
     let mut ticker = tokio::time::interval(POLL_INTERVAL);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -88,7 +88,7 @@ pub(super) async fn keep(inner: Arc<MemberState>) {
         let mut has_lease = inner.renew_lease();
         while answers.next().await.is_some() {
             has_lease = has_lease || inner.renew_lease();
-            // Requests are waiting for the verdict, so do not wait for a node that is down.
+            // Requests are waiting for the result of the clock check, so do not wait for a node that is down.
             let has_match = inner.clock.lock().skew.has_match(inner.started.elapsed());
             if has_match && is_new() {
                 inner.update_skew_status(&others, false, now);

@@ -1,5 +1,5 @@
-//! Tells which groups this node can still use (P22). A node counts as heard if something arrived from it `within` the
-//! given time.
+//! Reports which groups this node can still use (P22). It is in contact with another node if something arrived from
+//! that node `within` the given time.
 
 use super::Member;
 use crate::contact::{Contact, CutOff};
@@ -8,7 +8,7 @@ use std::time::Duration;
 use wire::ids::{GroupId, NodeId};
 
 impl Member {
-    /// Whether this node hears the group's leader, or enough replicas to elect one.
+    /// Whether this node is in contact with the group's leader, or with enough replicas to elect one.
     pub fn reaches(&self, group: GroupId, within: Duration) -> bool {
         self.with_contact(within, |contact| contact.reaches(group))
     }

@@ -1,7 +1,8 @@
-//! Carries out an eviction (P29): the steps of the node that the operator asked, and the other nodes' answers.
+//! Carries out an eviction (P29). It has the steps of the node that received the operator's request, and the other
+//! nodes' responses.
 //!
-//! No step needs a quorum, and every step can be repeated. An eviction that was interrupted is finished by asking for it
-//! again, on any surviving node.
+//! No step needs a quorum, and every step can be repeated. To finish an interrupted eviction, request it again on any
+//! surviving node.
 
 use super::{Member, MemberState};
 use crate::consensus::Input;
@@ -19,9 +20,9 @@ use wire::ids::{GroupId, NodeId};
 /// Why an eviction was not carried out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EvictError {
-    /// It is not allowed. The text says what to do instead.
+    /// The eviction is not allowed. The text says what to do instead.
     Refused(String),
-    /// It may have begun, and asking again finishes it.
+    /// The eviction may have begun. Repeating the request finishes it.
     NotYet(String),
 }
 
@@ -129,7 +130,7 @@ impl MemberState {
             return MetaResponse::NotYet(why);
         }
         let meta = self.current_meta();
-        // A node that is stopping must not appear to hold nothing.
+        // Fail if this node is stopping, because an empty survey would suggest that it holds no replicas.
         let Some(views) = self.try_group_views().await else { return MetaResponse::NotYet("it is stopping".into()) };
         let holdings = views.iter().filter_map(Holding::of).collect();
         let (report, lease) = (self.report_of(meta.version(), views), self.lock_lease());
@@ -143,7 +144,8 @@ impl MemberState {
         self.network.heard(node).map_or(since_promise, |silent| silent.min(since_promise))
     }
 
-    /// Stores the eviction of `nodes` durably. The lock is held throughout, so that no promise is given in between.
+    /// Stores the eviction of `nodes` durably. The lock is held throughout, so that their leases cannot be renewed in
+    /// between.
     fn record_eviction(&self, nodes: &BTreeSet<NodeId>) -> Result<(), String> {
         let mut lease = self.lock_lease();
         if nodes.is_subset(lease.evicted()) {

@@ -56,14 +56,15 @@ pub mod kind {
 /// Writes meta to the data directory.
 pub type Save = Box<dyn Fn(&Meta) -> io::Result<()> + Send + Sync>;
 
-/// Adds nodes to the evicted ones in the data directory.
+/// Adds nodes to the list of evicted nodes in the data directory.
 pub type SaveEvicted = Box<dyn Fn(&BTreeSet<NodeId>) -> io::Result<()> + Send + Sync>;
 
-/// What a member is made from.
+/// The dependencies and initial state of a member.
 pub struct MemberParts {
     pub cluster: ClusterId,
     pub me: NodeRow,
-    /// The lowest replica id that this data directory may open. Lower ones were never its own, or were lost.
+    /// The lowest replica id that this data directory may open. Replicas with lower ids never belonged to it, or were
+    /// lost.
     pub floor: ReplicaId,
     pub engine: Arc<dyn Engine>,
     /// The token that callers present to any node of the cluster. It is sent to nodes that join.
@@ -194,7 +195,7 @@ impl MemberState {
         self.meta_replica().is_some_and(|(handle, store)| meta::accepts_reports(handle, &store))
     }
 
-    /// If the node is stopping, the result is empty.
+    /// Returns the views of the local replicas. The result is empty if the node is stopping.
     async fn group_views(&self) -> Vec<GroupView> {
         self.try_group_views().await.unwrap_or_default()
     }

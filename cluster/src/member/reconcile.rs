@@ -126,7 +126,8 @@ impl MemberState {
         let holders = meta.topology.of(GroupId::META).map(|placed| placed.node);
         let heard = |node: &NodeId| self.network.heard(*node).is_some_and(|silent| silent < FETCH * 2);
         let mut asked = BTreeSet::from([self.me()]);
-        // All nodes known here may have been removed. Those that joined since dial this one, and gossip has their addresses.
+        // All nodes in our copy of meta may have been removed. Nodes that joined later connect to this one, and gossip
+        // has their addresses.
         let connected = self.network.states().into_iter().map(|state| state.node);
         let nodes: Vec<NodeId> =
             holders.chain(self.others(&meta)).chain(connected).filter(|node| asked.insert(*node)).collect();
@@ -169,8 +170,8 @@ async fn reconcile(inner: Arc<MemberState>) {
 }
 
 impl MemberState {
-    /// Requests a flush for groups that have removed a replica, which may be deleted only once a quorum has flushed
-    /// that.
+    /// Requests a flush for groups that have removed a replica. The replica may be deleted only once a quorum has
+    /// flushed its removal.
     fn flush_removals(&self, meta: &Meta) {
         let leaving = meta.topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving);
         // Wait until the removal is applied, because every few flushes cost a compaction.

@@ -15,7 +15,7 @@ use tokio::time::MissedTickBehavior;
 use wire::ids::NodeId;
 
 const TICK: Duration = Duration::from_millis(500);
-/// An older rejection may no longer apply.
+/// Connection rejections older than this are ignored, because they may no longer apply.
 const REJECTION_MAX_AGE: Duration = Duration::from_secs(10);
 
 /// Why a node could not take the next step of a rotation.
@@ -158,7 +158,7 @@ mod tests {
     use crate::transport::Rejection;
 
     #[test]
-    fn a_node_is_apart_when_all_others_are_strangers_to_it() {
+    fn a_node_is_locked_out_when_authentication_fails_with_every_other_node() {
         let refused = |address: &str, rejection, ago| RejectionRecord {
             address: address.into(),
             rejection,
@@ -169,7 +169,8 @@ mod tests {
         let (one, two) = (stranger("n1:7070"), stranger("n2:7070"));
         assert!(is_locked_out(2, &[one.clone(), two.clone()]));
         assert!(!is_locked_out(0, &[]));
-        // One of them still trusts this node or is only down, or the rejected peer dialled us.
+        // The node is not locked out if one peer still trusts it or is merely down, or if the rejected connection was
+        // incoming.
         assert!(!is_locked_out(2, std::slice::from_ref(&one)));
         assert!(!is_locked_out(2, &[one.clone(), stranger("10.0.0.1")]));
         assert!(!is_locked_out(2, &[one.clone(), refused("n2:7070", Rejection::Joining, 1)]));

@@ -28,12 +28,12 @@ impl Member {
             if left.is_empty() || !transferable || since.elapsed() >= within {
                 return left.len();
             }
-            // tidy: sleep because consensus runs on a thread of its own and tells nobody
+            // tidy: sleep because consensus runs on its own thread and sends no notification when the leader changes
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Whether this node has been told to stop.
+    /// Whether this node is shutting down.
     pub fn is_stopping(&self) -> bool {
         self.inner.exclusions.list().contains(&Exclusion::Stopping)
     }

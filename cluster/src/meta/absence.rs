@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_replicas_of_a_dead_node_move_and_only_if_there_is_room() {
+    fn only_a_dead_nodes_replicas_move_and_only_if_enough_nodes_remain() {
         let mut meta = meta(3);
         let step = |meta: &mut Meta, absence| {
             record(meta, &BTreeMap::from([(NodeId(3), absence)]));
@@ -95,7 +95,7 @@ mod tests {
         add(&mut meta, "c:7070");
         assert_eq!(meta.duties, BTreeMap::from([(NodeId(3), DesiredState::Leave)]));
         assert_eq!((leaving(&meta), meta.predecessor(NodeId(4))), (BTreeSet::from([3]), Some(NodeId(3))));
-        // A member that restarts at another member's former address replaces nobody.
+        // An existing member that restarts at another member's former address does not replace that member.
         register(&mut meta, NodeRow { listen: "c:7070".into(), ..row(1, 2) }).unwrap();
         assert_eq!(meta.duties.len(), 1);
     }

@@ -17,6 +17,6 @@ pub struct Backups {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastBackup {
     pub name: String,
-    /// The moment that it holds, in nanoseconds since 1970.
+    /// The point in time that the backup captures, in nanoseconds since 1970.
     pub taken_ns: i64,
 }

@@ -86,9 +86,9 @@ mod tests {
     const N: fn(u64) -> NodeId = NodeId;
 
     #[test]
-    fn a_drained_node_is_asked_for_nothing_and_may_come_back() {
+    fn draining_moves_all_replicas_off_a_node_and_can_be_cancelled() {
         let mut meta = meta(4);
-        // What made room for the fourth has left by now: nothing waits for it.
+        // Drop the replicas that were replaced when the fourth node joined, so that no move waits for them.
         meta.topology.placed.retain(|placed| placed.stage == ReplicaStage::Active);
         set(&mut meta, N(2), Some(DesiredState::Drain), false).unwrap();
         let once = meta.clone();
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn the_replication_factor_holds_unless_somebody_insists() {
+    fn going_below_the_replication_factor_requires_force() {
         let mut meta = meta(3);
         let refused = set(&mut meta, N(3), Some(DesiredState::Leave), false).unwrap_err();
         assert!(refused.contains("2 nodes would be left for 3 replicas"), "{refused}");
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_leaves_goes_once_it_holds_nothing_and_never_comes_back() {
+    fn a_leaving_node_is_removed_once_it_has_no_replicas_and_cannot_rejoin() {
         let mut meta = meta(4);
         set(&mut meta, N(4), Some(DesiredState::Leave), false).unwrap();
         retire(&mut meta);

@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_wrapped_once_all_nodes_know_that() {
+    fn the_data_key_is_wrapped_once_all_nodes_support_wrapping() {
         let keyring = Keyring::new(Secret::random()).unwrap();
         let mut meta = Meta { data_key: DataKey::founding(KEY, Format(2), &keyring), active: Format(2), ..meta(3) };
         assert!(rewrap(&mut meta, &keyring).unwrap());
@@ -104,18 +104,18 @@ mod tests {
     }
 
     #[test]
-    fn it_goes_with_the_secret_and_before_the_old_one_is_given_up() {
+    fn the_data_key_is_rewrapped_under_the_new_secret_before_the_old_one_is_retired() {
         let (old, new) = (Secret::random(), Secret::random());
         let keyring = Keyring::new(old.clone()).unwrap();
         let mut meta = Meta { data_key: DataKey::founding(KEY, Format(3), &keyring), active: Format(3), ..meta(3) };
         begin(&mut meta.rotation, Begin::new(&keyring, &new, Duration::ZERO), &keyring, 0).unwrap();
-        // This node is ahead of the others.
+        // This node has switched to the new secret before the others.
         let ahead = Keyring::new(new.clone()).unwrap().with_accepted(vec![old.clone()]).unwrap();
         assert!(rewrap(&mut meta, &ahead).unwrap());
         assert!(wrapped_under(&meta, &old), "others know only the old one");
         advance(&mut meta.rotation, &BTreeSet::new(), 1);
         assert_eq!(meta.rotation.as_ref().unwrap().phase, Phase::Use);
-        // A leader that has not followed yet can do nothing.
+        // A leader that does not use the new secret yet cannot rewrap the key.
         assert!(!rewrap(&mut meta, &keyring).unwrap());
         assert!(rewrap(&mut meta, &ahead).unwrap());
         assert!(wrapped_under(&meta, &new));

@@ -14,7 +14,7 @@ use wire::ids::{Incarnation, NodeId};
 
 /// Worker numbers are below this limit.
 pub const WORKERS: u16 = 1_024;
-/// How long a lease holds; its holder renews it several times meanwhile.
+/// How long a lease lasts. Its holder renews it several times within this period.
 pub const LEASE: Duration = Duration::from_secs(120);
 /// A number is not reused for this long after its lease ends, because two nodes' clocks may differ by as much.
 const SKEW: Duration = Duration::from_secs(10);
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_is_never_given_out_too_early() {
+    fn a_worker_number_is_not_reassigned_while_it_may_be_in_use() {
         let rows = BTreeMap::from([(0, row(1, 1, 100)), (1, row(2, 7, 100)), (3, row(3, 1, 50))]);
         let choose = |node, life, now_s: i64| choose(&rows, NodeId(node), Incarnation(life), now_s * SECOND).unwrap();
         assert_eq!(choose(1, 1, 99), 0, "renewed while it holds");
@@ -98,9 +98,10 @@ mod tests {
         assert_eq!(choose(1, 1, 100), 2, "over is over: somebody may think it free");
     }
 
-    /// Found by seed 433 of the cluster world: a node that had started on a clock a day ahead led meta.
+    /// Found by seed 433 of the cluster simulation, in which the meta leader had started with a clock that was a day
+    /// ahead.
     #[test]
-    fn what_may_be_held_is_given_out_last_whatever_time_it_is() {
+    fn worker_numbers_that_may_be_held_are_assigned_last_even_with_a_wrong_clock() {
         let mut rows: BTreeMap<u16, WorkerRow> = BTreeMap::from([(0, row(1, 1, 100)), (1, row(2, 7, 130))]);
         let day = 86_400 * SECOND;
         assert_eq!(choose(&rows, NodeId(9), Incarnation(1), day), Some(2), "never leased");
@@ -111,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn they_can_run_out() {
+    fn no_worker_number_is_assigned_when_all_are_leased() {
         let rows = (0..WORKERS).map(|number| (number, row(u64::from(number) + 10, 1, 100))).collect();
         assert_eq!(choose(&rows, NodeId(1), Incarnation(1), 0), None);
         assert_eq!(choose(&rows, NodeId(15), Incarnation(1), 0), Some(5));

@@ -164,7 +164,7 @@ impl Meta {
         !self.duties.contains_key(&node) && self.absent.get(&node) != Some(&Absence::Replaced)
     }
 
-    /// Whether other nodes hold copies of each node's data. Otherwise a node's damaged files must stay, because most
+    /// Whether other nodes hold copies of each node's data. If not, a node's damaged files must be kept, because most
     /// rows in them are intact.
     pub fn is_replicated(&self) -> bool {
         self.nodes.len() > 1 && self.topology.replication > 1
@@ -187,7 +187,7 @@ pub enum MetaError {
     Settled(Settled),
     #[error("reading the registry: {0}")]
     Rows(#[from] storage::replica::Error),
-    /// The change may not be made; nothing was written.
+    /// The change is not allowed, and nothing was written.
     #[error("{0}")]
     Refused(String),
     #[error("a registry row does not decode: {0}")]
@@ -198,7 +198,8 @@ pub enum MetaError {
     Newer { row: String, version: u8 },
 }
 
-/// Returns once everything committed before the call is applied here; waits for a leader for a while.
+/// Returns once everything committed before the call is applied on this node. If the group has no leader, it waits a
+/// limited time for one.
 pub async fn caught_up(group: &dyn Group) -> Result<(), MetaError> {
     let (done, read) = oneshot::channel();
     group.read(Box::new(move |answer| send_reply(done, answer)));

@@ -18,8 +18,9 @@ pub enum MembershipAction {
     HandOver(ReplicaId),
 }
 
-/// Whether meta has dropped the replica, so that it may be deleted. A removed replica keeps voting until then
-/// (Raft §4). A cached meta that is older than the replica does not list it either, but has not allocated its id.
+/// Whether meta has dropped the replica, so that it may be deleted. A removed replica keeps voting until then (Raft
+/// §4). A cached meta that is older than the replica does not list it either, but that case is recognised because the
+/// replica's id is not allocated yet.
 pub fn has_dropped(meta: &Meta, group: GroupId, replica: ReplicaId) -> bool {
     replica < meta.topology.next_replica && !meta.topology.of(group).any(|placed| placed.replica == replica)
 }
@@ -40,7 +41,7 @@ pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -
     if let Some(gone) = view.conf.learners.iter().find(|replica| !is_placed(replica)) {
         return Some(MembershipAction::Change(Change::Remove(*gone)));
     }
-    // Remove inactive voters first, because the remaining ones may need an active leaver for their quorum.
+    // Remove inactive voters first, because the remaining voters may need an active leaving one for their quorum.
     let leavers = view.conf.voters.iter().copied().filter(|replica| !is_placed(replica) && *replica != view.replica);
     let leaver = leavers.min_by_key(|replica| is_active(view, *replica));
     if let Some(ready) = view.conf.learners.iter().copied().find(|replica| is_caught_up(view, *replica)) {
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn it_grows_one_at_a_time_and_promotes_only_who_has_caught_up() {
+    fn a_group_grows_one_replica_at_a_time_and_promotes_only_caught_up_learners() {
         let r = ReplicaId;
         assert_eq!(next(&view(1, &[1], &[], &[]), &placed(&[1], &[]), None), None);
         assert_eq!(next(&view(1, &[1], &[], &[]), &placed(&[1, 2, 3], &[]), None), change(Change::AddLearner(r(2))));
@@ -149,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_is_replaced_without_a_moment_of_fewer_voters() {
+    fn replacing_a_replica_never_reduces_the_number_of_voters() {
         let (r, rows) = (ReplicaId, placed(&[1, 2, 4], &[3]));
         assert_eq!(next(&view(1, &[1, 2, 3], &[], &[2]), &rows, None), change(Change::AddLearner(r(4))));
         assert_eq!(next(&view(1, &[1, 2, 3], &[4], &[2]), &rows, None), None, "it has not caught up");
@@ -166,9 +167,10 @@ mod tests {
         assert_eq!(next(&view(1, &[1], &[], &[]), &placed(&[], &[1]), None), None, "nobody else is there");
     }
 
-    /// Found by seed 752 of the cluster world: one of three was lost, the group was to shrink to one, and the wrong one went first.
+    /// Found by seed 752 of the cluster simulation. One of three replicas was lost, the group had to shrink to one, and
+    /// the wrong replica was removed first.
     #[test]
-    fn of_two_that_leave_the_silent_one_goes_first() {
+    fn of_two_leaving_voters_the_inactive_one_is_removed_first() {
         let rows = placed(&[2], &[1, 3]);
         let mut three = view(2, &[1, 2, 3], &[], &[1, 3]);
         three.peers[1].active = false;
@@ -182,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn leadership_goes_where_it_is_wanted_once_nothing_else_is_to_do() {
+    fn leadership_is_transferred_to_the_wanted_replica_once_no_change_is_pending() {
         let rows = placed(&[1, 2, 3], &[]);
         assert_eq!(
             next(&view(1, &[1, 2, 3], &[], &[2]), &rows, Some(ReplicaId(2))),
@@ -193,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn an_old_meta_drops_no_replica_that_came_later() {
+    fn an_old_meta_does_not_report_a_newer_replica_as_dropped() {
         let mut meta = founded(2);
         let coming = meta.topology.next_replica;
         assert!(!has_dropped(&meta, GroupId(1), coming), "it was placed after this");
@@ -204,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_does_not_lead_or_knows_nothing_does_nothing() {
+    fn no_action_is_taken_on_a_follower_or_without_a_placement() {
         let follower = GroupView { role: Role::Follower, ..view(1, &[1], &[], &[]) };
         assert_eq!(next(&follower, &placed(&[1, 2], &[]), None), None);
         assert_eq!(next(&view(1, &[1, 2], &[], &[2]), &[], None), None, "a topology without the group is no topology");

@@ -55,7 +55,7 @@ mod tests {
     use wire::ids::ReplicaId;
 
     #[test]
-    fn one_node_is_left_with_a_replica_of_each_group_and_nothing_of_before() {
+    fn recovery_leaves_one_node_with_a_new_id_and_a_new_replica_of_each_group() {
         let mut meta = meta(3);
         desired_state::set(&mut meta, NodeId(3), Some(DesiredState::Drain), true).unwrap();
         let before = meta.clone();
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn it_grows_again_and_no_number_comes_twice() {
+    fn a_recovered_cluster_can_grow_again_and_never_reuses_a_node_id() {
         let mut meta = meta(3);
         let node = alone(&mut meta, NodeId(1));
         register(&mut meta, row(node.0, 2)).unwrap();

@@ -30,7 +30,7 @@ pub enum MetaRequest {
     Rotate(Begin),
     /// A node has completed a phase of the rotation.
     Followed { node: NodeId, number: u64, phase: Phase },
-    /// Is any incarnation of this node in contact with you? Any node answers this.
+    /// Return whether any incarnation of the given node is in contact with the receiver. Any node answers this.
     Lives(NodeId),
     /// Set a node's desired state, or clear it with `None`. It is idempotent, and the response is meta.
     Duty {
@@ -115,7 +115,7 @@ pub struct Report {
     pub incoming: Vec<Incoming>,
 }
 
-/// A replica that catches up by a snapshot.
+/// The progress of a replica that is receiving a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Incoming {
     pub group: GroupId,

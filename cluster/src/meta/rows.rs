@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn it_reads_back_as_rows_and_as_told() {
+    fn meta_survives_encoding_and_decoding_as_rows_and_as_a_message() {
         assert_eq!(Meta::of_rows(&full().rows().unwrap()).unwrap(), full());
         let told = codec::encode(&full()).unwrap();
         assert_eq!(codec::decode::<Meta>(&told).unwrap(), full());
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_that_nobody_knows_are_left_alone_and_newer_ones_are_named() {
+    fn unknown_rows_are_ignored_and_a_newer_row_version_is_named_in_the_error() {
         let mut rows = full().rows().unwrap();
         rows.insert(b"worker/1".into(), vec![200]);
         rows.insert(b"a row to come".into(), vec![9, 9]);

@@ -13,12 +13,12 @@ pub fn row(node: u64, incarnation: u64) -> NodeRow {
     NodeRow { node, incarnation, listen, http, version, zone, weight: 1, services, formats }
 }
 
-/// A cluster of one, of `groups` groups beside meta.
+/// Returns the meta of a one-node cluster with `groups` groups in addition to the meta group.
 pub fn founded(groups: u16) -> Meta {
     Meta::founding(row(1, 1), Topology::founded(NodeId(1), groups), DataKey::Plain([0; 32]))
 }
 
-/// A cluster of so many nodes, with everything placed.
+/// Returns the meta of a cluster with this many nodes, in which all replicas are placed.
 pub fn meta(nodes: u64) -> Meta {
     let mut meta = founded(4);
     for _ in 1..nodes {

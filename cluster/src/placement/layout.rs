@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 
-/// What a group's nodes must satisfy.
+/// The constraints on the nodes that hold a group's replicas.
 #[derive(Clone, Copy, Debug)]
 pub struct Rule {
     /// The number of replicas of a group. There are at least as many nodes.
@@ -29,9 +29,9 @@ pub struct Layout {
     quota: Vec<usize>,
     /// The nodes of each group before planning.
     before: Vec<Vec<usize>>,
-    /// Nodes of each group.
+    /// The nodes that hold each group.
     on: Vec<Vec<usize>>,
-    /// Groups of each node.
+    /// The groups that each node holds.
     holds: Vec<BTreeSet<usize>>,
 }
 
@@ -40,7 +40,7 @@ pub struct Layout {
 enum Start {
     /// A group that lacks a replica.
     Group(usize),
-    /// A node that holds too many.
+    /// A node that holds more replicas than its quota.
     Node(usize),
 }
 
@@ -70,7 +70,7 @@ impl Layout {
         (0..self.on.len()).for_each(|group| self.complete(group));
         for node in 0..self.zone.len() {
             while self.is_over(node) && self.chain(Start::Node(node)) {}
-            // If no chain relieves the node, remove one of its replicas and place that replica again.
+            // If no chain of moves reduces the node's load, remove one of its replicas and place that replica again.
             while self.is_over(node) {
                 let Some(group) = self.holds[node].iter().copied().min_by_key(|group| rank(*group, node)) else {
                     break;
@@ -125,7 +125,7 @@ impl Layout {
 
     /// Zones without a replica on any of these nodes.
     fn uncovered(&self, nodes: impl Iterator<Item = usize>) -> usize {
-        // The list is as short as a group's replicas, so a set is not worth building.
+        // The list has at most one entry per replica of a group, so a set is not worth building.
         let zones: Vec<usize> = nodes.map(|node| self.zone[node]).collect();
         let repeated = (1..zones.len()).filter(|n| zones[..*n].contains(&zones[*n])).count();
         self.rule.zones + repeated - zones.len()

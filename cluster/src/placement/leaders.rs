@@ -57,12 +57,13 @@ struct Assignment {
 type Step = Option<(usize, usize)>;
 
 impl Assignment {
-    /// Takes one group from each node that has a chain to a node with two fewer, busiest first. Returns whether any
-    /// moved.
+    /// Moves one leadership off each node from which a chain leads to a node with at least two fewer, starting with the
+    /// busiest node. Returns whether any moved.
     fn even(&mut self) -> bool {
         let mut nodes: Vec<usize> = (0..self.leads.len()).collect();
         nodes.sort_by_key(|node| Reverse(self.leads[*node].len()));
-        // The nodes that a failed search visited are of no use to later nodes, which lead no more groups.
+        // Later searches can skip the nodes that a failed search visited, because they start from nodes that are no
+        // busier.
         let mut closed = vec![false; self.leads.len()];
         nodes.retain(|node| self.lighten(*node, &mut closed));
         !nodes.is_empty()

@@ -48,7 +48,7 @@ pub fn quotas(rule: &Rule, groups: usize, zone: &[usize], weight: &[u32], held: 
         let shares = split(*share, &members.iter().map(part).collect::<Vec<_>>());
         members.iter().zip(shares).for_each(|(node, share)| of_nodes[*node] = share);
     }
-    // A zone's odd replicas are those that remain when the shares of its nodes are rounded down.
+    // A zone's `odd` replicas are those left over when the shares of its nodes are rounded down.
     let keen = |node: usize| !of_nodes[node].is_whole() && held[node] > of_nodes[node].floor();
     let odd = |zone: usize| of_zones[zone].floor() - zones[zone].iter().map(|n| of_nodes[*n].floor()).sum::<usize>();
     let mut odds: Vec<usize> = (0..rule.zones).map(odd).collect();
@@ -67,7 +67,7 @@ pub fn quotas(rule: &Rule, groups: usize, zone: &[usize], weight: &[u32], held: 
     quotas
 }
 
-/// Splits `whole` by weight, within each part's bounds. The bounds must allow for the whole.
+/// Splits `whole` by weight, within each part's bounds. The bounds must allow the parts to add up to `whole`.
 fn split(whole: Share, parts: &[Part]) -> Vec<Share> {
     let mut shares: Vec<Option<Share>> = parts.iter().map(|_| None).collect();
     let mut rest = whole.over;
@@ -83,8 +83,8 @@ fn split(whole: Share, parts: &[Part]) -> Vec<Share> {
             open.iter().for_each(|n| shares[*n] = Some(Share { over: at(*n), under: whole.under * weights }));
             return shares.into_iter().flatten().collect();
         }
-        // Clamping the parts above their bounds raises the others, and the reverse. The side with the larger excess is
-        // final.
+        // Capping the parts that exceed their maximum raises the others, and raising those below their minimum lowers
+        // the others. Only the side with the larger total violation is fixed in this round.
         let mut settled = 0;
         for n in open {
             let Part { least, most, .. } = parts[n];
@@ -111,14 +111,14 @@ mod tests {
     }
 
     #[test]
-    fn shares_go_by_weight_within_bounds() {
+    fn shares_are_proportional_to_weight_within_bounds() {
         let twelfths = |all: &[u128]| all.iter().map(|n| (*n, 12)).collect::<Vec<_>>();
         assert_eq!(parts(10, &[(1, 0, 10), (2, 0, 10), (1, 0, 10)]), twelfths(&[30, 60, 30]));
         // One part is at its maximum, and the others share the remainder.
         assert_eq!(parts(10, &[(8, 0, 4), (2, 0, 10), (1, 0, 10)]), twelfths(&[48, 48, 24]));
         // One part's minimum is more than its weight would give it.
         assert_eq!(parts(10, &[(1, 4, 10), (4, 0, 10), (5, 0, 10)]), twelfths(&[48, 32, 40]));
-        // Both at once.
+        // One part is at its minimum and another at its maximum.
         assert_eq!(parts(10, &[(1, 3, 10), (9, 0, 5), (1, 0, 10)]), twelfths(&[36, 60, 24]));
     }
 }

@@ -11,7 +11,7 @@ fn groups(n: usize) -> Vec<GroupId> {
     (0..n as u64).map(GroupId).collect()
 }
 
-/// Nodes 1 to 24 in up to 6 zones, of equal weight or not.
+/// Generates clusters with node ids from 1 to 24 in up to 6 zones, with equal or unequal weights.
 fn cluster() -> impl Strategy<Value = Vec<NodeSpec>> {
     let zones = proptest::collection::vec(0..6_u64, 1..24);
     (zones, 1..7_u64, proptest::collection::vec(1..5_u32, 24), any::<bool>()).prop_map(
@@ -63,7 +63,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_group_has_its_replicas_on_different_nodes_in_as_many_zones_as_can_be((specs, groups, n, current) in planned()) {
+    fn a_groups_replicas_are_on_different_nodes_in_as_many_zones_as_possible((specs, groups, n, current) in planned()) {
         let plan = place(&specs, &groups, n, &current);
         prop_assert_eq!(plan.keys().copied().collect::<Vec<_>>(), groups);
         let (nodes, all) = (n.min(specs.len()), zones(&specs, &specs.iter().map(|s| s.node).collect::<Vec<_>>()).len());
@@ -108,7 +108,7 @@ proptest! {
     }
 
     #[test]
-    fn planning_a_plan_changes_nothing((specs, groups, n, current) in planned()) {
+    fn replanning_an_existing_plan_changes_nothing((specs, groups, n, current) in planned()) {
         let plan = place(&specs, &groups, n, &current);
         prop_assert_eq!(place(&specs, &groups, n, &plan), plan);
     }

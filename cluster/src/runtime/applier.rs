@@ -118,7 +118,7 @@ impl Applier {
                     return Err(Fatal::NotStaged(group));
                 }
                 replica_applier.store.flip(&staged)?;
-                // The marks are ordinary rows, so the snapshot has replaced them.
+                // The fencing marks are ordinary rows, so the snapshot has replaced them and the cached ones are stale.
                 replica_applier.fences = Fences::default();
                 if let Some(slot) = self.slots.get(&group) {
                     slot.changed(None);
@@ -199,7 +199,7 @@ impl ReplicaApplier {
             EntryPayload::Entry(bytes) => {
                 let entry = Entry::decode(bytes)?;
                 match self.fences.admit(group, &self.store, &entry)? {
-                    // The mark moves in the same batch as the effects it admits.
+                    // The fencing mark is updated in the same batch as the writes of the entry that it admits.
                     Some(mark) => {
                         if let Some(changed) = changed {
                             changed.extend(entry.ops.iter().map(touched));
@@ -215,14 +215,14 @@ impl ReplicaApplier {
     }
 }
 
-/// The key that an operation changes, or that its range begins with.
+/// Returns the key that an operation changes, or the first key of its range.
 fn touched(op: &Op) -> Bytes {
     match op {
         Op::Put { key, .. } | Op::Delete { key } | Op::DeleteRange { from: key, .. } => key.clone(),
     }
 }
 
-/// A replica's group and membership, as its state row keeps them.
+/// Encodes a replica's group and membership for its state row.
 pub(super) fn encode_members(group: GroupId, conf: &Conf) -> Bytes {
     codec::encode(&(group, conf)).expect("numbers always encode").into()
 }

@@ -41,9 +41,9 @@ struct DiskState {
 struct FullNodes {
     /// The nodes whose disks are full, including this one.
     nodes: BTreeSet<NodeId>,
-    /// Their replicas.
+    /// The replicas on those nodes.
     replicas: BTreeSet<ReplicaId>,
-    /// Groups that have no quorum without them.
+    /// The groups that have no quorum without those nodes.
     starved: BTreeSet<GroupId>,
 }
 
@@ -117,7 +117,7 @@ fn starved(meta: &Meta, full: &BTreeSet<NodeId>, up: impl Fn(NodeId) -> bool) ->
     let votes = |placed: &Placement| meta.voters.as_ref().is_none_or(|voters| voters.contains(placed.replica));
     let starves = |group: &GroupId| {
         let placed = meta.topology.of(*group);
-        // A move to a node that is down does not finish, so the group goes on with the voters that it has.
+        // A move to a node that is down cannot finish, so the group continues with its current voters.
         let is_stalled = placed.clone().any(|placed| is_active(placed) && !votes(placed) && !up(placed.node));
         let counted = placed.filter(|placed| if is_stalled { votes(placed) } else { is_active(placed) });
         let holders: Vec<NodeId> = counted.map(|placed| placed.node).collect();
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_alone_refuses_growth_and_takes_all_back_with_room() {
+    fn a_single_full_node_rejects_growing_writes_until_space_is_freed() {
         let (room, meta) = (DiskPressure::default(), meta(1));
         assert!(!room.refuses(GROUP) && room.accepts_entries(GROUP));
         room.found(DiskLevel::Full, 5);
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn one_full_node_of_three_takes_nothing_and_nobody_refuses_anything() {
+    fn one_full_node_of_three_drops_entries_and_the_group_still_accepts_writes() {
         let (room, meta) = (DiskPressure::default(), meta(3));
         room.found(DiskLevel::Full, 5);
         room.learn(full(&[2]), &meta, |_| true);
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_that_needs_a_full_node_refuses_growth_and_the_node_takes_its_deletes() {
+    fn a_group_that_needs_a_full_node_rejects_growing_writes_but_replicates_deletes() {
         for (others, up) in [(vec![2, 3], vec![1, 2, 3]), (vec![2], vec![2, 3])] {
             let (room, meta) = (DiskPressure::default(), meta(3));
             room.found(DiskLevel::Full, 5);
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_only_down_starves_nobody() {
+    fn nodes_that_are_down_but_not_full_cause_no_disk_rejections() {
         let (room, meta) = (DiskPressure::default(), meta(3));
         room.learn(full(&[]), &meta, |node| node == NodeId(1));
         assert!(!room.refuses(GROUP) && room.accepts_entries(GROUP));

@@ -24,7 +24,7 @@ const REQUEST_BYTES_PER_TURN_MAX: usize = 4 << 20;
 /// Runs the ready loop of a live node.
 pub struct LoopDriver {
     pub(super) sender: RequestSender,
-    /// `None` once it has stopped, or panicked.
+    /// The state of the loop. It is `None` once the loop has stopped or panicked.
     state: Mutex<Option<LoopState>>,
     started: Instant,
     on_fatal: OnFatal,
@@ -220,7 +220,7 @@ mod tests {
     use super::*;
     use std::sync::Arc;
 
-    /// As behind a commit that followers are to hear of before the next tick.
+    /// This happens after a commit that must be announced to the followers before the next tick.
     #[test]
     fn the_loops_own_thread_is_woken_once_if_it_would_sleep_past_a_turn() {
         let (sender, inbox) = RequestSender::new();

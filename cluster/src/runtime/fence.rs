@@ -20,7 +20,7 @@ const MARK: u8 = 0;
 pub struct Mark {
     pub epoch: u64,
     pub n: u64,
-    /// The group's clock at that entry, ns.
+    /// The group's clock at that entry, in nanoseconds.
     pub now_ns: i64,
 }
 
@@ -31,8 +31,8 @@ pub(super) struct Fences {
 }
 
 impl Fences {
-    /// Returns the write of the advanced mark if the entry opens a view or is the next of the open one. `None` means
-    /// that the entry is fenced off.
+    /// Returns the write that advances the writer's mark, if the entry opens a view or is the next entry of the open
+    /// view. `None` means that the entry is fenced off.
     pub(super) fn admit(&mut self, group: GroupId, store: &ReplicaStore, entry: &Entry) -> Result<Option<Op>, Error> {
         let fence = &entry.fence;
         if !self.marks.contains_key(&fence.writer)

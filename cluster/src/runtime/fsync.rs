@@ -12,9 +12,9 @@ use storage::log::EntryKind;
 pub struct Fsync {
     pub began: Instant,
     pub took: Duration,
-    /// The entries of services that it made durable, over all groups.
+    /// The service entries that this fsync made durable, across all groups.
     pub proposals: Vec<ProposalId>,
-    /// Their size together.
+    /// The total size of those entries.
     pub bytes: usize,
 }
 
@@ -22,7 +22,7 @@ pub struct Fsync {
 pub type OnFsync = Arc<OnceLock<Box<dyn Fn(Fsync) + Send + Sync>>>;
 
 impl Fsync {
-    /// For `jobs` that are about to be written; `None` if they need no fsync.
+    /// Starts the record for `jobs` that are about to be written. Returns `None` if they need no fsync.
     pub(super) fn begin(jobs: &[LogJob]) -> Option<Fsync> {
         jobs.iter().any(|job| job.sync == Durability::Disk).then(|| {
             let appends = jobs.iter().flat_map(|job| &job.batch.appends);

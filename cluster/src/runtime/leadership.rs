@@ -15,7 +15,7 @@ pub struct Leadership {
 }
 
 impl Leadership {
-    /// The term this node leads in, having applied an entry of it.
+    /// Returns the term in which this node leads, once it has applied an entry of that term.
     pub fn term(&self) -> Option<Term> {
         match self.here.load(Ordering::Acquire) >> 1 {
             0 => None,

@@ -136,7 +136,8 @@ pub(super) fn open_stores(
 ) -> Result<Stores, OpenError> {
     let mut stores = Stores::new();
     for (id, state) in replica::replicas(&**engine)? {
-        // The draft of a rebuild has no membership at first, and later a higher id than the replica that it copies.
+        // Skip the draft of a rebuild. At first it has no membership, and later it is recognised by having a higher id
+        // than the replica that it copies.
         if state.conf_state.is_empty() {
             continue;
         }
@@ -155,7 +156,8 @@ pub(super) fn open_stores(
     if !recovered.replicas.is_empty() {
         return Err(OpenError::StateLost);
     }
-    // Meta is created last. While it is missing, the bootstrap is incomplete, has answered nothing, and is repeated.
+    // The meta group is created last. If it is missing, the bootstrap was interrupted before any request was served,
+    // and is repeated.
     for n in (0..=u64::from(groups)).rev() {
         let (group, id) = (GroupId(n), ReplicaId(n + 1));
         if let Entry::Vacant(place) = stores.entry(group) {

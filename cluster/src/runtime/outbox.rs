@@ -76,7 +76,7 @@ mod tests {
     use std::sync::Mutex;
 
     #[test]
-    fn a_turn_of_many_megabytes_leaves_in_frames_that_fit() {
+    fn a_turn_of_many_megabytes_is_split_into_frames_within_the_size_limit() {
         let sent: Arc<Mutex<Vec<Bytes>>> = Arc::default();
         let peers = PeerSender {
             node_of: Arc::new(|_, _| Some(NodeId(2))),
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn one_frame_a_node_and_all_of_it_comes_out() {
+    fn each_node_gets_one_frame_that_decodes_to_all_its_messages() {
         let sent: Arc<Mutex<Vec<(NodeId, Bytes)>>> = Arc::default();
         let peers = PeerSender {
             node_of: Arc::new(|_, replica| (replica.0 < 9).then_some(NodeId(replica.0 % 2))),

@@ -347,7 +347,8 @@ impl ReadyLoop {
         });
     }
 
-    /// Takes the callback of a proposal. A membership change stays, because the core answers it when it is applied.
+    /// Takes the callback of a proposal. The callback of a membership change is left in place, because the core answers
+    /// it when the change is applied.
     fn proposal(&mut self, ticket: Ticket) -> Option<Done> {
         match self.waiting.remove(&ticket)? {
             Waiter::Proposal(done) => Some(done),
@@ -396,7 +397,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn heirs_keep_up_and_share() {
+    fn transfer_targets_are_caught_up_and_vary_by_group_and_attempt() {
         let able = |lag: u64| vec![(ReplicaId(7), Index(1_000)), (ReplicaId(5), Index(1_000 - lag))];
         assert_eq!([2, 3, 4].map(|group| transferee(GroupId(group), 0, able(10)).unwrap().0), [5, 7, 5]);
         assert_eq!([0, 1, 2].map(|turn| transferee(GroupId(2), turn, able(10)).unwrap().0), [5, 7, 5]);

@@ -16,7 +16,7 @@ pub struct ReplicaCell {
     listeners: RwLock<Vec<Weak<dyn ChangeListener>>>,
 }
 
-/// Is notified of changes to a group's local rows, once the changes can be read.
+/// A listener that is notified of changes to a group's local rows, once the changes can be read.
 pub trait ChangeListener: Send + Sync {
     /// The rows with these keys, or ranges that start at them, have changed.
     fn changed(&self, keys: &[Bytes]);
@@ -42,8 +42,8 @@ impl ReplicaCell {
         all.push(listener);
     }
 
-    /// Registers (`true`) or unregisters (`false`) a waiter. Listeners are notified only while there is one, and a read
-    /// made after registering misses no change that goes unreported.
+    /// Registers (`true`) or unregisters (`false`) a waiter. Listeners are notified only while there is a waiter. Every
+    /// change is either visible to a read made after registering, or reported to the listeners.
     pub fn wait(&self, waits: bool) {
         match waits {
             true => self.waiting.fetch_add(1, Ordering::SeqCst),

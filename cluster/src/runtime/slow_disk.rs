@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn one_slow_write_is_nothing_three_seconds_of_them_are() {
+    fn the_disk_is_slow_after_three_seconds_of_slow_writes_but_not_after_one_write() {
         let mut slow_disk_detector = SlowDiskDetector::default();
         for n in 0..6 {
             let at = ms(n * 600);
@@ -74,9 +74,10 @@ mod tests {
         assert!(!slow_disk_detector.is_slow(ms(4100)), "a fast one ends it");
     }
 
-    /// Found by seeds 2386 and 2688 of the cluster world: one slow write, and nothing behind it to write.
+    /// Found by seeds 2386 and 2688 of the cluster simulation, in which one slow write was followed by no further
+    /// writes.
     #[test]
-    fn who_has_nothing_to_write_is_not_slow_for_ever() {
+    fn an_idle_disk_does_not_count_as_slow_forever() {
         let mut slow_disk_detector = SlowDiskDetector::default();
         slow_disk_detector.begun(BatchId(1), ms(0));
         slow_disk_detector.synced(BatchId(1), ms(900));
@@ -84,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_stood_still_has_no_slow_disk() {
+    fn a_stalled_process_is_not_mistaken_for_a_slow_disk() {
         let mut slow_disk_detector = SlowDiskDetector::default();
         slow_disk_detector.begun(BatchId(1), ms(0));
         slow_disk_detector.process_stalled(ms(40_000));
@@ -94,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_never_ends_is_noticed() {
+    fn a_write_that_never_finishes_marks_the_disk_as_slow() {
         let mut slow_disk_detector = SlowDiskDetector::default();
         slow_disk_detector.begun(BatchId(1), ms(0));
         slow_disk_detector.begun(BatchId(2), ms(900));

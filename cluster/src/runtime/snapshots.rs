@@ -31,7 +31,7 @@ pub enum SnapshotJob {
     Release { snapshot: SnapshotId },
 }
 
-/// Chunks read ahead of a receiver.
+/// The number of chunks that are read before the receiver needs them.
 const CHUNKS_AHEAD: usize = 2;
 
 /// Sends a snapshot to a replica's node, and finally calls back with whether it was accepted.
@@ -276,7 +276,7 @@ mod tests {
 
     type Shipped = Arc<Mutex<Vec<(OutgoingSnapshot, Box<dyn FnOnce(bool) + Send>)>>>;
 
-    /// What the loop is told, and what is shipped, in order.
+    /// Returns a `Snapshots`, the inputs that it sends to the ready loop, and the transfers that it starts, in order.
     fn snapshots() -> (Snapshots, mpsc::Receiver<Input>, Shipped) {
         let engine: Arc<dyn Engine> = Arc::new(Memory::new());
         let (_, store) = join(&engine, GROUP, ReplicaId(1)).unwrap();
@@ -324,12 +324,12 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_an_older_one_is_not_taken_for_that_of_the_newer() {
+    fn the_result_of_an_older_transfer_is_not_reported_for_the_newer_one() {
         let (snapshots, told, transfers) = snapshots();
         build(&snapshots);
         let built = on_admitted(&transfers, 0, &told);
         stream(&snapshots, built);
-        // Its leader thinks it lost, and sends it once more.
+        // The leader assumes that the snapshot was lost, and sends it again.
         stream(&snapshots, built);
         assert_eq!(transfers.lock().unwrap().len(), 2);
         end(&transfers, 0, false);
@@ -342,12 +342,12 @@ mod tests {
     }
 
     #[test]
-    fn a_released_snapshot_takes_only_its_own_place_out_of_the_line() {
+    fn releasing_a_snapshot_cancels_only_its_own_queued_transfer() {
         let (snapshots, told, transfers) = snapshots();
         build(&snapshots);
         let first = on_admitted(&transfers, 0, &told);
         stream(&snapshots, first);
-        // Another is built for the same replica, and with it the first is released.
+        // A second snapshot is built for the same replica, which releases the first.
         build(&snapshots);
         let second = on_admitted(&transfers, 1, &told);
         snapshots.carry_out(SnapshotJob::Release { snapshot: first });

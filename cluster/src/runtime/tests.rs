@@ -10,7 +10,7 @@ use storage::log::{Log, Options};
 use storage::state::Memory;
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
 
-/// A new node of one.
+/// Returns the runtime of a newly bootstrapped one-node cluster.
 pub(super) fn founded() -> RuntimeParts {
     let options = Options::new(ClusterId([7; 16]), NodeId(1)).create(5);
     let (log, recovered) = Log::open(Arc::new(MemoryDisk::new(1)), &options).expect("a new log");
@@ -18,9 +18,10 @@ pub(super) fn founded() -> RuntimeParts {
         .expect("founded")
 }
 
-/// Whoever's read is answered goes on at once, on another thread, and proposes in the term it leads in.
+/// A caller whose read is answered continues at once on another thread and proposes in the leader's term, so that term
+/// must already be visible.
 #[test]
-fn a_read_is_answered_after_leadership_shows() {
+fn a_read_is_answered_only_after_the_leadership_is_visible() {
     let mut parts = founded();
     let handle = parts.handles(Arc::new(Some))[&GroupId::META].clone();
     let seen = Arc::new(Mutex::new(None));

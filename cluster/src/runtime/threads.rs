@@ -24,10 +24,10 @@ use wire::ids::{GroupId, Index, ReplicaId};
 
 /// After this long without writes, the log writer writes the batches that it holds, followed by an end marker.
 const LOG_QUIET: Duration = Duration::from_millis(200);
-/// State that nobody asked to flush is flushed after this long, so that a restart has little to replay.
+/// State is flushed after this long even without a request, so that a restart has little to replay.
 const FLUSH_EVERY: Duration = Duration::from_secs(30);
 
-/// Is called when a thread cannot continue. It must end the process.
+/// The callback for a thread that cannot continue. It must end the process.
 pub type OnFatal = Arc<dyn Fn(Fatal) + Send + Sync>;
 
 /// The handles of a running runtime.
@@ -47,7 +47,7 @@ pub struct Running {
     pub yields: Exclusions,
     /// The disk state, which the disk monitor updates.
     pub room: DiskPressure,
-    /// Counted by the log writer.
+    /// The counters that the log writer updates.
     pub log_counters: Arc<std::sync::Mutex<storage::log::Counters>>,
     /// The observer of the log's fsyncs.
     pub on_fsync: OnFsync,
@@ -207,7 +207,7 @@ fn flush(
     loop {
         let gone = match requests.recv_timeout(FLUSH_EVERY) {
             Ok(_) => {
-                // One flush serves everybody who asked meanwhile.
+                // One flush serves all requests that have arrived in the meantime.
                 requests.try_iter().for_each(drop);
                 false
             }

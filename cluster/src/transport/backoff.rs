@@ -7,8 +7,8 @@ use std::time::Duration;
 const FIRST: Duration = Duration::from_millis(50);
 const LONGEST: Duration = Duration::from_secs(1);
 
-/// Doubles from 50 ms to 1 s; each wait is drawn from the upper half, so that peers of a node that came back do not
-/// dial in step.
+/// A delay that doubles from 50 ms to 1 s. Each wait is a random value in the upper half of the delay, so that the
+/// peers of a restarted node do not all dial at once.
 pub struct Backoff {
     failures: u32,
     rng: SmallRng,

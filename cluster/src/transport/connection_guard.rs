@@ -24,7 +24,7 @@ pub struct PeerInstance {
     left: bool,
     /// The serial numbers of its newest Raft and call connections. A peer that redials has given up the older one.
     newest: [u64; 2],
-    /// How often it fell silent, by [`Side`].
+    /// How often the peer's Raft connection has timed out, indexed by [`Side`].
     silences: [u64; 2],
 }
 
@@ -93,7 +93,7 @@ impl PeerLifecycle {
         let _ = self.0.subscribe().wait_for(|instance| instance.left).await;
     }
 
-    /// Ends all connections with it, for good.
+    /// Permanently ends all connections with the peer.
     pub fn leave(&self) {
         self.0.send_modify(|instance| instance.left = true);
     }
@@ -131,7 +131,7 @@ enum EndCondition {
     Stopped(watch::Receiver<bool>),
 }
 
-/// What a connection was made with.
+/// The properties of a connection, and the state of its peer, at the time when it was opened.
 struct OpenedWith {
     incarnation: Incarnation,
     class: ConnectionClass,

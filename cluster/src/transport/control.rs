@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-/// A shorter connection does not reset the backoff, or it could be redialled in a tight loop.
+/// A connection that lasts less than this does not reset the backoff, or it could be redialled in a tight loop.
 const STEADY: Duration = Duration::from_secs(2);
 /// A new peer may still be starting, so failures to reach it are logged at debug level for this long.
 const STARTUP_GRACE: Duration = Duration::from_secs(10);
@@ -111,7 +111,7 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
     }
 }
 
-/// The other side of [`keep`].
+/// Serves a Raft connection that the peer has dialled. It is the counterpart of [`keep`].
 pub async fn serve(shared: &NetworkState, peer: &Peer, link: Link, guard: ConnectionGuard) -> String {
     peer.record_activity();
     peer.dialled_in.notify_one();
@@ -147,7 +147,7 @@ struct ControlConnection<'a> {
     side: Side,
     /// Ticks since anything was received.
     quiet: u32,
-    /// Bytes that the link had been given at the last tick.
+    /// The link's count of written bytes at the previous tick, including any keep-alive that was queued then.
     handed_at_last_tick: Option<u64>,
     /// Bytes that were taken from the queue but are not written yet.
     writing: usize,

@@ -18,9 +18,9 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 /// The layout version, which is the first byte after the length.
 pub const LAYOUT: u8 = 2;
-/// Bytes of a frame before its body, without the length.
+/// The size of a frame's header, excluding the length prefix.
 pub const HEADER_BYTES: usize = 1 + 1 + 1 + 8 + 4;
-/// The longest frame taken. A length beyond it ends the connection before anything is allocated.
+/// The largest frame that is accepted. A greater length ends the connection before anything is allocated.
 pub const FRAME_BYTES_MAX: usize = 9 << 20;
 /// The longest body that fits.
 pub const BODY_BYTES_MAX: usize = FRAME_BYTES_MAX - HEADER_BYTES;
@@ -134,7 +134,7 @@ impl Frame {
             return Err(FrameError::TooShort(length));
         }
         if input.len() < 4 + length {
-            // Reserve at most as much again as has arrived, because the claimed length is untrusted.
+            // At most double the buffer, because the claimed length is untrusted.
             input.reserve((4 + length - input.len()).min(input.len()));
             return Ok(None);
         }

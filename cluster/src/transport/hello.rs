@@ -73,7 +73,7 @@ impl Hello {
     }
 }
 
-/// Why there is no connection.
+/// Why a connection could not be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     /// One side rejected the other.

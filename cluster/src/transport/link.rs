@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 /// The size of the read buffer. Frames are split off it without copying.
 const READ_BYTES: usize = 16 << 10;
-/// A buffer that grew beyond this for one big frame is given back once it is empty.
+/// A buffer that grew beyond this size for one large frame is freed once it is empty.
 const KEPT_BYTES_MAX: usize = 256 << 10;
 
 /// What happened on a link.
@@ -102,7 +102,7 @@ impl Link {
         written.map(|written| Ok(written.map(|()| LinkEvent::Written)?))
     }
 
-    /// Ready when something was waiting and now nothing is.
+    /// Writes and flushes the queued bytes. It is ready only if there were some and all of them are now written.
     fn poll_out(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while !self.out.is_empty() {
             let handed = ready!(Pin::new(&mut self.stream).poll_write(cx, &self.out))?;
@@ -137,7 +137,7 @@ impl Link {
         })
     }
 
-    /// The next frame, waiting for it.
+    /// Waits for the next frame and returns it.
     pub async fn receive(&mut self) -> Result<Frame, LinkError> {
         loop {
             if let Some(frame) = self.next()? {

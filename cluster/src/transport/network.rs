@@ -109,7 +109,8 @@ impl Network {
         self.keyring.as_ref()
     }
 
-    /// Serves a connection that was accepted and whose TLS is done, until it ends. Dropping this ends it.
+    /// Serves an accepted connection, after its TLS handshake, until it ends. Dropping the future closes the
+    /// connection.
     pub async fn serve(&self, stream: impl Socket, peer: SocketAddr) -> Result<(), String> {
         accept::serve(&self.shared, Box::new(stream), peer).await
     }
@@ -129,7 +130,7 @@ impl Network {
         control::send(&self.shared, self.shared.reachable(to).as_deref(), frame);
     }
 
-    /// Calls a node. Dropping this cancels the call.
+    /// Calls a node. Dropping the future cancels the call.
     pub async fn call(&self, to: NodeId, kind: u8, body: Bytes, deadline: Instant) -> Result<Bytes, CallError> {
         let peer = self.shared.reachable(to).ok_or_else(|| no_address(to))?;
         let answer = peer.calls.call(kind, body, deadline).await;

@@ -11,7 +11,8 @@ use bytes::Bytes;
 use std::time::Instant;
 use tokio::time::timeout_at;
 
-/// Calls the node at `address` (`host:port`, resolved now). A rejected connection is a `NotSent` with the reason.
+/// Calls the node at `address`, a `host:port` that is resolved on each call. If the connection is rejected, the error
+/// is `NotSent` with the reason.
 pub async fn ask(
     address: &str,
     keyring: &Keyring,

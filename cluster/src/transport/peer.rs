@@ -19,7 +19,7 @@ pub struct Peer {
     heard: AtomicU64,
     /// How often the Raft connection has opened. An increase ends the redial pause of the call connection.
     pub opened: AtomicU64,
-    /// Is notified when the peer dials us, which shows that it is reachable.
+    /// Notified when the peer dials us, which shows that it is reachable.
     pub dialled_in: Notify,
     last_error: Mutex<Option<String>>,
     pub raft: Queue,

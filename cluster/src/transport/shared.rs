@@ -76,7 +76,7 @@ pub struct NetworkState {
     pub me: Me,
     /// The cluster's active format. Older formats are no longer offered.
     pub active: AtomicU32,
-    /// Random: see [`Hello::process`].
+    /// The random id of this process; see [`Hello::process`].
     pub process: u64,
     pub address_of: AddressLookup,
     pub dial: Dial,
@@ -128,7 +128,7 @@ impl NetworkState {
         secrets
     }
 
-    /// Checks what can be checked of a peer from its hello alone.
+    /// Runs the checks on a peer that need only its hello.
     pub fn check_hello(&self, theirs: &Hello) -> Result<(), Rejection> {
         check_formats(self.formats(), theirs)?;
         let Some(ours) = self.me.cluster else {

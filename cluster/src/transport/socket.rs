@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream};
 use tokio::net::TcpStream;
 
-/// A stream of bytes both ways, and the TCP connection beneath it, if there is one.
+/// A bidirectional byte stream that gives access to its underlying TCP connection, if it has one.
 pub trait Socket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
     fn tcp(&mut self) -> Option<&mut TcpStream>;
 }

@@ -22,13 +22,13 @@ const REST_MAX: Duration = Duration::from_secs(10);
 
 pub struct Throttle {
     bytes_per_second: u64,
-    /// The rate while no group lacks a copy. Such a move is not worth slowing calls down for, and each of its bytes is
-    /// compacted several times.
+    /// The rate limit while every group is fully replicated. A move that only rebalances is not worth slowing calls
+    /// down for, and each of its bytes is compacted several times.
     rebalance_bytes_per_second: u64,
-    /// 0 to 8.
+    /// The pressure of the log that is retained for receivers, from 0 to 8.
     pressure: AtomicU8,
     fully_replicated: AtomicBool,
-    /// The end of the pause that the data sent so far has earned.
+    /// When the pause that is required by the data sent so far ends.
     rests_until: Mutex<Option<Instant>>,
 }
 

@@ -45,7 +45,7 @@ impl WaitQueue {
         }
     }
 
-    /// How many wait.
+    /// Returns the number of waiters.
     #[cfg(test)]
     pub fn len(&self) -> usize {
         let mut waiting = locked(&self.0);

@@ -18,7 +18,7 @@ pub(super) struct Authority {
     issuer: CertifiedIssuer<'static, KeyPair>,
 }
 
-/// A node's own certificate and its key: made when the node starts, never on disk.
+/// A node's own certificate and its key. They are created when the node starts, and are never written to disk.
 pub(super) struct NodeCertificate {
     pub certificate: CertificateDer<'static>,
     pub key: PrivateKeyDer<'static>,
@@ -31,7 +31,7 @@ impl Authority {
             .map_err(TrustError::Certificate)?;
         let mut params = params(&format!("Commons cluster {}", secret.key_id()));
         params.serial_number = Some(SerialNumber::from_slice(&[1]));
-        // It signs nodes, never another authority.
+        // The authority may sign node certificates, but never another authority.
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
         let issuer = CertifiedIssuer::self_signed(params, key).map_err(TrustError::Certificate)?;

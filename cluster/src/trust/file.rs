@@ -10,12 +10,12 @@ use std::path::{Path, PathBuf};
 /// The file's name in the data directory.
 pub const FILE: &str = "secret";
 
-/// A cluster rotates one secret at a time; more lines than these are a mistake.
+/// The most secrets in the file. A cluster rotates one secret at a time, so more indicate a mistake.
 const LINES_MAX: usize = 8;
 /// The size limit of the file, which allows for comments.
 const BYTES_MAX: u64 = 4 << 10;
 
-/// What a secret's file holds.
+/// The contents of a secret file.
 #[derive(Clone, Debug)]
 pub struct Secrets {
     pub current: Secret,
@@ -31,7 +31,7 @@ impl PartialEq for Secrets {
     }
 }
 
-/// What is wrong with a secret's file, and what to do.
+/// An error in reading or writing a secret file. Each message says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
     #[error("there is no secret in {}: copy the file from a node of the cluster, or name it with --secret-file (`commons secret new` creates one for a new cluster)", .0.display())]
@@ -54,12 +54,12 @@ impl Secrets {
         Secrets { current, accepted, file: None }
     }
 
-    /// Returns other secrets with the same file.
+    /// Returns a new set of secrets that belongs to the same file.
     pub(super) fn with(&self, current: Secret, accepted: Vec<Secret>) -> Secrets {
         Secrets { current, accepted, file: self.file.clone() }
     }
 
-    /// The keyring of a node that holds these.
+    /// Creates a keyring that holds these secrets.
     pub fn keyring(self) -> Result<Keyring, TrustError> {
         Keyring::holding(self)
     }
@@ -154,7 +154,7 @@ pub enum Fresh {
     MustExist,
 }
 
-/// Writes the file so that a crash leaves the old one or the new one, whole.
+/// Replaces the file atomically, so that a crash leaves either the complete old file or the complete new one.
 pub fn save(path: &Path, secrets: &Secrets) -> Result<(), FileError> {
     let lines = std::iter::once(&secrets.current).chain(&secrets.accepted);
     let text: String = lines.map(|secret| secret.text() + "\n").collect();
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_keeps_the_secret_it_has() {
+    fn a_data_directorys_own_secret_takes_precedence_over_the_given_file() {
         let folder = folder("settled");
         let given = folder.join("given");
         assert!(matches!(init(&folder, None, Fresh::MustExist), Err(FileError::Missing(_))));

@@ -111,7 +111,7 @@ impl Keyring {
         self.held().secrets.clone()
     }
 
-    /// Keys for datagrams: the current secret's first, then those accepted.
+    /// Returns the keys for gossip datagrams: that of the current secret first, then those of the accepted secrets.
     pub fn gossip_keys(&self) -> Vec<(KeyId, [u8; 32])> {
         self.held().all().map(|secret| (secret.key_id(), secret.derive(Purpose::Gossip))).collect()
     }
@@ -126,7 +126,7 @@ impl Keyring {
         self.held().configs.node_server.clone()
     }
 
-    /// For clients, who check our certificate against [`Keyring::ca_pem`].
+    /// Returns the TLS configuration for accepting clients, which verify our certificate against [`Keyring::ca_pem`].
     pub fn rpc_server(&self) -> Arc<ServerConfig> {
         self.held().configs.rpc_server.clone()
     }

@@ -23,9 +23,9 @@ pub const SERVER_NAME: &str = "commons";
 
 /// The ALPN protocol names, which say what a TLS connection is for.
 pub mod alpn {
-    /// Another node: both sides show a certificate.
+    /// A connection from another node. Both sides present a certificate.
     pub const NODE: &[u8] = b"commons-node/1";
-    /// A client: it checks ours, and shows a token inside.
+    /// A connection from a client, which verifies our certificate and then sends a token over TLS.
     pub const RPC: &[u8] = b"commons-rpc/1";
 }
 

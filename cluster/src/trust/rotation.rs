@@ -38,7 +38,7 @@ pub struct Rotation {
     pub phase: Phase,
     pub from: KeyId,
     pub to: KeyId,
-    /// The new secret, sealed under the old one; empty once closed.
+    /// The new secret, encrypted under the old one. It is empty once the rotation is closed.
     pub sealed: Vec<u8>,
     pub window_s: u64,
     /// When the current phase began, by the clock of the meta leader at the time.
@@ -52,7 +52,7 @@ pub struct Rotation {
 pub enum Phase {
     /// The new secret is accepted beside the old one.
     Accept,
-    /// The new one is used, the old one accepted.
+    /// The new secret is used, and the old one is still accepted.
     Use,
     /// The old secret is no longer accepted.
     Closed,
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_step_is_on_disk_before_it_is_taken() {
+    fn a_rotation_step_is_written_to_disk_before_it_takes_effect() {
         let folder = std::env::temp_dir().join(format!("commons-rotation-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let path = folder.join(super::super::file::FILE);

@@ -20,7 +20,7 @@ pub struct Secret([u8; 32]);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct KeyId(pub u32);
 
-/// What is wrong with a secret's text. None of them repeats the text.
+/// An error in the text form of a secret. No message includes that text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SecretError {
     #[error("a cluster secret begins with cms_, and this value does not (a token, cmn_…, is not a cluster secret)")]
@@ -57,7 +57,7 @@ impl Purpose {
 }
 
 impl Secret {
-    /// A new one, from the operating system's randomness.
+    /// Generates a new secret with the operating system's random number generator.
     pub fn random() -> Secret {
         let mut bytes = [0; 32];
         rand::rngs::OsRng.try_fill_bytes(&mut bytes).expect("the operating system has random bytes");
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn purposes_and_secrets_share_no_key() {
+    fn derived_keys_differ_for_each_purpose_and_secret() {
         let purposes = [Purpose::KeyId, Purpose::Gossip, Purpose::Authority, Purpose::Wrap];
         let secrets = [Secret([1; 32]), Secret([2; 32])];
         let keys: std::collections::BTreeSet<_> =

@@ -141,7 +141,7 @@ async fn nodes_with_the_old_and_the_new_secret_connect_during_a_rotation() {
     // A client that fetched the certificate while both secrets were accepted keeps working after the rotation.
     let [of_old, of_new] = [&old, &new].map(|secret| Keyring::new(secret.clone()).unwrap().ca_pem());
     assert_eq!((told.ca_pem(), kept.ca_pem()), (of_old.clone() + &of_new, of_new + &of_old));
-    // The window closes.
+    // The rotation ends, so the old secret is no longer accepted.
     ahead.replace(new, Vec::new()).unwrap();
     assert!(drops.has_changed().unwrap());
     nodes_meet(&untold, &ahead).await.unwrap_err();
@@ -149,7 +149,7 @@ async fn nodes_with_the_old_and_the_new_secret_connect_during_a_rotation() {
 }
 
 #[test]
-fn datagrams_find_the_key_they_were_sealed_with() {
+fn gossip_keys_cover_the_current_secret_and_then_the_accepted_ones() {
     let (old, new) = (Secret::random(), Secret::random());
     let before = Keyring::new(old.clone()).unwrap().gossip_keys();
     let during = Keyring::new(new.clone()).unwrap().with_accepted(vec![old.clone(), new.clone()]).unwrap();
@@ -159,7 +159,7 @@ fn datagrams_find_the_key_they_were_sealed_with() {
 }
 
 #[test]
-fn keys_at_rest_open_under_accepted_secrets_only() {
+fn stored_keys_decrypt_only_under_accepted_secrets() {
     let (old, new) = (Secret::random(), Secret::random());
     let sealed = Keyring::new(old.clone()).unwrap().wrap(b"data key");
     let during = Keyring::new(new.clone()).unwrap().with_accepted(vec![old.clone()]).unwrap();

@@ -16,7 +16,7 @@ use rustls::version::TLS13;
 use rustls::{ClientConfig, DigitallySignedStruct, DistinguishedName, RootCertStore, ServerConfig, SignatureScheme};
 use std::sync::Arc;
 
-/// All configurations of a node under the secrets it holds.
+/// All TLS configurations of a node, built from the secrets that it holds.
 pub(super) struct Configs {
     pub node_client: Arc<ClientConfig>,
     pub node_server: Arc<ServerConfig>,

@@ -1,4 +1,5 @@
-//! The rules in memory, then the promise on whole clusters that crash, lose packets and change their nodes.
+//! Tests the poll's rules in memory. Then tests that each voter counts once, on simulated clusters that crash, lose
+//! packets and change their nodes.
 
 use crate::api::*;
 use crate::service::service;
@@ -14,7 +15,7 @@ fn vote(id: &str, voter: &str, choice: &str) -> VoteRequest {
 }
 
 #[test]
-fn what_is_refused_counts_nothing() {
+fn rejected_requests_do_not_change_the_vote_counts() {
     let sandbox = Sandbox::new(service());
     assert!(sandbox.call(create("lunch", ["soup", "soup"])).unwrap_err().is(&BAD_CHOICE));
     assert!(sandbox.call(vote("lunch", "ada", "soup")).unwrap_err().is(&NOT_FOUND));
@@ -28,7 +29,7 @@ fn what_is_refused_counts_nothing() {
 }
 
 #[test]
-fn each_voter_counts_once_whatever_fails() {
+fn each_voter_counts_once_despite_cluster_faults() {
     Simulation::of(|| vec![service()])
         .clients(3, |run| async move {
             let (client, said) = (run.client("acme"), |error: sdk::Error| error.to_string());

@@ -94,7 +94,7 @@ impl ConnectArgs {
         let program = std::env::current_exe().unwrap_or_default();
         let has_token = self.resolve().is_ok_and(|context| context.token.is_some() || context.token_file.is_some());
         local_nodes::advice(Path::new("/proc"), program.file_name().unwrap_or_default()).unwrap_or_else(|| {
-            // `commons dev` needs no token, so whoever has one is looking for another node.
+            // `commons dev` needs no token, so a user who has a token is looking for a different node.
             let start = if has_token { "Start it" } else { "Start one with `commons dev`" };
             format!("is a node running there? {start}, or choose another with --node")
         })
@@ -122,7 +122,7 @@ impl ConnectArgs {
         }
         let config = Config::load()?;
         let Some(name) = self.context.as_ref().or(config.current.as_ref()) else { return Ok(None) };
-        // Either guess could act as the wrong account, or on the wrong cluster.
+        // Choosing either the variable or the context could act as the wrong account, or on the wrong cluster.
         if let Some(set) = ["COMMONS_TOKEN", "COMMONS_TOKEN_FILE"].into_iter().find(|name| env(name).is_some())
             && self.context.is_none()
         {

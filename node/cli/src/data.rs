@@ -83,10 +83,10 @@ fn progress(activity: &'static str, bytes: u64) -> ProgressBar {
 /// Reads all files before it changes the cluster, and then replaces the data set in one step.
 async fn add(set: &DataSet, paths: &[PathBuf], client: &Client) -> Result<DataInfo, Failure> {
     let name = || set.name.to_string();
-    // A token that lacks the scope is refused before the long read.
+    // Check access first, so that a token without the scope is refused before the slow reading of the files.
     ask(client, &ReadDataRequest::default().name(name())).await?;
     let (import, owned_paths) = (set.import, paths.to_vec());
-    // The client's connection needs this thread meanwhile.
+    // Read on another thread, because the client's connection needs this one in the meantime.
     let read = tokio::task::spawn_blocking(move || {
         let pack = import(&mut DataFiles::new(&owned_paths, progress("reading", 0))?)?;
         Ok::<_, String>((pack.summary.clone(), pack.into_blocks()?))

@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::io::{BufReader, Read};
 use std::path::{Path, PathBuf};
 
-/// The files under some paths. The bar shows how much of them one pass has read.
+/// The files under the given paths, with a progress bar that shows how much of them the current pass has read.
 pub struct DataFiles {
     /// Each file with the name that importers see, which is relative to the parent of the given path.
     files: Vec<(PathBuf, String)>,

@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn json_goes_below_the_flags() {
+    fn flags_are_merged_over_the_json_argument() {
         assert_eq!(
             request(&[r#"{"amount":"5","sessionId":"s"}"#, "--id", "a"]),
             json!({"amount": 5, "session_id": "s", "id": "a"})
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn our_own_options_may_stand_among_them() {
+    fn cli_options_may_be_mixed_with_field_flags() {
         let got = given(&["--amount", "1", "--request-id", "k", "--node=here:1"]).unwrap();
         assert_eq!(got.options, [("request-id".into(), "k".into()), ("node".into(), "here:1".into())]);
         let got = given(&["--stale-ok", "--amount", "1"]).unwrap();
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_usage_says_what_to_type() {
+    fn a_usage_error_shows_the_correct_usage() {
         let rows: &[(&[&str], &str)] = &[
             (
                 &["--amout", "5"],

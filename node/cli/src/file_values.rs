@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn text_never_names_a_file() {
+    fn a_text_value_is_never_treated_as_a_file_name() {
         let file = tempfile::NamedTempFile::new().unwrap();
         for text in ["@ada", "@", &format!("@{}", file.path().display())] {
             assert_eq!(request("--label", text).unwrap()["label"], text);

@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn exit_codes_tell_services_from_usage_and_network() {
+    fn exit_codes_distinguish_service_errors_from_usage_and_network_errors() {
         let answered = Failure::from(Error::Answered(Reason::bad_request("x").because("no")));
         let lost = Failure::from(Error::Lost { node: "n".into(), outcome: Outcome::Unknown });
         let nobody = Failure::from(Error::Unreachable { node: "n".into(), why: "w".into(), outcome: Outcome::NotRun });

@@ -111,7 +111,8 @@ async fn check(client: &Client, service: Option<String>, format: Format) -> Resu
                 .collect(),
         )
     })?;
-    // An operator configures only the services that are wanted, so the others are no failure unless they are named.
+    // An operator configures only the services that are needed. An unconfigured service is therefore a failure only if
+    // the command names it.
     let is_failure = |status: &str| status == "failed" || status != "ok" && service.is_some();
     match reply.checks.iter().filter(|one| is_failure(&one.status)).count() {
         0 => Ok(()),

@@ -10,7 +10,7 @@ use tokio::signal::unix::{SignalKind, signal};
 /// calls to finish.
 const GONE_WITHIN: Duration = Duration::from_millis(14_500);
 
-/// Stops at the first signal; a second one ends the process at once.
+/// Starts a graceful shutdown at the first signal. A second signal ends the process at once.
 pub fn on_signal() -> std::io::Result<(Arc<Stopper>, Stop)> {
     let (stopper, stop) = shutdown::channel();
     let stopper = Arc::new(stopper);

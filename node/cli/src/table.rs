@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_column_is_broken_into_lines() {
+    fn the_last_column_is_wrapped() {
         let rows = vec![
             vec!["--id".into(), "string".into(), "word ".repeat(20)],
             vec!["--much".into(), "bool".into(), "x".repeat(90)],

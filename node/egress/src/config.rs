@@ -16,7 +16,7 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 pub(crate) const AGENT: &str = concat!("Commons/", env!("CARGO_PKG_VERSION"));
 const CONTACT_BYTES_MAX: usize = 200;
-/// A call on a node that has just started waits this often, and this long each time, for the cluster's settings.
+/// How many times a call on a newly started node waits for the cluster's settings, and how long each wait is.
 const PENDING_WAITS: (usize, Duration) = (40, Duration::from_millis(50));
 
 static CA: Setting = Setting::text(
@@ -150,7 +150,8 @@ impl Configs {
         Configs { uses_proxy: false, ..Configs::new(self.settings.clone(), self.trust.clone()) }
     }
 
-    /// Returns the current settings. Until the node knows them it calls nobody, because there may be a proxy.
+    /// Returns the current settings. Until the node knows them it makes no outbound calls, because they may require a
+    /// proxy.
     pub(crate) async fn current(&self) -> Result<Arc<Config>> {
         for _ in 0..PENDING_WAITS.0 {
             if self.settings.configured(&PROXY).is_ok() {

@@ -151,7 +151,8 @@ impl Client {
             return connect(&self.addresses(target).await?, self.connect_timeout).await.map_err(DialError::Connect);
         };
         let destinations = match (target.chosen_by, target.host) {
-            // A network with a proxy often resolves no outside names, so the proxy resolves the operator's.
+            // A network with a proxy often cannot resolve external names, so the proxy resolves the names that the
+            // operator configured.
             (ChosenBy::Operator, Host::Name(name)) => vec![format!("{name}:{}", target.port)],
             _ => self.addresses(target).await?.iter().map(SocketAddr::to_string).collect(),
         };

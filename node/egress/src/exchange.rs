@@ -60,7 +60,7 @@ impl Call {
         Call { client: client.clone(), fetch, url, options, has_had_permit: false, is_sent: false }
     }
 
-    /// Returns the final response, and the least size that its body has on the wire.
+    /// Returns the final response, and a lower bound on the size of its body on the wire.
     async fn open(mut self) -> Result<(Streamed, u64)> {
         let (host, limit) = (self.url.host.clone(), self.fetch.timeout);
         let (deadline, wants_gzip) = (Instant::now() + limit, wants_gzip(&self.fetch));
@@ -70,7 +70,7 @@ impl Call {
             Err(_) if self.has_had_permit => Err(late.clone()),
             Err(_) => Err(OUTBOUND_BUSY.refuse(format!("{host}: too many calls are in flight"))),
         };
-        // An earlier hop may have had an effect, whatever became of the last.
+        // An earlier request in the redirect chain may have had an effect, whatever happened to the last one.
         let opened = opened.map_err(|error| if self.is_sent { error.with_outcome(Outcome::Unknown) } else { error })?;
         let announced_bytes = opened.response.body().size_hint().lower();
         let (head, reader) = Reader::new(opened, self.url, wants_gzip);

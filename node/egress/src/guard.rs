@@ -78,14 +78,15 @@ fn kind_v4(address: Ipv4Addr) -> Kind {
     let [a, b, c, d] = address.octets();
     match (a, b, c, d) {
         (127, ..) | (10, ..) | (172, 16..=31, ..) | (192, 168, ..) | (100, 64..=127, ..) => match (a, b, c, d) {
-            // Alibaba's metadata.
+            // Alibaba Cloud's metadata service.
             (100, 100, 100, 200) => Kind::Never,
             _ => Kind::Private,
         },
-        // This network, link-local with the clouds' metadata, protocol assignments, documentation, relays, benchmarks.
+        // The "this network" range, link-local (which includes cloud metadata services), protocol assignments,
+        // documentation, relays and benchmarks.
         (0, ..) | (169, 254, ..) | (192, 0, 0 | 2, _) | (198, 51, 100, _) | (203, 0, 113, _) => Kind::Never,
         (192, 88, 99, _) | (198, 18..=19, ..) => Kind::Never,
-        // Azure's metadata, on an address that looks public.
+        // Azure's metadata service, whose address looks public.
         (168, 63, 129, 16) => Kind::Never,
         // Multicast, reserved, broadcast.
         (224.., ..) => Kind::Never,
@@ -99,11 +100,11 @@ fn kind_v6(address: Ipv6Addr) -> Kind {
     let inner = |high: u16, low: u16| kind_v4(Ipv4Addr::from(u32::from(high) << 16 | u32::from(low)));
     match (a, b, c, d, e, f) {
         _ if address == Ipv6Addr::LOCALHOST => Kind::Private,
-        // Mapped, and through a NAT64: the same server as the IPv4 address in it.
+        // An IPv4-mapped or NAT64 address reaches the same server as the IPv4 address that it embeds.
         (0, 0, 0, 0, 0, 0xffff) | (0x64, 0xff9b, 0, 0, 0, 0) => inner(segments[6], segments[7]),
         // 6to4.
         (0x2002, ..) => inner(b, c),
-        // AWS's metadata.
+        // AWS's metadata service.
         (0xfd00, 0x0ec2, ..) => Kind::Never,
         (0xfc00..=0xfdff, ..) => Kind::Private,
         // Protocol assignments with Teredo, ORCHID and benchmarks; documentation.
@@ -140,7 +141,7 @@ mod tests {
 
     /// First and last of each range, and the neighbours that are not in it.
     #[test]
-    fn every_range_from_its_first_to_its_last() {
+    fn every_range_is_classified_from_its_first_to_its_last_address() {
         kinds(Kind::Private, "127.0.0.0 127.0.0.1 127.255.255.255 ::1");
         kinds(Kind::Private, "10.0.0.0 10.255.255.255 172.16.0.0 172.31.255.255 192.168.0.0 192.168.255.255");
         kinds(Kind::Private, "100.64.0.0 100.127.255.255 fc00:: fdff:ffff:ffff:ffff:ffff:ffff:ffff:ffff");
@@ -166,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn one_forbidden_address_closes_the_name() {
+    fn a_name_is_refused_if_any_of_its_addresses_is_forbidden() {
         let [public, other, private, metadata] = ["1.1.1.1:80", "[2606::1]:80", "10.0.0.1:80", "169.254.169.254:80"]
             .map(|text| text.parse::<SocketAddr>().expect("an address"));
         assert!(admits(Reach::Public, &[public, other], &[]));
@@ -179,10 +180,10 @@ mod tests {
     }
 
     #[test]
-    fn the_clusters_own_nodes_are_closed() {
+    fn addresses_of_the_clusters_own_nodes_are_refused() {
         let at = |text: &str| text.parse::<SocketAddr>().expect("an address");
         let own = [at("1.2.3.4:7070"), at("127.0.0.1:8080"), at("0.0.0.0:9090")];
-        // Whatever else listens on a node's public address is the operator's too.
+        // Other ports on a node's public address are refused too, because they also belong to the operator.
         assert!(!admits(Reach::Public, &[at("1.2.3.4:80")], &own));
         assert!(!admits(Reach::Public, &[at("[64:ff9b::102:304]:80")], &[at("[64:ff9b::102:304]:7070")]));
         assert!(!admits(Reach::Private, &[at("127.0.0.1:8080")], &own));

@@ -33,7 +33,7 @@ impl Socket {
         Ok(Socket { socket: socket.map_err(|why| ICMP_DENIED.refuse(format!("cannot send ICMP: {why}")))?, address })
     }
 
-    /// Returns the round trips of the requests that were answered.
+    /// Sends echo requests, and returns the round-trip times of those that were answered.
     pub(crate) async fn echo(&self, count: u8, token: [u8; 16]) -> io::Result<Vec<Duration>> {
         self.socket.connect(self.address).await?;
         let (request_type, reply_type) = if self.address.is_ipv4() { (8, 0) } else { (128, 129) };

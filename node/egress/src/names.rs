@@ -7,7 +7,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 use tokio::sync::{Semaphore, oneshot};
 
-/// Looks a host up; tests have their own.
+/// A resolver of host names. Tests supply their own.
 pub trait Names: Send + Sync {
     fn look_up(&self, host: &Host, port: u16) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>>;
 }
@@ -38,11 +38,11 @@ impl Names for SystemNames {
         Box::pin(async move {
             let permit = permits.acquire_owned().await.map_err(io::Error::other)?;
             let (tell, told) = oneshot::channel();
-            // Not one of the runtime's threads: those are waited for when the node stops.
+            // Use a separate thread, because the node waits for the runtime's threads when it stops.
             std::thread::Builder::new().name("lookup".into()).spawn(move || {
                 let found = (name.as_str(), port).to_socket_addrs().map(Iterator::collect);
                 drop(permit);
-                // Whoever asked may be gone.
+                // The caller may have stopped waiting.
                 let _ = tell.send(found);
             })?;
             told.await.map_err(io::Error::other)?

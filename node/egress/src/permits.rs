@@ -10,7 +10,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub(super) struct Limits {
     pub node: usize,
     pub account: usize,
-    /// Counted for each account, so that one account's slow calls do not close a host to the others.
+    /// The limit for one host. It is counted per account, so that one account's slow calls do not block the host for
+    /// others.
     pub host: usize,
 }
 
@@ -112,7 +113,7 @@ mod tests {
     use futures::FutureExt;
 
     #[test]
-    fn a_host_has_its_turns_and_the_node_all_of_theirs() {
+    fn per_host_and_per_node_limits_both_apply() {
         let permits = Permits::new(Limits { node: 3, account: 1, host: 2 });
         let take = |host: &str| permits.take(None, host.into()).now_or_never();
         let (first, second) = (take("a").expect("1 of 2"), take("a").expect("2 of 2"));
@@ -137,7 +138,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_reduced_limit_still_leaves_room_for_other_accounts() {
+    async fn a_reduced_limit_still_leaves_permits_for_other_accounts() {
         let permits = Permits::new(CALLERS);
         permits.reduce(2);
         let take = async |account: &str| {

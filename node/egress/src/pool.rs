@@ -40,7 +40,7 @@ impl Drop for Connection {
     }
 }
 
-/// Whether it is TLS, the host and the port.
+/// Identifies a server by whether it uses TLS, its host and its port.
 type Server = (bool, Host, u16);
 
 /// The idle connections of each server, oldest first, with the time at which they became idle.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// How long a call may take when its caller does not say.
+/// How long a call may take if its caller sets no time limit.
 pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
 /// The longest time that a call may take.
 pub const DEADLINE_MAX: Duration = Duration::from_secs(60);
@@ -10,7 +10,7 @@ pub const DEADLINE_MAX: Duration = Duration::from_secs(60);
 /// ran.
 pub const DEADLINE_GRACE: Duration = Duration::from_millis(200);
 
-/// How long a call has: what its caller says, within bounds.
+/// Returns a call's time limit: the one that its caller asked for, within bounds, or else the default.
 pub fn time_for(asked: Option<Duration>) -> Duration {
     asked.unwrap_or(DEADLINE_DEFAULT).min(DEADLINE_MAX)
 }

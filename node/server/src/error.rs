@@ -59,7 +59,7 @@ pub enum StartError {
 }
 
 impl StartError {
-    /// What this node's disks hold is damaged or gone.
+    /// Returns whether this node's stored data is damaged or missing.
     pub(crate) fn is_damage(&self) -> bool {
         use storage::state::rocks::OpenError;
         match self {

@@ -8,22 +8,22 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use wire::Error;
 use wire::error::reasons;
 
-/// What is inside a node, and how much of it may be.
+/// Counts the work that is in flight on a node, and enforces the limits on it.
 pub struct AdmissionLimiter {
     inside: [AtomicUsize; 4],
     bytes: AtomicUsize,
     bounds: Bounds,
 }
 
-/// The most that may be inside.
+/// The limits on the work that may be in flight at once.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
     pub calls: usize,
-    /// Of requests: arriving, or inside with their calls.
+    /// The limit on the total bytes of requests, both those that are still arriving and those of calls in flight.
     pub bytes: usize,
     pub streams: usize,
     pub sockets: usize,
-    /// Each holds two pieces of its file.
+    /// The limit on concurrent uploads. Each upload holds two pieces of its file in memory.
     pub uploads: usize,
 }
 
@@ -33,20 +33,20 @@ impl Default for Bounds {
     }
 }
 
-/// What is counted apart.
+/// The kinds of work that are counted and limited separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Counted {
     /// A call that ends with one reply.
     Call,
-    /// A stream, from its call to its end.
+    /// A stream, from the call that opens it until it ends.
     Stream,
-    /// A WebSocket, whatever it asks for.
+    /// A WebSocket connection, regardless of the calls that are made over it.
     Socket,
-    /// A file that is coming in.
+    /// A file upload in progress.
     Upload,
 }
 
-/// Held by what is inside.
+/// A guard that admitted work holds. Dropping it releases the capacity.
 pub struct Permit {
     limiter: Arc<AdmissionLimiter>,
     counted: Option<Counted>,
@@ -58,19 +58,19 @@ impl AdmissionLimiter {
         Arc::new(AdmissionLimiter { inside: Default::default(), bytes: AtomicUsize::new(0), bounds })
     }
 
-    /// For a node without other wishes.
+    /// Creates a limiter with the default limits.
     pub fn usual() -> Arc<AdmissionLimiter> {
         AdmissionLimiter::new(Bounds::default())
     }
 
-    /// How many of these are inside now.
+    /// Returns how much work of this kind is in flight.
     pub fn inside(&self, counted: Counted) -> usize {
         self.inside[counted as usize].load(Ordering::Relaxed)
     }
 
-    /// Lets one in, with a request of so many bytes.
+    /// Admits one unit of work whose request has `bytes` bytes, or fails if a limit is reached.
     pub fn enter(self: &Arc<AdmissionLimiter>, counted: Counted, bytes: usize) -> Result<Permit, Error> {
-        // The pass is made first: refused, its drop takes back what was counted.
+        // The permit is created first, so that dropping it undoes the counting if the work is rejected.
         let mut permit = Permit { limiter: self.clone(), counted: Some(counted), bytes: 0 };
         let before = self.inside[counted as usize].fetch_add(1, Ordering::Relaxed);
         let (max, what) = match counted {
@@ -86,14 +86,14 @@ impl AdmissionLimiter {
         Ok(permit)
     }
 
-    /// For a request that is arriving and no call yet.
+    /// Returns a permit that counts only bytes, for a request that is still arriving and is not a call yet.
     pub fn arriving(self: &Arc<AdmissionLimiter>) -> Permit {
         Permit { limiter: self.clone(), counted: None, bytes: 0 }
     }
 }
 
 impl Permit {
-    /// So many bytes more are held for it.
+    /// Adds `bytes` to this permit, and fails if the node's byte limit is then exceeded.
     pub fn grow(&mut self, bytes: usize) -> Result<(), Error> {
         self.bytes += bytes;
         let held = self.limiter.bytes.fetch_add(bytes, Ordering::Relaxed);
@@ -105,7 +105,7 @@ impl Permit {
         }
     }
 
-    /// Its request is not held any more.
+    /// Releases this permit's bytes, once its request is no longer in memory.
     pub fn shrink(&mut self) {
         self.limiter.bytes.fetch_sub(std::mem::take(&mut self.bytes), Ordering::Relaxed);
     }
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn beyond_count_or_bytes_is_refused_and_leaves_no_trace() {
+    fn calls_over_the_count_or_byte_limit_are_rejected_and_leak_no_capacity() {
         let limiter = AdmissionLimiter::new(Bounds { calls: 2, bytes: 100, ..Bounds::default() });
         let call = |bytes| limiter.enter(Counted::Call, bytes);
         let (one, two) = (call(10).unwrap(), call(10).unwrap());
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn streams_and_sockets_take_no_calls_place_and_have_an_end() {
+    fn streams_and_sockets_have_their_own_limits_and_do_not_count_as_calls() {
         let limiter = AdmissionLimiter::new(Bounds { calls: 1, bytes: 100, streams: 1, sockets: 1, uploads: 1 });
         let mut live = limiter.enter(Counted::Stream, 90).unwrap();
         let _socket = limiter.enter(Counted::Socket, 0).unwrap();
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_counts_while_it_arrives() {
+    fn the_bytes_of_a_request_count_while_it_is_still_arriving() {
         let limiter = AdmissionLimiter::new(Bounds { bytes: 100, ..Bounds::default() });
         let mut arriving = limiter.arriving();
         arriving.grow(60).unwrap();

@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 const QUIET: Duration = Duration::from_secs(60);
-/// Hosts kept in mind; of more than that every word is a new one.
+/// The most hosts that are tracked. Further hosts are not throttled.
 const HOSTS_MAX: usize = 256;
 
 #[derive(Default)]
@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn once_a_minute_and_host_and_never_without_bound() {
+    fn each_host_is_logged_once_a_minute_and_the_tracked_hosts_are_bounded() {
         let (throttle, start) = (LogThrottle::default(), Instant::now());
         let host = |n: u32| IpAddr::from(n.to_be_bytes());
         let after = |seconds| start + Duration::from_secs(seconds);

@@ -6,13 +6,13 @@ use std::time::Instant;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
 
-/// A call let in, on its way to a service.
+/// A call that has been admitted and is about to be dispatched to a service.
 pub struct IngressRequest {
     pub caller: Caller,
     pub request_id: RequestId,
     pub deadline: Instant,
     pub trace: Trace,
     pub body: Bytes,
-    /// A read may be of rows that are behind (P22).
+    /// Whether a read may be answered from stale rows (P22).
     pub stale_ok: bool,
 }

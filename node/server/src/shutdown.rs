@@ -3,31 +3,31 @@
 
 use tokio::sync::watch;
 
-/// How far it has come. It only goes on.
+/// The stage of the shutdown. It only moves forward.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
     Running,
-    /// Everything is answered still, and callers are to go elsewhere.
+    /// The node still answers all calls, but tells clients to use other nodes.
     Leaving,
     /// Work in flight is finished, and no new work starts.
     Stopping,
 }
 
-/// Says it.
+/// The sending side of the shutdown signal.
 pub struct Stopper(watch::Sender<Step>);
 
-/// Hears it.
+/// The receiving side of the shutdown signal.
 #[derive(Clone)]
 pub struct Stop(watch::Receiver<Step>);
 
-/// A pair of them.
+/// Creates a connected [`Stopper`] and [`Stop`].
 pub fn channel() -> (Stopper, Stop) {
     let (tell, hear) = watch::channel(Step::Running);
     (Stopper(tell), Stop(hear))
 }
 
 impl Stopper {
-    /// Callers are to go elsewhere, while they are still answered here.
+    /// Signals that clients should move to other nodes. This node still answers their calls.
     pub fn leave(&self) {
         self.go(Step::Leaving);
     }
@@ -54,12 +54,12 @@ impl Stop {
         *self.0.borrow() == Step::Stopping
     }
 
-    /// Returns once the node stops; a stopper that is gone has stopped it.
+    /// Waits until the node stops. Dropping the [`Stopper`] counts as a stop.
     pub async fn wait(&mut self) {
         let _ = self.0.wait_for(|step| *step == Step::Stopping).await;
     }
 
-    /// Returns once it leaves, or stops.
+    /// Waits until the node starts to send clients elsewhere, or stops.
     pub async fn wait_to_leave(&mut self) {
         let _ = self.0.wait_for(|step| *step >= Step::Leaving).await;
     }

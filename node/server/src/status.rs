@@ -25,7 +25,7 @@ use wire::{Format, Rfc3339};
 pub trait Status: Send + Sync + 'static {
     /// The JSON of `GET /status`: cluster id, version, topology version, nodes, groups.
     fn status(&self) -> serde_json::Value;
-    /// Calls are answered; else what it waits for.
+    /// Returns `Ok` if the node can answer calls, and otherwise what it is waiting for.
     fn ready(&self) -> Result<(), String>;
     /// Returns the format that the cluster writes, which decides whether extensions can be called.
     fn active_format(&self) -> Format {
@@ -35,7 +35,7 @@ pub trait Status: Send + Sync + 'static {
 
 /// A node that has been silent for this long counts as dead.
 const DEAD_AFTER: Duration = Duration::from_secs(2);
-/// Without a quorum for so long, calls are refused at once.
+/// After this long without a quorum, the node rejects calls immediately.
 const CUT_OFF: Duration = Duration::from_secs(1);
 /// A member that restarts waits this long for the meta group before it reports ready without it.
 const META_WAIT: Duration = Duration::from_secs(10);
@@ -75,7 +75,7 @@ impl Status for NodeStatus {
         let engine = self.engine.stats();
         let log = *self.log.lock().unwrap_or_else(PoisonError::into_inner);
         let seen = self.gossip.get().map(Gossip::seen).unwrap_or_default();
-        // Newer than meta may be here: nodes that join, or joined a moment ago.
+        // Gossip may list nodes that this node's metadata lacks, because they are joining or have just joined.
         let heard = seen.into_iter().filter(|seen| seen.health == Liveness::Alive).map(|seen| seen.member.listen);
         json!({
             "cluster_id": self.cluster.to_string(),
@@ -132,7 +132,8 @@ impl Status for NodeStatus {
             let missing: Vec<_> = missing.map(|row| format!("{} at {}", row.node, row.listen)).collect();
             return Err(format!("no quorum: no contact with {}; start them", missing.join(", ")));
         }
-        // Whoever replaces disks in turn waits for readiness, so it must mean that the next disk can go.
+        // An operator who replaces disks one by one waits for readiness, so it must mean that the next disk can be
+        // replaced.
         if let Some(former) = meta.predecessor(self.node) {
             return Err(format!("this node is still taking over the replicas of {former}; see commons moves"));
         }
@@ -153,7 +154,7 @@ impl Status for NodeStatus {
     }
 }
 
-/// As `--services` says it: `all`, or names, which may be none.
+/// Formats the services as `--services` takes them: `all`, or a possibly empty list of names.
 fn services(services: &Services) -> Value {
     match services {
         Services::All => json!("all"),
@@ -167,7 +168,7 @@ impl NodeStatus {
         let seen = self.gossip.get().map(Gossip::seen).unwrap_or_default();
         let gossips = |node| seen.iter().any(|s| s.member.node == node && s.health == Liveness::Alive);
         let linked = |node| self.network.heard(node).is_some_and(|silent| silent < DEAD_AFTER);
-        // Links know best; gossip knows of nodes that no link has reached yet.
+        // Direct connections are the best evidence. Gossip is used only for nodes that no connection has reached yet.
         let unlinked = |node| self.network.heard(node).is_none();
         let alive = |node: &NodeId| *node == self.node || linked(*node) || (unlinked(*node) && gossips(*node));
         meta.nodes.iter().map(|row| row.node).filter(alive).collect()
@@ -205,7 +206,7 @@ impl NodeStatus {
         json!({
             "id": group.0,
             "leader": leaders.get(&group).map(|node| node.0),
-            // Only for groups that this node leads. No other node may report the same term.
+            // This is set only for groups that this node leads. No other node may report the same term.
             "leads_in_term": self.handles.get(&group).and_then(|handle| handle.leading()).map(|term| term.0),
             "nodes": placed.map(|placed| placed.node.0).collect::<Vec<_>>(),
             "voters": conf.as_ref().map(|conf| ids(&conf.voters)),
@@ -214,7 +215,7 @@ impl NodeStatus {
         })
     }
 
-    /// How many more nodes may fail: the group with the least to spare decides.
+    /// Returns how many more nodes may fail, which is determined by the group with the fewest spare voters.
     fn tolerates(&self, meta: &Meta, alive: &[NodeId]) -> usize {
         let spare = |group| {
             let voters = self.voters(meta, group);
@@ -224,12 +225,12 @@ impl NodeStatus {
         meta.topology.all().map(spare).min().unwrap_or(0)
     }
 
-    /// Nodes that vote in the group: by the replica here, else by what is placed.
+    /// Returns the nodes that vote in the group, according to the local replica or, without one, to meta's placement.
     fn voters(&self, meta: &Meta, group: GroupId) -> Vec<NodeId> {
         let state = self.slots.get(&group).and_then(|slot| slot.get()).map(|store| store.state());
         let conf = state.and_then(|state| cluster::runtime::members(&state).ok()).map(|(_, conf)| conf);
         match conf.filter(|conf| !conf.voters.is_empty()) {
-            // One that meta does not know any more is no node that could fail: it counts as down.
+            // A voter that meta no longer lists maps to no real node, so it counts as down.
             Some(conf) => conf.voters.iter().map(|v| meta.topology.node_of(group, *v).unwrap_or_default()).collect(),
             None => meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active).map(|p| p.node).collect(),
         }
@@ -260,7 +261,7 @@ pub(crate) fn backup_age(backup: &LastBackup) -> Duration {
     since(backup.taken_ns)
 }
 
-/// Returns how long ago a time was, which is in nanoseconds since 1970.
+/// Returns the time that has elapsed since `ns`, a timestamp in nanoseconds since 1970.
 pub(crate) fn since(ns: i64) -> Duration {
     Rfc3339(ns).until(Rfc3339(SystemEnv.wall_ns()))
 }

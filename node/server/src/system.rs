@@ -33,7 +33,8 @@ use wire::endpoint::{decode, encode};
 use wire::error::reasons;
 use wire::{Endpoint, Error, Key, Kind, Request};
 
-/// A row is a list of request types and the code that answers them. A function in brackets puts calls in the audit log.
+/// Defines the endpoint table. Each row lists request types and the code that answers them. A function in brackets
+/// selects what the audit log records of those calls.
 macro_rules! table {
     (|$node:ident, $call:ident| $($($request:ident $([$audit:ident])?),+ => $answer:expr;)*) => {
         /// All endpoints of `_`, for the catalogue.
@@ -122,12 +123,13 @@ fn unless_dry_run(call: &Call) -> Result<Option<Value>, Error> {
     Ok(whole(call)?.filter(|request| request["dry_run"] != true))
 }
 
-/// The value of a setting may be a secret.
+/// Records only the key in the audit log, because the value of a setting may be a secret.
 fn key_only(call: &Call) -> Result<Option<Value>, Error> {
     Ok(whole(call)?.map(|request| json!({ "key": printable_key(request["key"].as_str().unwrap_or_default()) })))
 }
 
-/// Only the first call for each service is kept, and never its rows or keys. The same holds for imports.
+/// Records only the first export call for each service in the audit log, and never its rows or keys. The same holds for
+/// imports.
 fn first_export(call: &Call) -> Result<Option<Value>, Error> {
     let ExportRequest { account, service, cursor } = decode(&call.body)?;
     Ok(cursor.is_empty().then(|| json!({ "account": account, "service": service })))

@@ -30,7 +30,7 @@ pub fn of(schema: &Value) -> Vec<Field> {
     fields(schema, schema, &mut open)
 }
 
-/// `open`: the types we are inside of, since a type may contain itself.
+/// `open` lists the enclosing types. It stops the recursion for a type that contains itself.
 fn fields(root: &Value, part: &Value, open: &mut Vec<String>) -> Vec<Field> {
     let mut alone = part.clone();
     alone["$defs"] = root.get("$defs").cloned().unwrap_or_else(|| json!({}));
@@ -69,7 +69,7 @@ fn is_zero(value: &Value) -> bool {
         Value::Null => true,
         Value::Bool(value) => !value,
         Value::Number(n) => n.as_f64() == Some(0.0),
-        // A time's zero is a text like any other here.
+        // A time is a string in JSON, so its zero value is matched as text.
         Value::String(text) => text.is_empty() || text == "1970-01-01T00:00:00Z",
         Value::Array(items) => items.is_empty(),
         Value::Object(fields) => fields.values().all(is_zero),

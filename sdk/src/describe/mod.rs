@@ -123,7 +123,7 @@ fn one(service: &Service) -> Described {
     }
 }
 
-/// What the service calls itself, else its name with a capital letter.
+/// Returns the service's declared display name, or else its capitalised name.
 fn display_name(service: &Service) -> String {
     if service.display_name.is_empty() { capital(service.name()) } else { service.display_name.to_string() }
 }
@@ -249,7 +249,7 @@ fn unsaid(endpoint: &Endpoint, takes: &Coercer) -> Value {
     bytes.and_then(|bytes| (endpoint.request_to_json)(&bytes).ok()).unwrap_or_default()
 }
 
-/// What somebody would have to type: fields that differ from those of an empty request.
+/// Returns the fields that a user has to type, which are those that differ from an empty request.
 fn without(request: &Value, unsaid: &Value) -> Value {
     let Value::Object(fields) = request else { return request.clone() };
     let said = fields.iter().filter(|(name, value)| unsaid.get(name) != Some(value));

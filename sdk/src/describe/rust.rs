@@ -90,7 +90,7 @@ impl Writer<'_> {
                 None => self.value(self.root, value),
             };
         }
-        // `T or null`
+        // An optional value has the schema `T or null`.
         if let Some(parts) = schema["anyOf"].as_array() {
             let solid = parts.iter().find(|part| part["type"] != "null").unwrap_or(schema);
             return self.maybe(value, |value| self.value(solid, value));
@@ -133,7 +133,7 @@ impl Writer<'_> {
                 Code::Block { open: "vec![".into(), items, close: "]", wide: false }
             }
             ("string", Value::String(text)) => word(text_as(schema["format"].as_str().unwrap_or_default(), text)),
-            // A float without its point is an integer to rustc.
+            // A float needs its decimal point, or rustc would read it as an integer.
             ("number", Value::Number(n)) => word(format!("{:?}", n.as_f64().unwrap_or_default())),
             (_, value) => word(value.to_string()),
         }
@@ -148,7 +148,7 @@ impl Writer<'_> {
             }
             (Some(known), Value::Object(given)) => self.message(path, known, given),
             (None, Value::Object(given)) if given.is_empty() => word(format!("{path} {{}}")),
-            // An enum of words: serde's snake_case names back to the variant's.
+            // For an enum of strings, convert serde's snake_case name back to the name of the variant.
             (None, Value::String(text)) if schema["enum"].is_array() || schema["oneOf"].is_array() => {
                 word(format!("{path}::{}", variant(text)))
             }

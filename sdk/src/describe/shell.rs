@@ -10,7 +10,7 @@ pub const WIDTH: usize = 78;
 /// from their defaults.
 pub fn command(service: &str, endpoint: &str, fields: &[FieldInfo], request: &Value) -> String {
     let flags = request.as_object().into_iter().flatten().map(|(name, value)| {
-        // Free JSON is read as JSON: a string there needs its quotes.
+        // The CLI parses a free-form JSON field as JSON, so a string in such a field needs its quotes.
         let free = fields.iter().any(|field| field.name == *name && field.kind == "JSON");
         match value {
             Value::Bool(true) if !free => format!("--{name}"),
@@ -30,7 +30,7 @@ pub fn curl(service: &str, endpoint: &str, request: &Value) -> String {
     ])
 }
 
-/// On one line if it fits, else as many parts on each as fit.
+/// Joins the parts of a command, and wraps it with as many parts on each line as fit.
 fn broken(parts: impl IntoIterator<Item = String>) -> String {
     let mut lines: Vec<String> = vec![];
     for part in parts {

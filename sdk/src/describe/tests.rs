@@ -130,7 +130,7 @@ fn put() -> DescribedEndpoint {
 }
 
 #[test]
-fn an_endpoint_is_told_whole_and_internal_ones_are_not() {
+fn public_endpoints_are_fully_described_and_internal_ones_are_omitted() {
     let service = describe(&services()).remove(0);
     assert_eq!((service.display_name.as_str(), service.category.as_str()), ("Odd", "test"));
     assert_eq!(service.endpoints.iter().map(|e| e.name.as_str()).collect::<Vec<_>>(), ["Put", "Get"]);
@@ -149,7 +149,7 @@ fn an_endpoint_is_told_whole_and_internal_ones_are_not() {
 }
 
 #[test]
-fn what_was_described_survives_the_wire_and_older_nodes_say_less() {
+fn descriptions_survive_json_and_shorter_ones_from_older_nodes_still_parse() {
     let all = describe(&services());
     let text = serde_json::to_string(&all).unwrap();
     assert_eq!(serde_json::from_str::<Vec<Described>>(&text).unwrap(), all);
@@ -159,7 +159,7 @@ fn what_was_described_survives_the_wire_and_older_nodes_say_less() {
 }
 
 #[test]
-fn rust_says_every_shape_as_its_type() {
+fn rust_examples_write_every_kind_of_field_with_its_type() {
     let want = r#"let reply = client.call(odd::PutRequest {
     id: "it's \"one\"\n$HOME".into(),
     name: "Ada".into(),
@@ -184,7 +184,7 @@ fn rust_says_every_shape_as_its_type() {
         put().examples[1].rust,
         "let reply = client.call(odd::PutRequest {\n    id: \"a\".into(),\n    ..Default::default()\n}).await?;"
     );
-    // The same by hand: what is printed above compiles, and is the example.
+    // A hand-written copy of the generated code above, which shows that it compiles and equals the example.
     mod odd {
         pub use super::{Color, Part, PutRequest, Tree};
     }
@@ -211,7 +211,7 @@ fn rust_says_every_shape_as_its_type() {
 }
 
 #[test]
-fn what_an_empty_request_says_is_not_typed() {
+fn shell_examples_omit_fields_with_default_values() {
     let little = &put().examples[1];
     assert_eq!(little.cli, "commons call odd Put --id a");
     assert_eq!(
@@ -222,7 +222,7 @@ fn what_an_empty_request_says_is_not_typed() {
 }
 
 #[test]
-fn what_a_shell_would_read_is_quoted() {
+fn shell_metacharacters_are_quoted() {
     let rows = [
         ("", "''"),
         ("a-b_c./:@%+,", "a-b_c./:@%+,"),
@@ -236,7 +236,7 @@ fn what_a_shell_would_read_is_quoted() {
 }
 
 #[test]
-fn types_stand_as_callers_see_them() {
+fn openapi_schemas_match_the_json_that_callers_see() {
     let document = openapi(&services(), "1");
     let schema = |name: &str| document["components"]["schemas"][name].clone();
     let request = schema("odd.PutRequest");
@@ -257,7 +257,7 @@ fn types_stand_as_callers_see_them() {
 }
 
 #[test]
-fn paths_say_what_can_be_asked_and_answered() {
+fn openapi_paths_describe_requests_and_responses() {
     let document = openapi(&services(), "1");
     assert_eq!(document["paths"].as_object().unwrap().keys().collect::<Vec<_>>(), ["/v1/odd/Put", "/v1/odd/Get"]);
     let (put, get) = (&document["paths"]["/v1/odd/Put"], &document["paths"]["/v1/odd/Get"]["get"]);
@@ -278,7 +278,7 @@ fn paths_say_what_can_be_asked_and_answered() {
 }
 
 #[test]
-fn every_reference_leads_somewhere() {
+fn every_openapi_reference_resolves() {
     fn walk(root: &Value, part: &Value) {
         match part {
             Value::Object(fields) => fields.iter().for_each(|(name, part)| match (name.as_str(), part.as_str()) {
@@ -298,7 +298,7 @@ fn every_reference_leads_somewhere() {
 }
 
 #[test]
-fn documents_for_others_have_their_paths_and_key() {
+fn options_set_the_paths_server_and_security_of_the_document() {
     let long = Options { paths: Paths::Long, key: Key::Bearer, server: "https://a/v1".into() };
     let document = document(&describe(&services()), "1", &long);
     assert!(document["paths"]["/odd/Odd/Put"].is_object());
@@ -309,7 +309,7 @@ fn documents_for_others_have_their_paths_and_key() {
 }
 
 #[test]
-fn a_refusal_that_is_not_listed_fails_the_sandbox() {
+fn an_unlisted_refusal_makes_the_sandbox_panic() {
     const NOT_LISTED: Reason = Reason::conflict("not_listed");
     let service = Service::new("odd", "x").refuses::<GetRequest>(&[TAKEN]);
     let service = service.query(|_: &View, _: GetRequest| Err(NOT_LISTED.because("no")));
@@ -320,7 +320,7 @@ fn a_refusal_that_is_not_listed_fails_the_sandbox() {
 }
 
 #[test]
-fn a_refusal_that_is_listed_does_not() {
+fn a_listed_refusal_does_not_make_the_sandbox_panic() {
     let service = Service::new("odd", "x").refuses::<GetRequest>(&[TAKEN]);
     let service = service.query(|_: &View, _: GetRequest| Err(TAKEN.because("no")));
     assert!(crate::Sandbox::new(service).call(GetRequest::default()).unwrap_err().is(&TAKEN));

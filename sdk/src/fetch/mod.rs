@@ -189,7 +189,7 @@ impl Fetch {
             if name.is_empty() || !name.bytes().all(is_token) {
                 return Err(format!("headers: {name:?} is not a valid header name"));
             }
-            // A line's end in here would begin another header, or another request.
+            // A line break in the value would start another header or another request.
             if !value.bytes().all(|c| c == b'\t' || (b' '..=b'~').contains(&c)) {
                 return Err(format!("headers: the value of {name} may hold printable ASCII only"));
             }

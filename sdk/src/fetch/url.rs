@@ -115,7 +115,7 @@ fn host(name: &str) -> Result<Host, String> {
         return Ok(Host::Address(address.into()));
     }
     let last = name.strip_suffix('.').unwrap_or(name).rsplit('.').next().unwrap_or_default();
-    // 127.1, 0x7f.1, 2130706433: some resolvers take them for addresses, each in its own way.
+    // Some resolvers read hosts such as 127.1, 0x7f.1 and 2130706433 as IP addresses, and they disagree on how.
     if last.bytes().all(|c| c.is_ascii_digit()) || last.starts_with("0x") || last.starts_with("0X") {
         return Err(format!("{name:?} is not a valid host; an address is like 192.0.2.1"));
     }
@@ -126,7 +126,7 @@ fn host(name: &str) -> Result<Host, String> {
     Ok(Host::Name(name.to_ascii_lowercase()))
 }
 
-/// `/a/./b/../c` is `/a/c`; the query stays as it is.
+/// Resolves dot segments, so that `/a/./b/../c` becomes `/a/c`. The query is left unchanged.
 fn without_dots(path: &str) -> String {
     let (path, query) = path.split_at(path.find('?').unwrap_or(path.len()));
     let mut kept = vec![];

@@ -90,7 +90,7 @@ pub struct WorkResponse {}
 impl Request for JobRequest {
     type Response = JobResponse;
     type Kind = kind::Command;
-    // Every service with jobs has it: see `of`.
+    // This is a placeholder. Every service with jobs has this endpoint, and `of` fills in the service's name.
     const SERVICE: &'static str = "~";
     const ENDPOINT: &'static str = "~Job";
     const KEY: &'static str = "entity";

@@ -30,28 +30,28 @@ pub(super) struct Stored {
     pub(super) body: Bytes,
 }
 
-/// What is known of an outside effect.
+/// The journal entry of an external effect.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) enum Step {
     Begun,
-    /// With this result, in [`codec`].
+    /// The effect has ended with this result, which is encoded with [`codec`].
     Ended(Bytes),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Row {
-    /// A later job of the same name has another.
+    /// The job's unique id. A later job with the same name gets a different one.
     pub(super) id: String,
     pub(super) job: Stored,
     pub(super) waits_ms: Vec<u64>,
     pub(super) if_failed: Option<Stored>,
-    /// When the first was launched.
+    /// When the first attempt was launched.
     pub(super) since: Option<Time>,
-    /// Attempts, that ended or not, or never began: on a busy node.
+    /// The number of attempts that were launched, including those that never began because their node was busy.
     pub(super) launches: u32,
-    /// Of these, those that said that they begin.
+    /// The number of launched attempts that reported that they had begun.
     pub(super) begun: u32,
-    /// Of these, those that said why they failed.
+    /// The number of begun attempts that reported an error.
     pub(super) failures: u32,
     pub(super) last_error: String,
     pub(super) state: JobState,
@@ -107,7 +107,7 @@ impl Row {
         codec::decode(&Value::decode(JOBS, stored)?.payload).map_err(|e| broken_row(JOBS, e))
     }
 
-    /// Refused when it has become too large: by its request, or by the results in its journal.
+    /// Writes the row. This fails if the request or the results in the journal have made it too large.
     pub(super) fn write(&self, tx: &mut Tx, name: &str) -> Result<()> {
         let payload = codec::encode(self).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
         if payload.len() > ROW_BYTES_MAX {

@@ -146,11 +146,12 @@ impl Reporter {
             let ends = renewed_at.plus(SILENT_MAX);
             self.cx.sleep(RENEW.min(self.cx.node_context().now().until(ends))).await;
             let asked = self.cx.node_context().now();
-            // Refusals may come so fast that nothing below is ever late.
+            // Check the deadline here too, because renewals may be rejected so quickly that the timeout below never
+            // fires.
             if asked >= ends {
                 return;
             }
-            // An answer that is late is none: it may come when another attempt works already.
+            // A late reply does not count as a renewal, because another attempt may already be running by then.
             let late = self.cx.sleep(asked.until(ends));
             match select(pin!(self.report(JobEvent::Renew, "", Bytes::default())), pin!(late)).await {
                 Either::Left((Ok(_), _)) => renewed_at = asked,
@@ -289,12 +290,12 @@ mod tests {
     }
 
     #[test]
-    fn an_attempt_that_nobody_hears_stops_before_another_may_begin() {
+    fn an_attempt_whose_renewals_hang_stops_before_its_lease_expires() {
         stops(false);
     }
 
     #[test]
-    fn an_attempt_that_is_refused_at_once_stops_as_well() {
+    fn an_attempt_whose_renewals_are_rejected_stops_before_its_lease_expires() {
         stops(true);
     }
 
@@ -304,7 +305,7 @@ mod tests {
         let mut endpoint = events::of::<WorkRequest>("demo");
         endpoint.name = "Chore";
         let run: Arc<JobFn> = Arc::new(|_, _| Box::pin(futures::future::pending()));
-        // What it says is in no hurry; that it has to stop is.
+        // The attempt must stop without waiting for replies to its events, so a single poll has to finish it.
         let ended = work(cx, "demo", WorkRequest::default(), &[(endpoint, run)]).now_or_never();
         let error = ended.expect("it still works").unwrap_err();
         assert!(error.is(&OVER), "{error}");

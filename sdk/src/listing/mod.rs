@@ -24,13 +24,13 @@ pub struct Listing<R: Page, V: 'static> {
     order: Order,
 }
 
-/// An entity, and the row it is listed with.
+/// The id of an entity that is listed even without a row, and a function that returns its default row.
 type Implicit<V> = (&'static str, fn() -> V);
 
-/// Another order than that of the keys.
+/// An ordering by an index instead of by entity id.
 struct By<V: 'static> {
     index: &'static dyn Sorts<V>,
-    /// What follows the sort key.
+    /// Skips the sort key in an index entry, and returns the bytes after it.
     rest: fn(&[u8]) -> Option<&[u8]>,
 }
 
@@ -72,7 +72,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         self
     }
 
-    /// In which order parts are merged.
+    /// Returns the order in which the groups' parts are merged.
     pub(crate) fn order(&self) -> Order {
         assert!(
             self.implicit.is_none() || (self.by.is_none() && self.order == Order::Ascending),
@@ -99,7 +99,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         }
         let mut part = Part::default();
         let mut implicit = self.implicit_here(scope)?.filter(|(entity, _)| entity.starts_with(prefix));
-        // In portions: a row may be large though its line is small.
+        // Rows are read in batches, because a row may be large even if its listed item is small.
         let portion = scope.limit.min(self.row.layout.portion());
         let (mut looked, mut said) = (0_usize, 0);
         while part.lines.len() < scope.limit && from < to {
@@ -140,7 +140,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         Ok(part.cut(scope.limit))
     }
 
-    /// Where the entities of the account lie in this order.
+    /// Returns the key prefix under which the account's entities are stored in this listing's order.
     fn all(&self, scope: &GatherScope) -> RowKey {
         match &self.by {
             Some(by) => RowKey::ordered(&scope.account, scope.service, by.index.name()),
@@ -148,7 +148,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         }
     }
 
-    /// The key of a line's place.
+    /// Returns the storage key for the place of a line.
     fn key(&self, scope: &GatherScope, place: &[u8]) -> Result<RowKey> {
         let Some(by) = &self.by else {
             let entity = std::str::from_utf8(place).map_err(|_| cursor::foreign())?;
@@ -159,7 +159,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         Ok(self.all(scope).row(place))
     }
 
-    /// A line's place and entity, from the key of a row or of its place in the index.
+    /// Extracts a line's place and entity id from the key of a row or of an index entry.
     fn parse(&self, all: &RowKey, key: &[u8]) -> Result<(Vec<u8>, String)> {
         let place = &key[all.as_bytes().len()..];
         let name = match &self.by {
@@ -171,7 +171,8 @@ impl<R: Page, V: Stored> Listing<R, V> {
         Ok((if self.by.is_some() { place.to_vec() } else { entity.clone().into_bytes() }, entity))
     }
 
-    /// The entity's row, if it is not due, and how much was read. `found`: what the scan found, which in an index is nothing but a place.
+    /// Returns the entity's row unless it has expired, and the number of bytes read. `found` is the value that the scan
+    /// returned, which is either the row or an index entry.
     fn live(&self, scope: &GatherScope, place: &[u8], entity: &str, found: bytes::Bytes) -> Result<(Option<V>, usize)> {
         let Some(by) = &self.by else {
             let bytes = found.len();
@@ -181,7 +182,8 @@ impl<R: Page, V: Stored> Listing<R, V> {
             return Ok((None, 0));
         }
         let sort = place.len() - (by.rest)(place).map_or(0, <[u8]>::len);
-        // One that a program wrote which found it by something else is not there.
+        // Skip the row if its sort key does not match the entry, which happens if a program with another index function
+        // wrote the entry.
         let is_here = |value: &V| by.index.key(value).is_some_and(|key| key == place[..sort]);
         let (row, bytes) = self.row_of(scope, entity)?;
         Ok((row.filter(is_here), bytes))
@@ -194,7 +196,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         Ok((live(&self.row.layout, stored, scope.now)?, bytes))
     }
 
-    /// The implicit entity, if it belongs to this group and page and has no row of its own.
+    /// Returns the implicit entity, if it belongs to this group and page and has no row of its own.
     fn implicit_here(&self, scope: &GatherScope) -> Result<Option<(&'static str, V)>> {
         let Some((entity, value)) = self.implicit else { return Ok(None) };
         if !(scope.owns)(entity) || scope.after.as_deref().is_some_and(|after| after >= entity.as_bytes()) {
@@ -220,7 +222,7 @@ fn live<V: Stored>(layout: &Layout<V>, bytes: bytes::Bytes, now: Time) -> Result
 const SCANNED_ROWS_MAX: usize = 10_000;
 /// The most bytes of lines on one page, unless the first line alone is larger. A frame holds twice as much.
 const PAGE_BYTES_MAX: usize = 4 << 20;
-/// A large row counts as several.
+/// For the scan limit, each multiple of this size in a row counts as one more row.
 const BYTES_AS_A_ROW: usize = 1024;
 
 /// One group's contribution to a page.

@@ -14,9 +14,10 @@ use std::collections::BinaryHeap;
 use std::ops::RangeInclusive;
 use wire::error::reasons;
 
-/// Keys read of a range before it is halved.
+/// The number of keys that are read from a range before the rest of it is split in half.
 const PORTION: usize = 16;
-/// Keys that a group reads for one page at most: only a crowd that is equally far away comes to that.
+/// The most keys that a group reads for one page. Only a very large number of entities at the same distance reaches
+/// this limit.
 const KEYS_MAX: usize = 200_000;
 
 /// An index that orders entities by a class and then by their point on a space-filling curve.
@@ -57,14 +58,14 @@ impl<R: Page, V: Stored> Listing<R, V> {
     }
 }
 
-/// A distance and an entity: the order of the lines.
+/// The sort key of a result: its distance, and then its entity id.
 type Rank = (u64, String);
 type Distances<'a> = &'a dyn Fn(RangeInclusive<u64>) -> Option<RangeInclusive<u64>>;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
     Entity,
-    /// The points `first..=last`, whose keys have been read up to and with `read`.
+    /// The points `first..=last`, whose keys have been read up to and including `read`.
     Range {
         first: u64,
         last: u64,
@@ -78,7 +79,7 @@ struct Search<'a> {
     class: RowKey,
     distances: Distances<'a>,
     after: Option<Rank>,
-    /// Each under the least rank that can come of it.
+    /// The pending steps, ordered by the lowest rank that each can produce.
     steps: BinaryHeap<Reverse<(Rank, Step)>>,
     keys_read: usize,
 }
@@ -103,7 +104,7 @@ impl<'a> Search<'a> {
         Ok(None)
     }
 
-    /// Notes a range for later, unless nothing can come of it.
+    /// Queues a range to be read later, unless it cannot contain a result.
     fn plan(&mut self, first: u64, last: u64, read: Option<(u64, String)>) {
         let Some((least, most)) = (self.distances)(first..=last).map(RangeInclusive::into_inner) else { return };
         let is_shown = self.after.as_ref().is_some_and(|(distance, _)| most < *distance);
@@ -111,7 +112,7 @@ impl<'a> Search<'a> {
             return;
         }
         let (mut read, mut name) = (read.filter(|(point, _)| *point >= first), String::new());
-        // Entities at one point lie in the order of their lines: a crowd there is read page by page.
+        // Entities at one point are stored in result order, so a page can resume among them without reading them all.
         if first == last {
             let shown = self.after.clone().filter(|(distance, _)| *distance == least);
             read = read.max(shown.map(|(_, entity)| (first, entity)));
@@ -120,7 +121,7 @@ impl<'a> Search<'a> {
         self.steps.push(Reverse(((least, name), Step::Range { first, last, read })));
     }
 
-    /// Reads some keys of a range, and plans the rest as two halves.
+    /// Reads some keys of a range, and queues the rest as two halves.
     fn read(&mut self, first: u64, last: u64, mut read: Option<(u64, String)>) -> Result<()> {
         let at = |point: u64| self.class.clone().row(&key_bytes(&point));
         let from = match &read {

@@ -57,7 +57,7 @@ impl Allowance {
                 let detail = format!("this account has reached its limit of {limit}, which {} sets", self.limit.key);
                 Err(ALLOWANCE_USED.refuse(detail).retry_after_ms(wait_ms))
             }
-            // Whatever became of the count, the work that it pays for has not begun.
+            // Whether or not the usage was counted, the work that it pays for has not started.
             Err(error) => Err(error.with_outcome(wire::Outcome::NotRun)),
         }
     }

@@ -106,7 +106,7 @@ impl Entries {
     }
 }
 
-/// Removes a flight when it has finished, or when its last waiter is cancelled.
+/// A guard that removes an in-flight load when it has finished, or when its last waiter is cancelled.
 struct Waiter<'a> {
     cache: &'a Cache,
     key: CacheKey,

@@ -94,7 +94,7 @@ impl Health {
     /// Records how a call ended.
     pub fn record(&mut self, error: Option<&Error>, now: Time) {
         match error {
-            // These say nothing about the provider.
+            // These errors arise on this node, and say nothing about the provider's health.
             Some(error) if error.is(&OUTBOUND_OFF) || error.is(&OUTBOUND_BUSY) => {}
             Some(error) if error.code == 429 => {
                 self.limited_until = now.plus(Duration::from_millis(error.retry_after_ms.into()));

@@ -17,7 +17,7 @@ const RETRY_WAITS: [Duration; 2] = [Duration::from_millis(100), Duration::from_m
 /// A retry is made only if this much of the call's time is left for it.
 const ATTEMPT_TIME_MIN: Duration = Duration::from_millis(500);
 
-/// One request on its way.
+/// One request in flight.
 struct Call<'a> {
     cx: &'a Cx,
     request: &'a ProviderRequest,
@@ -66,7 +66,7 @@ impl ProviderRequest {
     }
 }
 
-/// Returns whether an error says that the provider could not answer, and not that its answer was no.
+/// Returns whether an error means that the provider failed, as opposed to giving a valid negative answer.
 pub(super) fn is_failure(error: &Error) -> bool {
     error.code >= 500 || error.code == 429
 }

@@ -11,7 +11,7 @@ fn site(key: u8) -> Site {
     Site::new([key; 32], "".into())
 }
 
-/// What follows the route's name.
+/// Returns the part of a URL after the route's name.
 fn rest(url: &str) -> String {
     url.splitn(3, '/').nth(2).unwrap().into()
 }
@@ -22,7 +22,7 @@ fn signed(account: &str, route: &Route, path: &str) -> String {
 
 proptest! {
     #[test]
-    fn a_link_is_read_as_it_was_made(account in "[a-z]{8,30}", path in "[a-c%?#&+ /\\\\é2F]{0,20}") {
+    fn a_link_parses_back_to_the_values_it_was_built_from(account in "[a-z]{8,30}", path in "[a-c%?#&+ /\\\\é2F]{0,20}") {
         let url = site(1).links(account.as_str().into()).to(&OPEN, &path);
         prop_assert!(!url.contains(&account));
         let (whose, visit) = site(1).open(&OPEN, &(rest(&url) + "?a=b+%26"), END).unwrap();
@@ -31,7 +31,7 @@ proptest! {
 }
 
 #[test]
-fn no_letter_of_a_signed_link_can_be_changed_or_left_out() {
+fn changing_or_removing_any_character_invalidates_a_signed_link() {
     let link = signed("ann", &GET, "a/b");
     site(1).open(&GET, &link, Time(0)).unwrap();
     for at in 0..link.len() {
@@ -56,14 +56,14 @@ fn a_signature_is_for_one_account_route_path_and_cluster() {
 }
 
 #[test]
-fn a_signed_link_ends_on_time_and_carries_nothing_unsigned() {
+fn a_signed_link_expires_on_time_and_passes_no_unsigned_parameters() {
     let link = signed("ann", &GET, "a") + "&width=9&expires=99";
     assert_eq!(site(1).open(&GET, &link, Time(END.0 - 1)).unwrap().1.param("width"), "");
     assert!(site(1).open(&GET, &link, END).unwrap_err().is(&LINK_EXPIRED));
 }
 
 #[test]
-fn path_tricks_reach_no_service() {
+fn path_traversal_attempts_never_reach_a_service() {
     let root = rest(&site(1).links("ann".into()).to(&OPEN, ""));
     for trick in ["..", "a/../b", "%2e%2E/b", "a%2F..%2Fb", "./a", "a%00", "a%0d%0a", "%ff"] {
         assert!(site(1).open(&OPEN, &format!("{root}{trick}"), END).unwrap_err().is(&NO_SUCH_LINK), "{trick}");

@@ -21,9 +21,9 @@ pub(crate) const KEY_ID_BYTES: usize = 4;
 #[derive(Clone, Serialize, Deserialize)]
 pub struct AccountKey {
     pub(crate) key: [u8; 32],
-    /// Names the cluster's key that it stems from, and tells nothing of it.
+    /// Identifies the cluster key from which this key was derived, without revealing it.
     pub(crate) id: [u8; KEY_ID_BYTES],
-    /// The account's name in that cluster: sealed values are bound to it.
+    /// The account's name in the cluster where the key was derived. Encrypted values are bound to this name.
     pub(crate) account: String,
 }
 

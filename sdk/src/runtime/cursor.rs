@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_key_comes_back() {
+    fn any_key_survives_a_round_trip_through_a_cursor() {
         for key in [&b""[..], b"a", b"\0\xff", "é".as_bytes()] {
             assert_eq!(read(&write(key)).unwrap(), key);
         }
@@ -36,7 +36,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_page_gave_is_refused() {
+    fn malformed_cursors_are_rejected() {
         for cursor in ["", "2ab", "1a", "1zz", "1AB", "ab", "1é"] {
             assert!(read(cursor).unwrap_err().is(&reasons::BAD_BODY), "{cursor}");
         }

@@ -54,7 +54,7 @@ impl Delta {
 
     /// Forgets the writes with stamps up to and including `stamp`, once they have been applied to the underlying rows.
     pub fn settle(&mut self, stamp: u64) {
-        // Few stamps are staged at a time: to pass all keys costs less than to look for those of one.
+        // Few stamps are staged at a time, so scanning all keys is cheaper than tracking the keys of each stamp.
         self.points.retain(|_, (staged, _)| *staged > stamp);
         self.ranges.retain(|(staged, ..)| *staged > stamp);
     }

@@ -21,7 +21,7 @@ const ONCE: u8 = 4;
 const TIMER: u8 = 10;
 const ORDERED: u8 = 11;
 
-/// Ends an escaped part.
+/// The terminator of an escaped part of a key.
 const END: [u8; 2] = [0, 1];
 
 /// The key of a row, or a prefix of such keys. Only the SDK and the runtime can create one.
@@ -278,7 +278,7 @@ pub fn parse(key: &[u8]) -> Option<Parsed> {
     Some(Parsed { account: text(account)?, table: text(table.to_vec())?, entity: text(entity)?, row: row.to_vec() })
 }
 
-/// Where the escaped part at the front of `bytes` ends.
+/// Returns the offset at which the escaped part at the front of `bytes` ends.
 fn escaped_end(bytes: &[u8]) -> Option<usize> {
     let mut at = 0;
     loop {
@@ -314,7 +314,8 @@ pub fn escape(part: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(&END);
 }
 
-/// As [`escape`], without an end: whatever begins as `part` does begins with these bytes.
+/// Like [`escape`], but without the terminator. The result is a prefix of the encoding of everything that starts with
+/// `part`.
 fn escape_open(part: &[u8], out: &mut Vec<u8>) {
     for piece in part.split_inclusive(|byte| *byte == 0) {
         out.extend_from_slice(piece);
@@ -356,7 +357,7 @@ pub fn successor(prefix: &[u8]) -> Vec<u8> {
     unreachable!("a key begins with its tag, which is below ff")
 }
 
-/// The beginning of a key, with room for most that follow.
+/// Starts a key with its tag, and reserves enough capacity for most keys.
 fn begin(tag: u8) -> Vec<u8> {
     let mut key = Vec::with_capacity(96);
     key.push(tag);
@@ -373,7 +374,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_sort_as_themselves_and_never_overlap() {
+    fn encoded_parts_keep_their_order_and_their_ranges_never_overlap() {
         let mut parts = ["", "\0", "\0\0", "\0a", "a", "a\0", "a\0b", "aa", "b", "ÿ"];
         parts.sort_unstable();
         let keys: Vec<_> = parts.iter().map(|p| RowKey::entity("acct", "s", "t", p)).collect();
@@ -388,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn entities_by_the_beginning_of_their_names() {
+    fn an_entity_prefix_matches_exactly_the_ids_that_start_with_it() {
         let names = ["", "\0", "\0\0", "\0a", "a", "a\0", "a\0b", "aa", "b", "ÿ"];
         for prefix in names {
             let within = RowKey::entities("acct", "s", "t", prefix);
@@ -401,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn accounts_whose_names_share_a_prefix_share_nothing() {
+    fn accounts_whose_names_share_a_prefix_have_disjoint_keys() {
         let (a, ab) = (RowKey::table("a", "cache", "values"), RowKey::table("ab", "cache", "values"));
         assert!(!ab.as_bytes().starts_with(a.as_bytes()));
         assert!(
@@ -412,7 +413,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_under_an_id_is_found_by_it_and_tells_whose_it_is() {
+    fn idempotency_keys_are_found_by_request_id_and_parse_into_their_parts() {
         let key = once("a", "order 17", "cache", "Set", "k\0\u{1}ÿ");
         let parts =
             |service: &str, endpoint: &str, entity: &str| Some((service.into(), endpoint.into(), entity.into()));
@@ -426,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rows_key_tells_whose_it_is() {
+    fn a_row_key_yields_the_watch_key_of_its_entity() {
         for account in ["", "a", "a\0\u{1}b", "\0"] {
             for entity in ["", "e", "e\0\0", "\u{1}", "ÿ\0x"] {
                 let want = Some(watch_key(account, "cache", entity));
@@ -441,7 +442,7 @@ mod tests {
     }
 
     #[test]
-    fn a_due_row_tells_its_moment_and_row() {
+    fn an_expiry_index_key_yields_its_time_and_row_key() {
         let row = RowKey::entity("a", "cache", "values", "k").into_bytes();
         let key = due("cache", 77, &row);
         assert_eq!(parse_due("cache", &key), Some((77, row.as_ref())));

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_opens_in_its_place_under_its_key_and_whole() {
+    fn decryption_needs_the_same_key_and_associated_data_and_an_intact_value() {
         let (seal, other) = (Seal::new(&[1; 32]), Seal::new(&[2; 32]));
         let sealed = seal.seal(b"here", b"483 920", [9; 12]);
         assert_eq!(seal.open(b"here", &sealed).unwrap(), b"483 920");
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_of_other_parts_are_other_bytes() {
+    fn different_lists_of_parts_give_different_frames() {
         assert_ne!(frame(&[b"a", b"bc"]), frame(&[b"ab", b"c"]));
         assert_ne!(frame(&[b"a", b""]), frame(&[b"a"]));
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 /// How far stamps may run ahead of the clock.
 const AHEAD_MAX_NS: i128 = 50_000_000;
 
-/// More stamps were asked for than there is time for, or the machine's clock went back.
+/// Stamps were requested faster than the counter allows, or the machine's clock went back.
 const CLOCK: Reason = Reason::unavailable("clock");
 
 /// The last stamp of each counter.
@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn each_is_later_than_all_before() {
+    fn each_stamp_is_later_than_all_earlier_ones() {
         let stamps = Stamps::default();
         let steps = [(5, (5, 0)), (5, (5, 1)), (5, (6, 0)), (6, (6, 1)), (9, (9, 0)), (8, (9, 1)), (8, (10, 0))];
         for (ms, want) in steps {
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn it_runs_50_ms_ahead_of_the_clock_and_no_further() {
+    fn stamps_run_at_most_50_ms_ahead_of_the_clock() {
         let stamps = Stamps::default();
         for n in 0..=50 {
             assert_eq!(next(&stamps, 7, 1).unwrap(), (7 + n, 0));
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn a_unit_keeps_its_random_number_and_counters_are_apart() {
+    fn stamps_in_one_unit_share_a_random_number_and_counters_are_independent() {
         let stamps = Stamps::default();
         let at = |counter, random: u128| stamps.next(counter, MS, 9, Rfc3339(1), || random).unwrap();
         assert_eq!((at("a", 1).random, at("a", 2).random, at("b", 3).random), (1, 1, 3));

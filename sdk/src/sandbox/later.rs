@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use wire::error::reasons;
 
-/// Jobs and what disturbs them.
+/// The state of a sandbox's jobs, and the node failure that a test has scheduled for them.
 #[derive(Default)]
 pub(super) struct Jobs {
     pub(super) launches: VecDeque<(Arc<str>, Envelope)>,
@@ -25,7 +25,7 @@ impl Sandbox {
         self.lock().jobs.dies_after = Some(calls);
     }
 
-    /// Fires what is due and runs what was launched, until there is nothing more to do.
+    /// Fires due timers and runs launched jobs, until there is nothing more to do.
     pub(super) fn catch_up(&self) -> Result<()> {
         loop {
             let launched = {
@@ -43,7 +43,7 @@ impl Sandbox {
         }
     }
 
-    /// False: the node is dead.
+    /// Counts a call of the running attempt. Returns false if its simulated node has died.
     pub(super) fn may_call(&self) -> bool {
         match &mut self.lock().jobs.left {
             Some(0) => false,

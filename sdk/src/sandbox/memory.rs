@@ -11,7 +11,7 @@ use std::ops::Bound;
 pub(crate) struct Memory(BTreeMap<Bytes, Bytes>);
 
 impl Memory {
-    /// In order, as one step.
+    /// Applies the writes in order, as one atomic step.
     pub fn apply(&mut self, ops: Vec<Op>) {
         for op in ops {
             match op {

@@ -19,7 +19,7 @@ pub struct Message {
     pub request: Value,
 }
 
-/// Messages and what became of them.
+/// The messages that a sandbox's commands have sent, grouped by their state.
 #[derive(Default)]
 pub(super) struct Outbox {
     waiting: VecDeque<InFlight>,
@@ -36,7 +36,7 @@ struct InFlight {
     outgoing: Outgoing,
     /// Whether it belongs to a call that `settles`, whose caller is told of a refusal.
     is_awaited: bool,
-    /// It must not be refused.
+    /// Whether the message is an undo, which must not be refused.
     is_undo: bool,
 }
 
@@ -125,7 +125,7 @@ impl Inner {
         self.outbox.waiting.extend(outgoing.into_iter().map(in_flight));
     }
 
-    /// All that wait, and what those send; the first refusal.
+    /// Delivers all waiting messages and those that they send in turn. Returns the first refusal, if any.
     fn deliver_all(&mut self) -> Result<Option<Error>> {
         let mut refused = None;
         while let Some(message) = self.outbox.waiting.pop_front() {
@@ -135,7 +135,7 @@ impl Inner {
         Ok(refused)
     }
 
-    /// One message; its refusal.
+    /// Delivers one message, and returns the error if the receiver refuses it.
     fn arrive(&mut self, InFlight { account, outgoing, is_awaited, is_undo, .. }: InFlight) -> Result<Option<Error>> {
         let Outgoing { letter, undo } = outgoing;
         if letter.endpoint.service != self.service.name() {
@@ -147,7 +147,7 @@ impl Inner {
                 self.leave(&account, &letter.entity, more, is_awaited);
                 Ok(None)
             }
-            // The service's own word, or a request that breaks its limits: trying again is no use.
+            // The service refused the message, or the request breaks its field limits, so a retry would not help.
             Err(error) if error.is_refusal() || error.code < 500 => {
                 assert!(!is_undo, "the undo {} refused: {error}", letter.endpoint.id());
                 match undo {

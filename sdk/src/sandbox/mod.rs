@@ -57,7 +57,7 @@ struct Inner {
     stamps: Stamps,
     outbox: Outbox,
     jobs: Jobs,
-    /// Replies of calls that happen once.
+    /// The stored replies of deduplicated calls.
     kept: BTreeMap<String, Result<Bytes>>,
     outside: Outside,
     streams: Streams,
@@ -174,7 +174,8 @@ impl Sandbox {
         reply.map(Bytes::from).map_err(|e| self.listed(&endpoint, e).at(&endpoint.id()))
     }
 
-    /// The docs promise that [`Service::refuses`] is the whole list.
+    /// Returns `error`, but panics if it is a refusal that [`Service::refuses`] does not list. The docs promise that
+    /// the list is complete.
     fn listed(&self, endpoint: &Endpoint, error: crate::Error) -> crate::Error {
         let listed = self.lock().service.refusals(endpoint.name);
         let is_listed = listed.is_none_or(|reasons| reasons.iter().any(|reason| error.is(reason)));
@@ -342,7 +343,7 @@ impl Inner {
         }
     }
 
-    /// Runs a command and applies its rows; what it sends is still to be delivered.
+    /// Runs a command and applies its writes. The messages that it sends are not delivered yet.
     fn command(
         &mut self,
         scope: Scope,
@@ -368,7 +369,7 @@ impl Inner {
         seed
     }
 
-    /// `space`: whose rows.
+    /// Builds the scope of a call. `space` is the account that owns the rows.
     fn scope(&self, caller: &Arc<str>, space: &str, entity: &str) -> Scope {
         Scope {
             account: space.into(),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 type Answer = Arc<dyn Fn(&Fetch) -> Result<Fetched> + Send + Sync>;
 
-/// What was asked of them, and how they answer.
+/// The simulated servers and neighbouring services, and the requests that the servers have received.
 #[derive(Default)]
 pub(super) struct Outside {
     asked: Vec<Fetch>,
@@ -45,7 +45,7 @@ impl Sandbox {
         let mut inner = self.lock();
         inner.outside.asked.push(fetch.clone());
         let answer = inner.outside.answer.clone();
-        // A server may call the sandbox.
+        // Release the lock, because the simulated server may call back into the sandbox.
         drop(inner);
         match answer {
             Some(answer) => answer(&fetch),

@@ -13,14 +13,14 @@ use std::task::Poll;
 use wire::Endpoint;
 use wire::endpoint::{decode, encode};
 
-/// A stream waits, and nothing will happen any more.
+/// A stream is waiting, but no queued event is left that could wake it.
 const NOTHING_COMES: Reason = Reason::unavailable("nothing_comes");
 
 type Event = Box<dyn FnOnce(&Sandbox) + Send>;
 /// Account, bus and topic.
 type Topic = (Arc<str>, &'static str, String);
 
-/// What happens while streams wait, and who listens.
+/// The events to run while streams wait, and the listeners of each topic.
 #[derive(Default)]
 pub(super) struct Streams {
     to_come: VecDeque<Event>,
@@ -100,7 +100,7 @@ impl Sandbox {
         Box::new(Listens { sandbox: self.clone(), receiver })
     }
 
-    /// Lets the reader take what it has, then the next event happen.
+    /// Lets the reader consume the buffered items, and then runs the next queued event.
     async fn wait(&self) -> Result<()> {
         others_first().await;
         let event = self.lock().streams.to_come.pop_front();
@@ -109,7 +109,7 @@ impl Sandbox {
     }
 }
 
-/// Lets whatever else waits on this thread go on once.
+/// Yields once, so that other futures on this thread can make progress.
 pub(super) async fn others_first() {
     let mut is_first = true;
     poll_fn(|cx| {

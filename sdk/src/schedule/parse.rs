@@ -258,7 +258,7 @@ impl Field {
         Ok((first, if is_next_sunday { 7 } else { end }))
     }
 
-    /// Sunday is 7 as well.
+    /// Returns the highest value that the field accepts. For days of the week it is 7, which also means Sunday.
     fn highest(&self) -> u8 {
         if self.is_weekday() { 7 } else { self.last }
     }

@@ -26,7 +26,7 @@ fn shown(at: Time) -> String {
     moment(at).expect("of this era").to_string()
 }
 
-/// Each of these fires next, one after the other.
+/// Asserts that the schedule's next firings after `after` are the `expected` times, in order.
 fn fires(schedule: &str, after: &str, expected: &[&str]) {
     let (read, mut last) = (read(schedule), at(after));
     for next in expected {
@@ -58,7 +58,7 @@ fn numbers_names_lists_ranges_and_steps() {
 }
 
 #[test]
-fn either_of_two_restricted_days_is_enough() {
+fn a_date_matches_if_either_of_two_restricted_day_fields_does() {
     let from = "2026-11-25T00:00:00Z";
     fires(
         "0 0 13 * FRI",
@@ -69,9 +69,9 @@ fn either_of_two_restricted_days_is_enough() {
     fires("0 0 ? * FRI", from, &["2026-11-27T00:00:00Z"]);
     fires("0 0 13 * */1", from, &["2026-12-13T00:00:00Z"]);
     fires("0 0 13,* * FRI", from, &["2026-11-27T00:00:00Z", "2026-12-04T00:00:00Z"]);
-    // A step above 1 restricts: the odd days, and Saturdays.
+    // A step above 1 counts as a restriction, so this fires on odd days and on Saturdays.
     fires("0 0 */2 * SAT", from, &["2026-11-27T00:00:00Z", "2026-11-28T00:00:00Z", "2026-11-29T00:00:00Z"]);
-    // No year has the day, but the weekday is enough.
+    // No year has a 30 February, but a match of the weekday is enough.
     fires("0 0 30 2 MON", from, &["2027-02-01T00:00:00Z"]);
 }
 
@@ -100,7 +100,7 @@ fn days_relative_to_the_month() {
 }
 
 #[test]
-fn the_first_of_six_fields_is_the_second() {
+fn the_first_of_six_fields_is_the_seconds_field() {
     let from = "2026-11-25T16:17:30Z";
     fires("*/20 * * * * *", from, &["2026-11-25T16:17:40Z", "2026-11-25T16:18:00Z"]);
     fires("15 30 9 * * 1-5", from, &["2026-11-26T09:30:15Z", "2026-11-27T09:30:15Z", "2026-11-30T09:30:15Z"]);
@@ -109,7 +109,7 @@ fn the_first_of_six_fields_is_the_second() {
 }
 
 #[test]
-fn words() {
+fn shorthands_such_as_daily_fire_at_the_expected_times() {
     let from = "2026-11-25T16:17:30Z";
     fires("@yearly", from, &["2027-01-01T00:00:00Z", "2028-01-01T00:00:00Z"]);
     fires("@annually", from, &["2027-01-01T00:00:00Z"]);
@@ -122,7 +122,7 @@ fn words() {
 }
 
 #[test]
-fn periods_keep_the_phase_of_their_scheduling() {
+fn fixed_periods_count_from_the_time_of_scheduling() {
     let from = "2026-11-25T16:17:30.25Z";
     fires("@every 90s", from, &["2026-11-25T16:19:00.25Z", "2026-11-25T16:20:30.25Z"]);
     for same in
@@ -143,8 +143,8 @@ fn periods_keep_the_phase_of_their_scheduling() {
 }
 
 #[test]
-fn clocks_that_skip_and_double() {
-    // London skips 01:00–01:59 on 29 March 2026 and doubles it on 25 October.
+fn schedules_handle_local_times_that_are_skipped_or_repeated() {
+    // London skips 01:00–01:59 on 29 March 2026 and repeats that hour on 25 October.
     fires(
         "TZ=Europe/London 30 1 * * *",
         "2026-03-28T00:00:00Z",
@@ -161,11 +161,11 @@ fn clocks_that_skip_and_double() {
     fires("TZ=Europe/Paris 15 2 28 3 *", "2026-12-01T00:00:00Z", &["2027-03-28T01:00:00Z", "2028-03-28T00:15:00Z"]);
     fires("TZ=Europe/Paris 15 2 28 3 *", "2027-03-28T00:59:59.5Z", &["2027-03-28T01:00:00Z"]);
     fires("CRON_TZ=Europe/London */30 * * * *", "2026-03-29T00:30:00Z", &["2026-03-29T01:00:00Z"]);
-    // Asked in the second of the two hours.
+    // The search starts during the second pass of the repeated hour.
     fires("TZ=Europe/London 45 1 * * *", "2026-10-25T01:15:00Z", &["2026-10-26T01:45:00Z"]);
     fires("TZ=America/New_York 30 2 * * *", "2026-03-07T12:00:00Z", &["2026-03-08T07:00:00Z", "2026-03-09T06:30:00Z"]);
     fires("TZ=America/New_York 30 1 * * *", "2026-11-01T00:00:00Z", &["2026-11-01T05:30:00Z", "2026-11-02T06:30:00Z"]);
-    // Half an hour only.
+    // This zone changes its clocks by only half an hour.
     fires(
         "TZ=Australia/Lord_Howe 15 2 * * *",
         "2026-10-03T00:00:00Z",
@@ -182,12 +182,12 @@ fn clocks_that_skip_and_double() {
         "2011-12-29T00:00:00Z",
         &["2011-12-29T22:00:00Z", "2011-12-30T10:00:00Z", "2011-12-30T22:00:00Z"],
     );
-    // A midnight that is skipped.
+    // This zone skips midnight.
     fires("TZ=America/Santiago @daily", "2026-09-05T12:00:00Z", &["2026-09-06T04:00:00Z", "2026-09-07T03:00:00Z"]);
 }
 
 #[test]
-fn what_is_wrong_is_said() {
+fn parse_errors_explain_what_is_wrong() {
     for (text, why) in [
         ("", "five fields are needed (minute, hour, day of month, month, day of week), not 0"),
         ("* * * *", "five fields are needed (minute, hour, day of month, month, day of week), not 4"),
@@ -241,14 +241,14 @@ fn what_is_wrong_is_said() {
 }
 
 #[test]
-fn a_long_silence_is_counted_to_a_bound() {
+fn missed_firings_are_counted_up_to_a_limit() {
     let quarter = read("*/15 * * * *");
     let missed = quarter.missed(at("2026-01-01T00:00:00Z"), at("2026-01-01T01:00:00Z"));
     let (latest, next) = (Some(at("2026-01-01T01:00:00Z")), Some(at("2026-01-01T01:15:00Z")));
     assert_eq!(missed, Missed { count: 4, latest, next });
     let missed = quarter.missed(at("1970-01-01T00:00:00Z"), at("2026-01-01T01:14:59Z"));
     assert_eq!(missed, Missed { count: MISSED_MAX, latest, next });
-    // Many, then a year of none: the last one is far from both ends.
+    // Many firings are followed by a year without any, so the last firing is far from both ends of the period.
     let new_year = read("* * 1 1 *").missed(at("2020-01-01T00:00:00Z"), at("2026-11-25T00:00:00Z"));
     let (latest, next) = (Some(at("2026-01-01T23:59:00Z")), Some(at("2027-01-01T00:00:00Z")));
     assert_eq!(new_year, Missed { count: MISSED_MAX, latest, next });
@@ -258,7 +258,8 @@ fn a_long_silence_is_counted_to_a_bound() {
     assert_eq!(ends.missed(all.1, all.0), Missed { count: 0, latest: None, next: None });
 }
 
-/// A field as drawn: its text, what it allows, and whether it leaves the day to the other field.
+/// A randomly generated field: its text, the values that it allows, and whether it leaves the choice of day to the
+/// other day field.
 type Drawn = (String, BTreeSet<i8>, bool);
 
 fn field(first: i8, last: i8) -> impl Strategy<Value = Drawn> {
@@ -283,7 +284,7 @@ fn field(first: i8, last: i8) -> impl Strategy<Value = Drawn> {
     ]
 }
 
-/// Moments at which clocks somewhere change, and one at which none do.
+/// Times at which the clocks of some zone change, and one time without a change.
 const CHANGES: [(&str, &str); 9] = [
     ("Europe/London", "2026-03-29T01:00:00Z"),
     ("Europe/London", "2026-10-25T01:00:00Z"),
@@ -301,7 +302,7 @@ proptest! {
 
     /// Compares with a model that reads the local clock every minute and remembers the latest time it has shown.
     #[test]
-    fn fires_as_a_model_that_watches_the_clock(
+    fn firings_match_a_model_that_checks_the_clock_every_minute(
         change in 0..CHANGES.len(),
         (minute, hour) in (field(0, 59), field(0, 23)),
         (day, month, weekday) in (field(1, 31), field(1, 12), field(0, 6)),
@@ -311,7 +312,7 @@ proptest! {
         let (name, moment) = CHANGES[change];
         let text = format!("TZ={name} {} {} {} {} {}", minute.0, hour.0, day.0, month.0, weekday.0);
         let Ok(schedule) = Schedule::parse(&text) else {
-            // Only for a day that no year has; those drawn otherwise are all right.
+            // Parsing may fail only for a day that no year has. All other generated expressions are valid.
             prop_assert!(month.1.iter().all(|month| [2, 4, 6, 9, 11].contains(month)), "{text}");
             return Ok(());
         };
@@ -360,7 +361,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_is_read_or_refused(text in "(TZ=[A-Za-z/ ]{0,9} )?(@every [0-9.a-zµ]{0,12}|@?[0-9*?/,#A-Za-z -]{0,24})") {
+    fn parsing_arbitrary_text_never_panics(text in "(TZ=[A-Za-z/ ]{0,9} )?(@every [0-9.a-zµ]{0,12}|@?[0-9*?/,#A-Za-z -]{0,24})") {
         if let Ok(schedule) = Schedule::parse(&text) {
             let next = schedule.next(at("2026-11-25T16:17:30Z"));
             prop_assert!(next.is_none_or(|next| next > at("2026-11-25T16:17:30Z")), "{text}");

@@ -39,7 +39,7 @@ fn fails(build: impl FnOnce(), words: &str) {
 }
 
 #[test]
-fn a_service_is_built_from_its_own_parts_once_each() {
+fn foreign_or_duplicate_endpoints_and_bad_table_names_panic() {
     fails(|| drop(Service::new("other", "").local(add)), "endpoint Add belongs to another service");
     fails(|| drop(Service::new("demo", "").local(add).local(add)), "endpoint Add is there twice");
     fails(|| drop(Service::new("demo", "").row(&ROW).row(&SAME_NAME)), "table row is there twice");
@@ -47,7 +47,7 @@ fn a_service_is_built_from_its_own_parts_once_each() {
 }
 
 #[test]
-fn an_example_that_is_not_true_fails_by_its_title() {
+fn a_wrong_example_panics_with_its_title() {
     let service =
         |n| Service::new("demo", "").local(add).example("Two and two", AddRequest { a: 2, b: 2 }, Number { n });
     Sandbox::check_examples(service(4));
@@ -55,7 +55,7 @@ fn an_example_that_is_not_true_fails_by_its_title() {
 }
 
 #[test]
-fn what_is_declared_and_not_built_says_so() {
+fn unimplemented_and_unregistered_endpoints_return_their_own_errors() {
     let sandbox = Sandbox::new(Service::new("demo", "").local(add).not_yet::<LaterRequest>("waits for Effects"));
     let error = sandbox.call(LaterRequest {}).unwrap_err();
     assert!(error.is(&reasons::NOT_YET) && error.detail == "waits for Effects" && error.id == "demo.later");

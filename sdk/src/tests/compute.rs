@@ -16,7 +16,7 @@ pub struct Number {
 }
 
 #[test]
-fn a_panic_is_an_error_of_that_call_alone() {
+fn a_panic_fails_only_its_own_call() {
     let share = |cx: Cx, by: Number| async move { cx.compute(move || Number { n: 12 / by.n }).await };
     let sandbox = Sandbox::new(Service::new("sums", "For tests").handler(share));
     let error = sandbox.call(Number { n: 0 }).unwrap_err();

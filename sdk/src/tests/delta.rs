@@ -16,12 +16,12 @@ fn any_op(random: &mut SmallRng) -> Op {
     match random.random_range(0..6) {
         0..=2 => Op::Put { key: any_key(random), value: random.random::<u16>().to_string().into() },
         3 | 4 => Op::Delete { key: any_key(random) },
-        // Empty and inverted ranges too: they are nothing.
+        // This also generates empty and inverted ranges, which delete nothing.
         _ => Op::DeleteRange { from: any_key(random), to: any_key(random) },
     }
 }
 
-/// Everything that can be asked of two sets of rows.
+/// Asserts that reads and scans of `rows` give the same results as the model.
 fn same(rows: &dyn Rows, model: &Memory, random: &mut SmallRng, why: &str) {
     for key in KEYS {
         assert_eq!(rows.get(key).unwrap(), model.get(key).unwrap(), "{why}: {key:?}");
@@ -36,11 +36,12 @@ fn same(rows: &dyn Rows, model: &Memory, random: &mut SmallRng, why: &str) {
 }
 
 #[test]
-fn layers_show_all_that_was_staged_however_far_it_is_applied_and_settled() {
+fn layered_rows_show_all_staged_writes_at_any_stage_of_applying_and_settling() {
     for seed in 0..400 {
         let random = &mut random(seed);
         let (mut base, mut model, mut delta) = (Memory::default(), Memory::default(), Delta::default());
-        // Proposals: staged up to `staged`, in the rows beneath up to `applied`, forgotten up to `settled`.
+        // Proposals are staged up to `staged`, applied to the base rows up to `applied`, and removed from the delta up
+        // to `settled`.
         let (mut proposals, mut applied, mut settled) = (Vec::<Vec<Op>>::new(), 0, 0);
         for step in 0..60 {
             match random.random_range(0..4) {
@@ -72,7 +73,7 @@ fn layers_show_all_that_was_staged_however_far_it_is_applied_and_settled() {
 }
 
 #[test]
-fn what_a_command_staged_is_what_is_applied() {
+fn the_applied_writes_equal_those_that_a_command_staged() {
     for seed in 0..400 {
         let random = &mut random(seed);
         let mut before = Memory::default();
@@ -88,7 +89,7 @@ fn what_a_command_staged_is_what_is_applied() {
 }
 
 #[test]
-fn layers_stack() {
+fn layered_views_can_be_stacked() {
     for seed in 0..100 {
         let random = &mut random(seed);
         let (mut base, mut lower, mut upper) = (Memory::default(), Delta::default(), Delta::default());

@@ -12,12 +12,13 @@ static ONE: Row<u32> = Row::new("one").expiring();
 static MANY: Table<u8, u32> = Table::new("many").expiring();
 const TABLES: &[&str] = &["one", "many"];
 
-/// Rows as they lie there, due or not: key (`None` = the single row) to value and due moment (0 = never).
+/// A model of the stored rows, including expired ones. It maps a key (`None` for the single row) to a value and an
+/// expiry time (0 for never).
 #[derive(Default)]
 struct Model(BTreeMap<Option<u8>, (u32, i64)>);
 
 impl Model {
-    /// The index that belongs to these rows, in its order.
+    /// Returns the expected entries of the expiry index for these rows, in order.
     fn index(&self) -> Vec<(i64, Vec<u8>, Option<u8>)> {
         let row = |key: &Option<u8>| match key {
             None => RowKey::entity("a", "demo", "one", "e"),
@@ -40,7 +41,7 @@ impl Model {
     }
 }
 
-/// The index as it is stored.
+/// Returns the entries that are actually stored in the expiry index.
 fn index(rows: &Memory) -> Vec<(i64, Vec<u8>)> {
     let (from, to) = keys::due_until("demo", i64::MAX);
     let all = rows.scan(&from, &to, Order::Ascending, usize::MAX).unwrap();
@@ -81,7 +82,7 @@ fn step(rows: &mut Memory, model: &mut Model, now: &mut i64, random: &mut SmallR
             model.0.insert(key, (value, due));
         }
         4 => {
-            // Without an end, over whatever was there; twice, as one command may.
+            // Overwrite the row twice in one command: first with an expiry, and then without one.
             run(rows, scope, |tx| match key {
                 None => tx.put_until(&ONE, &0, Rfc3339(*now + 9)).and_then(|()| tx.put(&ONE, &value)),
                 Some(key) => {
@@ -111,7 +112,7 @@ fn step(rows: &mut Memory, model: &mut Model, now: &mut i64, random: &mut SmallR
 }
 
 #[test]
-fn the_index_is_exact_and_nobody_sees_what_is_due() {
+fn the_expiry_index_matches_the_rows_and_expired_rows_are_invisible() {
     for seed in 0..300 {
         let random = &mut random(seed);
         let (mut rows, mut model, mut now) = (Memory::default(), Model::default(), 1);
@@ -127,11 +128,11 @@ fn the_index_is_exact_and_nobody_sees_what_is_due() {
 }
 
 #[test]
-fn an_end_is_exact_to_the_nanosecond_wherever_it_lies() {
+fn expiry_is_exact_to_the_nanosecond_for_any_time() {
     for due in [i64::MIN, -1, 0, 1, 1_000, i64::MAX - 1] {
         let mut rows = Memory::default();
         run(&mut rows, scope(TABLES, due), |tx| tx.put_until(&ONE, &7, Rfc3339(due))).unwrap();
-        // 0 in a row's header stands for "never": the first nanosecond of 1970 is stored as the one before.
+        // 0 in a row's header means "never", so an expiry time of 0 is stored as -1.
         let before = if due == 0 { -2 } else { due.saturating_sub(1) };
         let seen = |now| view(&rows, scope(TABLES, now)).get(&ONE).unwrap();
         assert_eq!(seen(before), (before < due).then_some(7), "due {due}");
@@ -142,7 +143,7 @@ fn an_end_is_exact_to_the_nanosecond_wherever_it_lies() {
 }
 
 #[test]
-fn a_deleted_range_leaves_index_rows_that_go_when_they_are_due() {
+fn index_entries_left_by_a_range_deletion_are_swept_when_due() {
     let mut rows = Memory::default();
     run(&mut rows, scope(TABLES, 1), |tx| {
         tx.put_at_until(&MANY, &1, &1, Rfc3339(5)).unwrap();
@@ -150,7 +151,7 @@ fn a_deleted_range_leaves_index_rows_that_go_when_they_are_due() {
     });
     run(&mut rows, scope(TABLES, 1), |tx| {
         tx.delete_table(&MANY);
-        // The same key again, due later: its old place in the index must not take it away.
+        // Write the same key again with a later expiry. Its stale index entry must not delete the new row.
         tx.put_at_until(&MANY, &2, &3, Rfc3339(8)).unwrap();
     });
     rows.apply(expiry::sweep(&rows, "demo", 5, 9).unwrap());

@@ -135,7 +135,7 @@ fn a_sandbox_follows_its_active_format() {
 }
 
 #[test]
-fn an_extension_that_cannot_stand_in_is_named() {
+fn an_incompatible_extension_is_rejected_with_the_reason() {
     let table = endpoints();
     let find = |name: &str| -> &Endpoint { table.iter().find(|e| e.name == name).unwrap() };
     wire::extension::check(find("List"), find("ListV2")).unwrap();

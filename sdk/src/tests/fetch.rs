@@ -26,7 +26,7 @@ async fn look(cx: Cx, req: LookRequest) -> Result<Seen> {
 }
 
 #[test]
-fn a_sandbox_answers_as_its_test_says_and_tells_what_was_asked() {
+fn a_sandbox_answers_fetches_with_the_test_function_and_records_them() {
     let sandbox = Sandbox::new(Service::new("demo", "Looks at pages").handler(look));
     let ask = |url: &str| sandbox.call(LookRequest { url: url.into() });
     assert!(ask("http://a.test/").unwrap_err().is(&OUTBOUND_OFF));
@@ -37,7 +37,7 @@ fn a_sandbox_answers_as_its_test_says_and_tells_what_was_asked() {
     assert_eq!(ask("http://a.test/").unwrap(), Seen { status: 404, text: "none".into() });
     let refused = ask("http://b.test/").unwrap_err();
     assert!(refused.is(&FORBIDDEN_ADDRESS) && refused.id == "demo.look", "{refused}");
-    // What no node would send is not asked for.
+    // A request that a node would reject never reaches the simulated server.
     assert!(ask("ftp://b.test/").unwrap_err().is(&BAD_FETCH));
     let asked: Vec<Fetch> = sandbox.fetches();
     let expected = ["http://a.test/", "http://a.test/", "http://b.test/"].map(|url| Fetch::get(url).header("X-A", "1"));
@@ -45,7 +45,7 @@ fn a_sandbox_answers_as_its_test_says_and_tells_what_was_asked() {
 }
 
 #[test]
-fn urls_are_read() {
+fn valid_urls_are_parsed() {
     for (text, shown, port) in [
         ("http://a.test", "http://a.test/", 80),
         ("HTTPS://A.Test:443?q=/#f", "https://a.test/?q=/", 443),
@@ -63,7 +63,7 @@ fn urls_are_read() {
 }
 
 #[test]
-fn what_is_no_url_is_refused_with_a_reason() {
+fn invalid_urls_are_rejected_with_a_reason() {
     let long = format!("http://a.test/{}", "x".repeat(2048));
     for (text, why) in [
         ("", "must begin with http:// or https://"),
@@ -98,7 +98,7 @@ fn what_is_no_url_is_refused_with_a_reason() {
 }
 
 #[test]
-fn references_are_seen_from_where_they_stand() {
+fn relative_references_are_resolved_against_the_base_url() {
     let base = Url::parse("https://a.test:8443/b/c;d?q#f").unwrap();
     for (reference, expected) in [
         ("g", "https://a.test:8443/b/g"),
@@ -123,7 +123,7 @@ fn references_are_seen_from_where_they_stand() {
 }
 
 #[test]
-fn a_safe_connection_is_never_left_for_another() {
+fn a_redirect_from_https_to_http_is_rejected() {
     let fetch = Fetch { method: Method::Head, ..Fetch::get("https://a.test/") };
     let from = fetch.check().unwrap();
     assert!(fetch.redirected(&from, 302, "http://a.test/").is_err());
@@ -136,7 +136,7 @@ fn a_safe_connection_is_never_left_for_another() {
 
 proptest! {
     #[test]
-    fn what_was_read_is_read_again_the_same(text in "(https?://)?[a-z0-9.\\-:@\\[\\]%]{0,12}[/?#a-z0-9.%&=\\\\:]{0,16}", more in "[ -~]{0,12}") {
+    fn a_parsed_url_survives_formatting_and_parsing_again(text in "(https?://)?[a-z0-9.\\-:@\\[\\]%]{0,12}[/?#a-z0-9.%&=\\\\:]{0,16}", more in "[ -~]{0,12}") {
         if let Ok(url) = Url::parse(&text) {
             prop_assert_eq!(Url::parse(&url.to_string()), Ok(url.clone()));
             if let Ok(joined) = url.join(&more) {

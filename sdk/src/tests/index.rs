@@ -109,7 +109,7 @@ struct Model {
 }
 
 #[test]
-fn an_index_is_another_order_of_the_same_rows() {
+fn an_index_lists_the_same_rows_in_its_own_order() {
     for seed in 0..300 {
         let random = &mut random(seed);
         let (sandbox, mut model) = (sandbox(), Model::default());
@@ -188,7 +188,7 @@ fn check(sandbox: &Sandbox, model: &Model, seed: u64) {
 }
 
 #[test]
-fn a_page_ends_where_a_group_has_looked_at_enough() {
+fn a_page_ends_where_a_group_reaches_its_scan_limit() {
     use crate::runtime::{Gathered, PageRequest, Part, merge};
     let line = |place: &str| Gathered { place: place.into(), item: Default::default() };
     let part = |places: &[&str], to: Option<&str>| Part {

@@ -31,7 +31,7 @@ fn row_keys_sort_as_account_table_entity_and_row() {
 }
 
 #[test]
-fn table_keys_sort_as_tuples_and_come_back() {
+fn table_keys_sort_as_tuples_and_decode_to_the_same_values() {
     for seed in 0..2000 {
         let random = &mut random(seed);
         let mut any = || ((any_text(random), random.random_range(-2..2_i64)), any_text(random));
@@ -43,7 +43,7 @@ fn table_keys_sort_as_tuples_and_come_back() {
 }
 
 #[test]
-fn index_rows_sort_by_their_moment() {
+fn index_entries_sort_by_due_time() {
     let row = RowKey::entity("a", "demo", "t", "e").into_bytes();
     let moments = [-1, 0, 1, 255, 256, i64::MAX - 1, i64::MAX];
     let index: Vec<_> = moments.iter().map(|due| keys::due("demo", *due, &row)).collect();
@@ -60,7 +60,7 @@ fn index_rows_sort_by_their_moment() {
 }
 
 #[test]
-fn what_is_no_key_is_none() {
+fn malformed_keys_decode_to_none() {
     for bytes in [&b""[..], b"a", b"\0", b"a\0", b"\0\x02", b"\xff\0\x01"] {
         assert_eq!(String::read(bytes), None, "{bytes:?}");
     }

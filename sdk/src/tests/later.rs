@@ -120,7 +120,7 @@ fn start(sandbox: &Sandbox, says: &str) {
 }
 
 #[test]
-fn a_timer_fires_when_it_is_due_and_once() {
+fn a_timer_fires_exactly_once_when_it_is_due() {
     let sandbox = Sandbox::new(service());
     set(&sandbox, "x", 1000, "x");
     sandbox.advance(Duration::from_millis(999));
@@ -132,7 +132,7 @@ fn a_timer_fires_when_it_is_due_and_once() {
 }
 
 #[test]
-fn they_fire_in_order_by_name_and_the_last_of_a_name_counts() {
+fn timers_fire_in_time_order_and_setting_a_name_again_replaces_its_timer() {
     let sandbox = Sandbox::new(service());
     for (name, ms, says) in [("x", 1000, "x"), ("y", 500, "y"), ("z", 100, "z"), ("x", 300, "new"), ("w", 200, "no")] {
         set(&sandbox, name, ms, says);
@@ -145,7 +145,7 @@ fn they_fire_in_order_by_name_and_the_last_of_a_name_counts() {
 }
 
 #[test]
-fn one_that_is_over_fires_at_once_and_one_may_set_itself_anew() {
+fn an_overdue_timer_fires_at_once_and_a_timer_can_reschedule_itself() {
     let sandbox = Sandbox::new(service());
     set(&sandbox, "again", 0, "again");
     assert_eq!(seen(&sandbox, "a"), ["again 0"]);
@@ -154,7 +154,7 @@ fn one_that_is_over_fires_at_once_and_one_may_set_itself_anew() {
 }
 
 #[test]
-fn who_deletes_everything_deletes_timers_and_jobs() {
+fn delete_all_also_deletes_timers_and_jobs() {
     let sandbox = Sandbox::new(service());
     set(&sandbox, "x", 1000, "x");
     start(&sandbox, "fails");
@@ -172,7 +172,7 @@ fn a_job_runs_and_leaves_nothing_behind() {
 }
 
 #[test]
-fn wherever_its_node_dies_another_goes_on_and_nothing_happens_twice() {
+fn a_job_resumes_after_its_node_dies_at_any_step_and_no_call_applies_twice() {
     let mut done_after = None;
     for calls in 0..20 {
         let sandbox = Sandbox::new(service());
@@ -185,7 +185,8 @@ fn wherever_its_node_dies_another_goes_on_and_nothing_happens_twice() {
         sandbox.advance(Duration::from_secs(11));
         assert_eq!(seen(&sandbox, "a"), ["hello", "1"], "dead after {calls} calls");
         let effects = EFFECTS.load(Ordering::Relaxed) - before;
-        // Between the effect and its journal lies one call, where it may be repeated; other tests run beside this one.
+        // The count can exceed 1, because the effect is repeated if the node dies before recording it, and other tests
+        // run concurrently.
         assert!(effects >= 1, "dead after {calls} calls");
         assert_eq!(sandbox.row_count(), 1);
     }
@@ -193,7 +194,7 @@ fn wherever_its_node_dies_another_goes_on_and_nothing_happens_twice() {
 }
 
 #[test]
-fn what_may_have_happened_once_is_not_done_again() {
+fn an_interrupted_run_once_effect_is_not_repeated() {
     let mut unknown = 0;
     for calls in 0..20 {
         let sandbox = Sandbox::new(service());
@@ -214,7 +215,7 @@ fn what_may_have_happened_once_is_not_done_again() {
 }
 
 #[test]
-fn a_job_that_fails_is_tried_again_and_then_told_of() {
+fn a_failing_job_is_retried_and_then_runs_its_failure_command() {
     let sandbox = Sandbox::new(service());
     start(&sandbox, "fails");
     let state = || sandbox.view("a", |view| view.job("work")).unwrap();

@@ -132,7 +132,7 @@ fn filled(random: &mut SmallRng) -> World {
 }
 
 #[test]
-fn every_live_entity_once_and_the_implicit_one_in_its_place() {
+fn every_live_entity_and_the_implicit_one_are_listed_once_in_order() {
     for seed in 0..500 {
         let random = &mut random(seed);
         let world = filled(random);
@@ -162,7 +162,7 @@ fn every_live_entity_once_and_the_implicit_one_in_its_place() {
 }
 
 #[test]
-fn what_stays_is_listed_once_while_rows_come_and_go() {
+fn unchanged_entities_are_listed_once_while_others_are_added_and_deleted() {
     for seed in 0..500 {
         let random = &mut random(seed);
         let mut world = filled(random);
@@ -192,7 +192,7 @@ fn what_stays_is_listed_once_while_rows_come_and_go() {
 }
 
 #[test]
-fn what_asks_for_no_page_is_refused() {
+fn an_invalid_limit_or_cursor_is_rejected() {
     let world = filled(&mut random(0));
     for (limit, cursor) in [(10, ""), (1, "nonsense"), (1, "1ff")] {
         let request = ListRequest { limit, cursor: cursor.into(), ..Default::default() };
@@ -202,7 +202,7 @@ fn what_asks_for_no_page_is_refused() {
 }
 
 #[test]
-fn many_rows_are_read_in_portions() {
+fn many_rows_are_read_in_batches() {
     let mut world = World::default();
     (0..600).for_each(|n| world.put(&format!("k{n:03}"), (n % 300 == 299).then_some(n)));
     let page = world.page(&ListRequest::default()).unwrap();

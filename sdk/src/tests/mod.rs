@@ -52,7 +52,7 @@ fn declared(tables: &[&'static str]) -> Arc<[Declared]> {
     tables.iter().map(|table| (*table).into()).collect()
 }
 
-/// Runs a command on `rows` and applies what it did.
+/// Runs a command on `rows` and applies its writes.
 fn run<T>(rows: &mut Memory, scope: Scope, command: impl FnOnce(&mut Tx) -> T) -> T {
     let mut tx = Tx::new(scope, rows, [0; 32]);
     let answer = command(&mut tx);

@@ -92,7 +92,7 @@ fn heard(on: &Sandbox, id: &str) -> Vec<String> {
 const LATE: Duration = Duration::from_secs(60);
 
 #[test]
-fn first_comes_first_served_and_the_second_hears_so() {
+fn the_first_claimant_gets_the_name_and_the_second_is_denied() {
     let people = people();
     call(&people, "1", "ann").unwrap();
     let refused = call(&people, "2", "ann").unwrap_err();
@@ -111,7 +111,7 @@ fn first_comes_first_served_and_the_second_hears_so() {
 
 /// The claimant does not answer for a minute: nobody else gets the name, however often it is looked at.
 #[test]
-fn a_claimant_that_stands_still_loses_nothing() {
+fn a_stalled_claimant_keeps_its_reservation() {
     let people = people();
     people.hold_messages();
     assert!(call(&people, "1", "ann").is_err());
@@ -129,7 +129,7 @@ fn a_claimant_that_stands_still_loses_nothing() {
 
 /// Given up before the answer came: whatever arrives first, the name is free in the end, and is nobody's for a moment.
 #[test]
-fn what_was_given_up_is_never_granted() {
+fn a_withdrawn_claim_is_never_granted() {
     for order in [[0, 0], [1, 0]] {
         let people = people();
         people.hold_messages();
@@ -144,7 +144,7 @@ fn what_was_given_up_is_never_granted() {
 }
 
 #[test]
-fn only_what_is_overdue_is_asked_for_and_only_never_frees_it() {
+fn a_claimant_is_asked_only_about_an_overdue_unconfirmed_reservation() {
     let people = people();
     check(&people, "ann");
     people.hold_messages();
@@ -164,13 +164,13 @@ fn only_what_is_overdue_is_asked_for_and_only_never_frees_it() {
 
 /// A name whose yes and whose release were both lost to parking: asking is what frees it.
 #[test]
-fn a_claim_that_is_gone_frees_its_name_when_asked() {
+fn the_overdue_check_frees_a_name_whose_claim_is_gone() {
     let people = people();
     people.hold_messages();
     assert!(call(&people, "1", "ann").is_err());
     people.deliver(0).unwrap();
     give_up(&people, "1", "ann");
-    // Neither Granted nor Release is delivered, but the question is, as if the others were parked.
+    // Drop the Granted and Release messages, as if they were parked. The later Asked message is delivered.
     people.lose(0);
     people.lose(0);
     people.advance(LATE);
@@ -180,7 +180,7 @@ fn a_claim_that_is_gone_frees_its_name_when_asked() {
 }
 
 #[test]
-fn one_winner_whatever_the_order() {
+fn exactly_one_claimant_wins_in_any_order_of_delivery() {
     let (mut won, mut denied) = (0, 0);
     for seed in 0..300 {
         let mut random = SmallRng::seed_from_u64(seed);

@@ -52,14 +52,14 @@ fn exported(now_ns: i64) -> Vec<Portable> {
 }
 
 #[test]
-fn imported_rows_are_as_if_they_had_been_written_there() {
+fn imported_rows_equal_rows_written_directly_in_the_target_cluster() {
     let (mut rows, (scope, holding)) = (Memory::default(), of("b"));
     run(&mut rows, scope, |tx| exported(0).iter().for_each(|row| holding.prepare(row).unwrap().write(tx)));
     assert_eq!(rows, filled("b"));
 }
 
 #[test]
-fn what_has_expired_stays_behind_and_a_late_timer_does_not() {
+fn an_export_omits_expired_rows_but_includes_overdue_timers() {
     assert_eq!(exported(60).iter().map(|row| &row.table).collect::<Vec<_>>(), ["pieces", TIMERS]);
 }
 
@@ -82,7 +82,7 @@ fn rows_that_the_service_could_not_have_written_are_refused() {
 }
 
 #[test]
-fn secrets_hold_under_an_imported_key_and_nothing_is_sealed_without_it() {
+fn secrets_decrypt_with_an_imported_key_and_an_unreadable_key_fails_the_command() {
     let (mut rows, (a, _), (b, _)) = (Memory::default(), of("a"), of("b"));
     let (sealed, digest) = run(&mut rows, a.clone(), |tx| (tx.seal("", b"plain"), tx.keyed_digest(b"code")));
     let holds = |tx: &mut Tx| (tx.open("", &sealed).is_ok(), tx.keyed_digest(b"code") == digest);

@@ -51,7 +51,7 @@ fn a_missing_or_unread_setting_fails_without_a_request() {
 }
 
 #[test]
-fn a_callers_text_stays_text_and_credentials_stay_with_the_provider() {
+fn caller_text_is_escaped_and_credentials_are_sent_only_to_the_provider() {
     let sandbox = sandbox(200, "1");
     send(&sandbox, TIDE.get("/ports").segment("../a b?").query("q", "x&key=y#é")).unwrap();
     send(&sandbox, TIDE.get("/other").at("https://else.test")).unwrap();

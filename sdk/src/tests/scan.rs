@@ -15,7 +15,8 @@ fn any_key(random: &mut impl Rng) -> String {
     (0..random.random_range(0..3)).map(|_| ['\0', 'a', 'b', 'é'][random.random_range(0..4)]).collect()
 }
 
-/// `Some(value)` = alive, `None` = expired and not swept.
+/// Creates random rows and their model, in which `Some(value)` is a live row and `None` is an expired row that has not
+/// been swept.
 fn filled(random: &mut impl Rng, rows: usize) -> (Memory, BTreeMap<String, Option<u32>>) {
     let (mut memory, mut model) = (Memory::default(), BTreeMap::new());
     for _ in 0..rows {
@@ -28,13 +29,13 @@ fn filled(random: &mut impl Rng, rows: usize) -> (Memory, BTreeMap<String, Optio
     (memory, model)
 }
 
-/// Alive either way.
+/// Returns either no expiry or one in the future, so the row is live in both cases.
 fn pick2(random: &mut impl Rng) -> Option<Rfc3339> {
     random.random_bool(0.5).then_some(Rfc3339(NOW + 1))
 }
 
 #[test]
-fn any_part_of_a_table_in_either_order() {
+fn any_range_of_a_table_can_be_scanned_in_either_order() {
     for seed in 0..2000 {
         let random = &mut random(seed);
         let rows = random.random_range(0..40);
@@ -73,7 +74,7 @@ fn any_part_of_a_table_in_either_order() {
 }
 
 #[test]
-fn the_first_live_row_behind_any_number_of_expired_ones() {
+fn the_first_live_row_is_found_after_any_number_of_expired_rows() {
     static NUMBERS: Table<u64, u64> = Table::new("numbers").expiring();
     let mut rows = Memory::default();
     run(&mut rows, scope(&["numbers"], 0), |tx| {
@@ -86,7 +87,7 @@ fn the_first_live_row_behind_any_number_of_expired_ones() {
 }
 
 #[test]
-fn pages_show_what_stays_exactly_once_while_rows_come_and_go() {
+fn pages_list_unchanged_rows_exactly_once_while_others_are_added_and_deleted() {
     for seed in 0..300 {
         let random = &mut random(seed);
         let (mut rows, model) = filled(random, 30);
@@ -123,7 +124,7 @@ fn pages_show_what_stays_exactly_once_while_rows_come_and_go() {
 }
 
 #[test]
-fn what_asks_for_no_page_is_refused() {
+fn an_invalid_limit_or_cursor_is_rejected() {
     let (rows, _) = filled(&mut random(1), 30);
     let view = view(&rows, scope(TABLES, NOW));
     let page = |limit, cursor: &str| -> Result<usize> {
@@ -136,7 +137,7 @@ fn what_asks_for_no_page_is_refused() {
         (1, "x", "cursor: not one that this endpoint gave"),
         (1, "1", "cursor: not one that this endpoint gave"),
         (1, "161", "cursor: not one that this endpoint gave"),
-        // A key, and something behind it.
+        // A valid key followed by extra bytes.
         (1, "161000178", "cursor: not one that this endpoint gave"),
     ] {
         let error = page(limit, cursor).unwrap_err();

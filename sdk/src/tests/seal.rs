@@ -16,7 +16,7 @@ fn open(change: impl FnOnce(&mut Scope), label: &str, sealed: &Bytes) -> Result<
 }
 
 #[test]
-fn a_command_seals_and_a_query_opens() {
+fn a_query_decrypts_what_a_command_encrypted() {
     let mut rows = Memory::default();
     run(&mut rows, scope(TABLES, 0), |tx| {
         let sealed = tx.seal("1", b"the plain text");
@@ -33,14 +33,14 @@ fn a_command_seals_and_a_query_opens() {
 }
 
 #[test]
-fn moved_or_damaged_it_does_not_open() {
+fn a_moved_or_damaged_value_does_not_decrypt() {
     let sealed = run(&mut Memory::default(), scope(TABLES, 0), |tx| tx.seal("1", b"plain"));
     assert_eq!(open(|_| {}, "1", &sealed).unwrap(), b"plain");
     let elsewhere: [fn(&mut Scope); 4] = [
         |scope| scope.account = "b".into(),
         |scope| scope.service = "other",
         |scope| scope.entity = "f".into(),
-        // The same letters, cut in another place.
+        // The same characters, split differently between the account and the entity.
         |scope| (scope.account, scope.entity) = ("ae".into(), "".into()),
     ];
     let mut all: Vec<_> = elsewhere.into_iter().map(|change| open(change, "1", &sealed)).collect();
@@ -56,7 +56,7 @@ fn moved_or_damaged_it_does_not_open() {
 }
 
 #[test]
-fn another_clusters_key_and_another_programs_layout_are_named() {
+fn decryption_errors_name_a_foreign_data_key_or_an_unknown_version() {
     let rows = Memory::default();
     let of = |key: [u8; 32]| Tx::new(Scope { key, ..scope(TABLES, 0) }, &rows, [0; 32]).seal("", b"plain");
     let key_id = |sealed: &Bytes| sealed.0[1..5].iter().map(|byte| format!("{byte:02x}")).collect::<String>();
@@ -69,13 +69,13 @@ fn another_clusters_key_and_another_programs_layout_are_named() {
     assert_eq!(error.detail, "cannot decrypt: it has version 2; this program reads 1");
 }
 
-/// Equal plain texts do not show, though everything but the randomness is the same.
+/// The ciphertexts must not reveal that the plain texts are equal, even if only the nonce differs.
 #[test]
-fn each_sealing_is_another() {
+fn encrypting_the_same_text_twice_gives_different_ciphertexts() {
     run(&mut Memory::default(), scope(TABLES, 0), |tx| assert_ne!(tx.seal("", b"plain"), tx.seal("", b"plain")));
 }
 
-/// Rows hold it: what an older program sealed must open for ever.
+/// Stored rows use this layout, so values that an older release encrypted must always decrypt.
 #[test]
 fn the_layout_is_frozen() {
     let sealed = run(&mut Memory::default(), scope(TABLES, 0), |tx| tx.seal("1", b"plain"));

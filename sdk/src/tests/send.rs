@@ -68,16 +68,16 @@ fn pass_on(sandbox: &Sandbox, coins: u64) -> Result<Held> {
 }
 
 #[test]
-fn what_is_sent_arrives_and_what_is_refused_comes_back() {
+fn a_sent_message_is_delivered_and_a_refused_one_is_undone() {
     let sandbox = Sandbox::new(service());
     sandbox.call(PutRequest { name: "a".into(), coins: 10 }).unwrap();
     assert_eq!(pass_on(&sandbox, 4).unwrap(), Held { coins: 6 });
     assert_eq!((holds(&sandbox, "a"), holds(&sandbox, "b")), (6, 4));
-    // Its own rule refuses, and nothing is sent.
+    // The sender itself refuses the command, so nothing is sent.
     assert!(pass_on(&sandbox, 7).unwrap_err().is(&FULL));
     assert_eq!((holds(&sandbox, "a"), holds(&sandbox, "b")), (6, 4));
     sandbox.call(PutRequest { name: "b".into(), coins: 6 }).unwrap();
-    // The receiver refuses: undone, and the caller hears why.
+    // The receiver refuses the message, so the undo runs and the caller gets the reason.
     let refused = pass_on(&sandbox, 1).unwrap_err();
     assert!(refused.is(&FULL) && refused.id == "coins.pass", "{refused}");
     assert_eq!((holds(&sandbox, "a"), holds(&sandbox, "b")), (6, 10));
@@ -97,7 +97,7 @@ fn without_an_undo_a_refused_message_is_parked() {
 }
 
 #[test]
-fn messages_that_are_held_back_arrive_in_any_order_but_that_of_two_entities() {
+fn held_messages_can_be_reordered_except_between_the_same_two_entities() {
     let sandbox = Sandbox::new(service());
     sandbox.call(PutRequest { name: "a".into(), coins: 10 }).unwrap();
     sandbox.hold_messages();
@@ -110,7 +110,7 @@ fn messages_that_are_held_back_arrive_in_any_order_but_that_of_two_entities() {
     assert_eq!((holds(&sandbox, "b"), holds(&sandbox, "c")), (0, 1));
     sandbox.deliver(1).unwrap();
     assert_eq!(holds(&sandbox, "b"), 2, "what was sent to b first arrives first");
-    // A refusal, whose undo is under way as well.
+    // When a held message is refused, its undo is held too.
     sandbox.call(PutRequest { name: "b".into(), coins: 8 }).unwrap();
     assert!(pass_on(&sandbox, 1).is_err());
     sandbox.deliver(1).unwrap();

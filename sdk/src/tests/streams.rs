@@ -77,18 +77,18 @@ fn sandbox() -> Sandbox {
 }
 
 #[test]
-fn a_stream_is_paid_by_its_reader_and_ends_when_the_reader_leaves() {
+fn a_stream_follows_the_pace_of_its_reader_and_ends_when_it_disconnects() {
     let items = sandbox().first_items(CountRequest { fail_at: 0 }, 5).unwrap();
     assert_eq!(items, [1, 2, 3, 4, 5].map(|n| Number { n }));
-    // One waits in the channel and one in the sender's hand at most.
+    // At most two extra items are produced: one in the channel, and one that is being sent.
     assert!((5..=7).contains(&SENT.load(Relaxed)), "{}", SENT.load(Relaxed));
 }
 
 #[test]
-fn a_stream_that_fails_says_so_and_where() {
+fn a_failing_stream_returns_its_error_with_the_endpoint_id() {
     let error: Error = sandbox().items(CountRequest { fail_at: 3 }).unwrap_err();
     assert!(error.is(&NO) && error.id == "demo.count", "{error:?}");
-    // Who left before hears nothing of it.
+    // A reader that disconnects before the failure does not get the error.
     assert_eq!(sandbox().first_items(CountRequest { fail_at: 3 }, 1).unwrap(), [Number { n: 1 }]);
 }
 
@@ -101,10 +101,10 @@ fn a_handler_calls_as_the_account_it_was_called_by() {
 }
 
 #[test]
-fn a_refusal_of_an_inner_call_is_named_after_it() {
+fn the_error_of_an_inner_call_names_the_inner_endpoint() {
     let error = sandbox().call(TwiceRequest { id: "t".into(), by: u64::MAX }).unwrap_err();
     assert!(error.is(&NO) && error.id == "demo.add", "{error:?}");
-    // The first of the two calls is done: a handler is no transaction.
+    // The first of the two calls keeps its effect, because a handler is not a transaction.
     let sandbox = sandbox();
     sandbox.call(TwiceRequest { id: "t".into(), by: u64::MAX }).unwrap_err();
     assert_eq!(sandbox.call(GetRequest { id: "t".into() }).unwrap(), Number { n: u64::MAX });

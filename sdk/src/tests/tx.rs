@@ -56,7 +56,7 @@ fn call(on: &Sandbox, id: &str, then: &str) -> Result<Done> {
 }
 
 #[test]
-fn a_refusal_after_writes_leaves_nothing_done() {
+fn a_refusal_discards_the_writes_of_the_command() {
     let sandbox = sandbox();
     call(&sandbox, "e", "").unwrap();
     let before = sandbox.dump();
@@ -66,7 +66,7 @@ fn a_refusal_after_writes_leaves_nothing_done() {
 }
 
 #[test]
-fn a_panic_after_writes_leaves_nothing_done_and_the_next_call_works() {
+fn a_panic_discards_the_writes_of_the_command_and_the_next_call_works() {
     let sandbox = sandbox();
     call(&sandbox, "e", "").unwrap();
     for then in ["panic", "touch"] {
@@ -79,7 +79,7 @@ fn a_panic_after_writes_leaves_nothing_done_and_the_next_call_works() {
 }
 
 #[test]
-fn entities_and_accounts_keep_to_themselves() {
+fn entities_and_accounts_are_isolated_from_each_other() {
     let sandbox = sandbox();
     let ids = ["e", "", "e\0", "ee"];
     for id in ids {
@@ -129,14 +129,14 @@ fn a_command_reads_what_it_wrote_and_a_query_only_what_was_applied() {
 }
 
 #[test]
-fn a_row_that_is_too_large_is_refused_and_one_that_is_damaged_is_named() {
+fn an_oversized_row_is_rejected_and_a_damaged_row_gives_a_descriptive_error() {
     static TEXT: Row<String> = Row::new("one");
     let mut rows = Memory::default();
     let put = |rows: &mut Memory, bytes| run(rows, scope(TABLES, 0), |tx| tx.put(&TEXT, &"x".repeat(bytes)));
     put(&mut rows, 64 << 10).unwrap();
     let error = put(&mut rows, 66 << 10).unwrap_err();
     assert_eq!((error.code, error.reason.as_ref()), (413, "too_large"));
-    // The same row read as another type: as damage would look.
+    // Reading the row as another type simulates damage.
     let error = view(&rows, scope(TABLES, 0)).get(&ONE).unwrap_err();
     assert!(error.code == 500 && error.detail.contains("table one"), "{error}");
 }
@@ -155,7 +155,7 @@ fn random_numbers_come_from_the_seed_alone() {
 
 /// The runtime's way in: bytes that are no request never reach the author's function.
 #[test]
-fn bytes_that_are_no_request_are_refused_before_the_function_runs() {
+fn an_undecodable_request_is_rejected_before_the_function_runs() {
     let service = Service::new("demo", "").row(&ONE).table(&MANY).command(write);
     let Some((endpoint, Run::Command(run))) = service.run(WriteRequest::ENDPOINT) else { panic!("a command") };
     let rows = Memory::default();
@@ -167,7 +167,7 @@ fn bytes_that_are_no_request_are_refused_before_the_function_runs() {
 }
 
 #[test]
-fn a_keyed_digest_is_of_one_entity_account_and_cluster() {
+fn a_keyed_digest_differs_for_each_entity_account_and_cluster() {
     let rows = Memory::default();
     let digest = |change: fn(&mut Scope)| {
         let mut scope = scope(TABLES, 0);

@@ -1,7 +1,7 @@
 //! The fields, types and endpoints that Commons adds to the interface of Micro Services.
 // tidy: long because it is four plain lists
 
-/// Endpoint, side, field, type: the additions that the catalogue's pages ask for.
+/// The added fields that the services' documentation pages call for, as (endpoint, request or response, field, type).
 pub const ADDED: &[(&str, &str, &str, &str)] = &[
     ("app.run", "request", "upload", "string"),
     ("app.run", "request", "source", "string"),
@@ -381,7 +381,7 @@ pub const ADDED: &[(&str, &str, &str, &str)] = &[
     ("wordle.guess", "response", "share", "string"),
 ];
 
-/// Service, message, field, type: additions inside of messages.
+/// The fields added to nested message types, as (service, message, field, type).
 pub const ADDED_INSIDE: &[(&str, &str, &str, &str)] = &[
     ("prayer", "PrayerTime", "note", "string"),
     ("app", "Service", "version", "int32"),
@@ -457,7 +457,7 @@ pub const ADDED_INSIDE: &[(&str, &str, &str, &str)] = &[
     ("wallet", "Transaction", "visible", "bool"),
 ];
 
-/// Service, message: those that the original did not have; only what we added uses them.
+/// The message types that the original API did not have, as (service, message). Only our additions use them.
 pub const ADDED_MESSAGES: &[(&str, &str)] = &[
     ("file", "Encoding"),
     ("helloworld", "Language"),

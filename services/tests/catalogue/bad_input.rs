@@ -15,7 +15,7 @@ fn refused(endpoint: &Endpoint, error: Error) {
 }
 
 #[test]
-fn bodies_that_are_no_object() {
+fn bodies_that_are_not_json_objects_are_rejected() {
     for endpoint in endpoints() {
         for body in [json!(null), json!([]), json!([{}]), json!("{}"), json!(1), json!(true)] {
             refused(&endpoint, (endpoint.request_from_json)(body).unwrap_err());
@@ -24,11 +24,11 @@ fn bodies_that_are_no_object() {
 }
 
 #[test]
-fn fields_of_the_wrong_type() {
+fn fields_of_the_wrong_type_are_rejected() {
     for endpoint in endpoints() {
         for (name, part) in properties(&(endpoint.request)()) {
             let wrong: Vec<Value> = match part["type"].as_str() {
-                // An enum of words, or a message.
+                // The field is a string enum or a nested message.
                 None if part["$ref"].is_string() || part["anyOf"].is_array() => {
                     vec![json!("no such word"), json!(1), json!([[true]])]
                 }
@@ -52,13 +52,13 @@ fn fields_of_the_wrong_type() {
 }
 
 #[test]
-fn bytes_that_are_no_value() {
+fn random_bytes_are_decoded_or_rejected_without_a_panic() {
     for seed in 0..50 {
         let mut random = SmallRng::seed_from_u64(seed);
         for endpoint in endpoints() {
             let mut bytes = vec![0; random.random_range(0..40)];
             random.fill_bytes(&mut bytes);
-            // Some are values by luck; none may panic, and what is refused is refused as such.
+            // Some inputs happen to be valid. None may cause a panic, and invalid ones must be rejected as malformed.
             for version in [None, Some(wire::codec::VERSION)] {
                 bytes.splice(0..0, version);
                 if let Err(error) = (endpoint.key_of)(&bytes) {
@@ -73,7 +73,7 @@ fn bytes_that_are_no_value() {
 }
 
 #[test]
-fn bytes_cut_off_or_with_something_behind() {
+fn truncated_requests_and_trailing_bytes_are_rejected() {
     for endpoint in endpoints() {
         let whole = (endpoint.request_from_json)(json!({})).unwrap();
         refused(&endpoint, (endpoint.key_of)(&[]).unwrap_err());

@@ -31,7 +31,7 @@ fn response(endpoint: &Endpoint, value: Value) {
 }
 
 #[test]
-fn with_something_in_every_field() {
+fn values_with_every_field_set_survive_a_round_trip() {
     for endpoint in endpoints() {
         let (asked, answered) = ((endpoint.request)(), (endpoint.response)());
         request(&endpoint, sample(&asked, &asked));
@@ -40,7 +40,7 @@ fn with_something_in_every_field() {
 }
 
 #[test]
-fn as_in_the_examples() {
+fn the_examples_survive_a_round_trip() {
     for (service, table) in catalogue() {
         for example in service.examples() {
             let endpoint =

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use wire::coerce::{Coercer, Origin};
 
 #[test]
-fn what_is_shown_fits_again() {
+fn a_rendered_value_is_coerced_back_to_the_original() {
     for endpoint in endpoints() {
         for schema in [(endpoint.request)(), (endpoint.response)()] {
             let (fit, strict) = (Coercer::of(&schema), sample(&schema, &schema));
@@ -30,12 +30,12 @@ fn an_empty_body_is_the_default_request() {
 }
 
 #[test]
-fn a_misfit_names_its_field() {
+fn a_coercion_error_names_its_field() {
     for endpoint in endpoints() {
         let schema = (endpoint.request)();
         for (name, part) in properties(&schema) {
             let wrong: Vec<Value> = match part["type"].as_str() {
-                // An enum of words.
+                // The field is a string enum.
                 None if part["$ref"].is_string() || part["anyOf"].is_array() => {
                     vec![json!("no such word"), json!(1), json!([])]
                 }

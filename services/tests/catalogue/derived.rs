@@ -25,7 +25,8 @@ fn derived() -> Vec<(String, String)> {
     files
 }
 
-/// Of this run: clones share a target folder, and may have been built elsewhere.
+/// Returns the repository's root. It is read at run time, because clones share a target directory and this binary may
+/// have been built in another clone.
 fn root() -> PathBuf {
     PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo says it")).join("..")
 }
@@ -69,7 +70,7 @@ fn needs(service: &str) -> String {
     needs.into()
 }
 
-/// Every example as Rust: compiled by the client's tests, and compared with what it must send.
+/// Generates Rust code for every example. The client's tests compile it and check the requests that it sends.
 fn calls(described: &[Described]) -> String {
     let mut out = String::from(
         "// Every example of the catalogue as the docs print it. Written by `cargo xtask openapi`.\n\
@@ -94,14 +95,14 @@ fn calls(described: &[Described]) -> String {
     out
 }
 
-/// A raw string literal, with as many # as it takes.
+/// Returns a raw string literal with as many `#` characters as the text needs.
 fn raw(text: &str) -> String {
     let fence = (1..).map(|n| "#".repeat(n)).find(|fence| !text.contains(&format!("\"{fence}"))).expect("some length");
     format!("r{fence}\"{text}\"{fence}")
 }
 
 #[test]
-fn files_are_as_the_catalogue_says() {
+fn generated_files_are_up_to_date_with_the_catalogue() {
     let root = root();
     for (path, want) in derived() {
         if std::env::var_os("COMMONS_WRITE_DERIVED").is_some() {
@@ -119,14 +120,14 @@ fn files_are_as_the_catalogue_says() {
 }
 
 #[test]
-fn every_service_stands_on_a_shelf() {
+fn every_service_has_a_category() {
     for service in describe(&services::all()) {
         assert!(!service.category.is_empty(), "{} has no category: M3O's catalogue sorts by it", service.name);
     }
 }
 
 #[test]
-fn a_name_of_the_document_is_one_type() {
+fn no_two_types_of_a_service_share_a_schema_name() {
     for service in describe(&services::all()) {
         let mut known: BTreeMap<String, Value> = BTreeMap::new();
         let schemas = service.endpoints.iter().flat_map(|endpoint| [&endpoint.request, &endpoint.response]);

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 use wire::Endpoint;
 use wire::coerce::{Coercer, Origin, merge};
 
-/// Nothing is kept on disk: a failure prints what it found.
+/// Failing cases are not saved to disk, because a failure prints its input.
 fn config() -> ProptestConfig {
     ProptestConfig { cases: 2_000, failure_persistence: None, ..ProptestConfig::default() }
 }
@@ -30,7 +30,7 @@ static CASES: LazyLock<Vec<Case>> = LazyLock::new(|| {
     endpoints().into_iter().map(case).collect()
 });
 
-/// Every name a field has anywhere, and its camelCase spelling's like: random names would all be unknown ones.
+/// Every field name in the catalogue, plus a few camelCase and unknown names. Random names would never match a field.
 static NAMES: LazyLock<Vec<String>> = LazyLock::new(|| {
     let mut names = BTreeSet::from(["sessionId".to_string(), "ifVersion".into(), "nobody".into(), String::new()]);
     for case in CASES.iter() {
@@ -61,7 +61,7 @@ fn number() -> impl Strategy<Value = Number> {
     ]
 }
 
-/// Text that may be taken for something else.
+/// Generates strings that coercion may interpret as another type.
 fn text() -> impl Strategy<Value = String> {
     prop_oneof![
         any::<String>(),
@@ -100,7 +100,7 @@ fn object(inner: impl Strategy<Value = Value>) -> impl Strategy<Value = Map<Stri
     vec((name, inner), 0..8).prop_map(|fields| fields.into_iter().collect())
 }
 
-/// What a field of this kind takes, in one of its spellings.
+/// Generates a valid value for a field of this kind, in any of the accepted notations.
 fn fitting(kind: &str) -> BoxedStrategy<Value> {
     let either = |plain: BoxedStrategy<Value>| {
         prop_oneof![3 => plain.clone(), 1 => plain.prop_map(|value| value.to_string().trim_matches('"').into())].boxed()
@@ -118,7 +118,7 @@ fn fitting(kind: &str) -> BoxedStrategy<Value> {
     }
 }
 
-/// An object for this endpoint: mostly its own fields, mostly of their kind.
+/// Generates an endpoint's index and a request object. Most fields belong to that endpoint and have the right type.
 fn given() -> impl Strategy<Value = (usize, Value)> {
     let own = (0..CASES.len()).prop_flat_map(|at| {
         let fields = CASES[at].request.fields().into_iter().map(|field| {
@@ -138,23 +138,24 @@ proptest! {
     #![proptest_config(config())]
 
     #[test]
-    fn a_request_is_fitted_or_told_what_is_wrong((at, given) in given(), is_text: bool) {
+    fn a_request_is_either_coerced_or_rejected_with_a_reason((at, given) in given(), is_text: bool) {
         let Case { endpoint, request, .. } = &CASES[at];
         let origin = if is_text { Origin::Text } else { Origin::Json };
         let Ok(strict) = request.coerce(given, origin) else { return Ok(()) };
-        // What fits is what the type takes: another verdict there would be an error in words that no caller knows.
+        // The request type must accept whatever coercion accepts. Otherwise the caller would get a decoding error that
+        // they cannot understand.
         let bytes = (endpoint.request_from_json)(strict.clone()).map_err(|error| TestCaseError::fail(error.to_string()))?;
         prop_assert_eq!(request.coerce(strict.clone(), Origin::Json).unwrap(), strict.clone(), "fitted twice");
         let again = request.coerce(request.render(strict), Origin::Json).map_err(|misfit| TestCaseError::fail(misfit.to_string()))?;
         prop_assert_eq!((endpoint.request_from_json)(again).unwrap(), bytes.clone(), "shown and fitted again");
-        // Limits look at any value there is, and their own error is one of the caller's.
+        // The limit checks must handle any value, and may fail only with a 4xx error.
         if let Err(error) = endpoint.check(&bytes) {
             prop_assert!((400..500).contains(&error.code), "{}", error);
         }
     }
 
     #[test]
-    fn parts_of_a_request_merge_to_one_that_fits((at, under) in given(), over in value()) {
+    fn coerced_partial_requests_merge_into_a_valid_request((at, under) in given(), over in value()) {
         let request = &CASES[at].request;
         let parts = (request.coerce_partial(under, Origin::Text), request.coerce_partial(over, Origin::Json));
         if let (Ok(under), Ok(over)) = parts {
@@ -163,7 +164,7 @@ proptest! {
     }
 
     #[test]
-    fn whatever_a_reply_is_it_can_be_shown(at in 0..CASES.len(), reply in value()) {
+    fn any_reply_can_be_rendered(at in 0..CASES.len(), reply in value()) {
         let Case { endpoint, response, .. } = &CASES[at];
         let shown = response.render(reply.clone());
         prop_assert_eq!(response.render(shown.clone()), shown, "shown twice");
@@ -174,7 +175,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_a_request_or_an_error(at in 0..CASES.len(), bytes in vec(any::<u8>(), 0..200)) {
+    fn any_bytes_decode_to_a_request_or_an_error(at in 0..CASES.len(), bytes in vec(any::<u8>(), 0..200)) {
         let endpoint = &CASES[at].endpoint;
         for bytes in [bytes.clone(), [&[wire::codec::VERSION], &bytes[..]].concat()] {
             let _ = ((endpoint.key_of)(&bytes), endpoint.check(&bytes), (endpoint.request_to_json)(&bytes));

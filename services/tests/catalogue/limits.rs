@@ -1,4 +1,5 @@
-//! Every field of every request has a limit, and each limit holds on both of its sides.
+//! Every field of every request has a limit. Values just inside a limit are accepted, and values just outside are
+//! rejected.
 
 use super::endpoints;
 use super::schema::properties;
@@ -16,7 +17,7 @@ fn kind(part: &Value) -> &str {
     part["type"].as_str().or_else(|| part["type"][0].as_str()).unwrap_or_default()
 }
 
-/// What may be given without end: its place, and those inside of it.
+/// Returns the paths of the values that have no size limit, at `place` or nested inside it.
 fn unbounded(root: &Value, part: &Value, place: &str, depth: u8) -> Vec<String> {
     let part = resolve(root, part);
     let inside = |part: &Value, place: String| match depth {
@@ -59,7 +60,7 @@ fn every_field_of_a_request_has_a_limit() {
 }
 
 #[test]
-fn what_has_no_limit_is_found() {
+fn fields_without_a_limit_are_detected() {
     let text = json!({"type": "string"});
     let entry = json!({"type": "object", "properties": {"name": text, "fine": {"type": "string", "maxLength": 3}}});
     let fields = json!({
@@ -94,7 +95,7 @@ fn what_has_no_limit_is_found() {
     assert_eq!(unbounded(&root, &root, "r", 5), want);
 }
 
-/// A value that a field takes, as little as can be.
+/// Returns the smallest value that a field accepts.
 fn least(root: &Value, part: &Value) -> Value {
     let part = resolve(root, part);
     let size = |words: &[&str]| words.iter().filter_map(|word| part[*word].as_u64()).max().unwrap_or(0) as usize;
@@ -114,7 +115,7 @@ fn least(root: &Value, part: &Value) -> Value {
     }
 }
 
-/// Values of a field right inside its limits, and right outside of them.
+/// Returns values just inside and just outside a field's limits.
 fn probes(root: &Value, part: &Value, depth: u8) -> Vec<(Value, bool)> {
     let part = resolve(root, part);
     let bound = |word: &str| part[word].as_u64().map(|n| n as usize);
@@ -122,7 +123,7 @@ fn probes(root: &Value, part: &Value, depth: u8) -> Vec<(Value, bool)> {
     match kind(part) {
         "string" if part["enum"].is_array() || part["format"] == "date-time" => {}
         "" if part["maxLength"].is_number() => {
-            // A map's names: strings, without saying so.
+            // These are the keys of a map. They are strings, although their schema states no type.
             let mut names = part.clone();
             names["type"] = json!("string");
             all.extend(probes(root, &names, depth));
@@ -133,7 +134,7 @@ fn probes(root: &Value, part: &Value, depth: u8) -> Vec<(Value, bool)> {
                 Some(bytes) if bytes <= chars => ("a", bytes),
                 _ => ("é", chars),
             };
-            // What must also match a pattern is no repeated letter.
+            // A repeated letter may not match the field's pattern, so it counts as valid only if there is no pattern.
             if part["pattern"].is_null() {
                 all.push((json!(letter.repeat(most)), true));
             }
@@ -223,7 +224,7 @@ fn check(endpoint: &Endpoint, request: Value) -> Result<(), sdk::Error> {
 }
 
 #[test]
-fn each_limit_holds_on_both_sides() {
+fn each_limit_accepts_values_just_inside_and_rejects_values_just_outside() {
     let (mut taken, mut refused) = (0, 0);
     for endpoint in endpoints() {
         let schema = (endpoint.request)();
@@ -254,7 +255,7 @@ fn each_limit_holds_on_both_sides() {
 
 /// A limit that is stated and not enforced would be a lie in the docs.
 #[test]
-fn only_what_is_enforced_is_stated() {
+fn schemas_state_only_limits_that_are_enforced() {
     const UNKNOWN: &[&str] = &["exclusiveMinimum", "exclusiveMaximum", "multipleOf", "contains", "minContains", "not"];
     for endpoint in endpoints() {
         let schema = (endpoint.request)().to_string();

@@ -33,7 +33,7 @@ fn all_lists_every_service_by_name() {
 }
 
 #[test]
-fn every_line_of_a_table_has_its_function() {
+fn every_endpoint_in_an_api_table_is_implemented() {
     for (service, table) in catalogue() {
         let of = |endpoint: &Endpoint| (endpoint.id(), endpoint.kind, endpoint.key, endpoint.internal, endpoint.limit);
         // The SDK declares the endpoints for jobs and end users, so they are in no service's table.
@@ -45,7 +45,7 @@ fn every_line_of_a_table_has_its_function() {
 }
 
 #[test]
-fn every_service_says_what_it_is_for() {
+fn every_service_has_a_description() {
     for (service, _) in catalogue() {
         let summary = service.summary();
         assert!((10..=80).contains(&summary.len()) && !summary.contains('\n'), "{}: {summary:?}", service.name());
@@ -53,7 +53,7 @@ fn every_service_says_what_it_is_for() {
 }
 
 #[test]
-fn examples_are_true() {
+fn documented_examples_match_the_responses() {
     for service in services::all() {
         // A service that needs a node's resource or another service runs its examples in its own tests.
         let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(service.name());
@@ -67,7 +67,7 @@ fn examples_are_true() {
 }
 
 #[test]
-fn every_endpoint_that_answers_shows_how() {
+fn every_implemented_public_endpoint_has_an_example() {
     for service in services::all() {
         for endpoint in service.endpoints().filter(|e| !e.internal && is_built(&service, e.name)) {
             let shown = service.examples().iter().any(|example| example.endpoint == endpoint.name);

@@ -12,7 +12,7 @@ fn original() -> Value {
     serde_json::from_str(include_str!("../../interface.json")).expect("interface.json is JSON")
 }
 
-/// Field to type, as `int64`, `list of Account`, `map of string`.
+/// Maps each field name to its type, such as `int64`, `list of Account` or `map of string`.
 type Fields = BTreeMap<String, String>;
 
 fn theirs(fields: &Value) -> Fields {
@@ -33,7 +33,7 @@ fn ours(schema: &Value) -> Fields {
 }
 
 fn word(part: &Value) -> String {
-    // A message that may be left out.
+    // An optional message is wrapped in `anyOf`.
     let part = part["anyOf"].get(0).unwrap_or(part);
     if let Some(path) = part["$ref"].as_str() {
         return path.trim_start_matches("#/$defs/").to_string();
@@ -80,7 +80,8 @@ fn check(endpoint: &Endpoint, side: &str, schema: &Value, fields: &Value, messag
     }
 }
 
-/// Those of this repository, so that none is dropped from `interface.json` and its test with it.
+/// Lists the original services explicitly, so that removing one from `interface.json` cannot silently remove its test
+/// too.
 #[test]
 fn every_service_of_the_original_is_compared() {
     let names = [
@@ -125,11 +126,11 @@ fn every_service_of_the_original_is_compared() {
 }
 
 #[test]
-fn endpoints_and_fields_are_the_originals() {
+fn endpoints_and_fields_match_the_original_api() {
     let original = original();
     let known = original["services"].as_array().unwrap();
     for (service, table) in catalogue() {
-        // A service that M3O never had is all its author's.
+        // A service that M3O never had has no original interface to match.
         let Some(of) = known.iter().find(|known| known["name"] == service.name()) else { continue };
         let messages = of["messages"].as_object().unwrap();
         for their in of["endpoints"].as_array().unwrap() {

@@ -1,9 +1,11 @@
-//! Every type and every field says what it is: the docs are the help, the form and the OpenAPI entry.
+//! Checks that every type and field is documented. The doc comments become the help text, the form and the OpenAPI
+//! entry.
 
 use super::endpoints;
 use serde_json::{Map, Value, json};
 
-/// Where a type or field is, and its part of the schema: `wallet.read response Account.balance`.
+/// Returns the location and the schema of each type and field. A location looks like `wallet.read response
+/// Account.balance`.
 pub fn parts(place: &str, schema: &Value) -> Vec<(String, Value)> {
     let mut all = vec![(place.to_string(), schema.clone())];
     all.extend(properties(schema).into_iter().map(|(name, part)| (format!("{place}.{name}"), part)));
@@ -14,7 +16,7 @@ pub fn parts(place: &str, schema: &Value) -> Vec<(String, Value)> {
     all
 }
 
-/// A field that may be `null` has one type, and is marked.
+/// Returns the fields of a schema. A nullable field gets its non-null type and is marked with `maybe`.
 pub fn properties(schema: &Value) -> Map<String, Value> {
     let mut fields = schema["properties"].as_object().cloned().unwrap_or_default();
     for part in fields.values_mut() {
@@ -26,7 +28,7 @@ pub fn properties(schema: &Value) -> Map<String, Value> {
     fields
 }
 
-/// What a field holds when nothing was given.
+/// Returns the default value of a field that was left out.
 pub fn zero(root: &Value, part: &Value) -> Value {
     if let Some(path) = part["$ref"].as_str() {
         return zero(root, &root["$defs"][path.trim_start_matches("#/$defs/")]);
@@ -46,7 +48,7 @@ pub fn zero(root: &Value, part: &Value) -> Value {
     }
 }
 
-/// A value with something in every field.
+/// Returns a value in which every field is set.
 pub fn sample(root: &Value, part: &Value) -> Value {
     if let Some(path) = part["$ref"].as_str() {
         return sample(root, &root["$defs"][path.trim_start_matches("#/$defs/")]);

@@ -8,7 +8,7 @@ use services::otp;
 use wire::Rfc3339;
 use wire::endpoint::{decode, encode};
 
-/// Rows that are not there.
+/// An empty store, which has no rows.
 struct Nothing;
 
 impl Rows for Nothing {
@@ -20,7 +20,7 @@ impl Rows for Nothing {
     }
 }
 
-/// What a command does to `rows`, at second 100.
+/// Runs a command against `rows` with the clock at second 100, and returns its reply and effects.
 fn run<R: Request>(rows: &dyn Rows, request: R) -> (R::Response, Delta, Option<Time>) {
     let service = otp::service();
     let Some((_, Run::Command(run))) = service.run(R::ENDPOINT) else { panic!("{} is no command", R::ENDPOINT) };
@@ -45,7 +45,7 @@ fn id() -> String {
 }
 
 #[test]
-fn a_kept_reply_goes_with_its_secret() {
+fn a_stored_reply_expires_with_its_secret() {
     let (code, _, until) = run(&Nothing, otp::GenerateRequest { id: id(), expiry: 77, ..Default::default() });
     assert_eq!((until, code.expires_at), (Some(Rfc3339(177_000_000_000)), Rfc3339(177_000_000_000)));
     let (app, _, until) = run(&Nothing, otp::EnrollRequest { id: id(), ..Default::default() });

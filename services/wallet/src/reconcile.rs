@@ -9,26 +9,26 @@ use super::api::Transaction;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// What wallets hold together.
+/// The totals of a set of wallets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sums {
     pub balances: i128,
-    /// Debits of transfers without their credit or refund.
+    /// The sum of the transfer debits for which no credit or refund was seen.
     pub in_flight: i128,
-    /// Credits of transfers without their debit.
+    /// The sum of the transfer credits for which no debit was seen.
     pub ahead: i128,
 }
 
-/// Money was lost, made or moved twice.
+/// An inconsistency which shows that money was lost, created or moved twice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// A wallet's transactions do not add up to the balance that this one of them says.
+    /// The balance recorded in this transaction differs from the sum of the wallet's transactions up to it.
     Replay { wallet: String, transaction: String },
-    /// There are two of one kind, or a credit and a refund.
+    /// The transfer has two transactions of the same kind, or both a credit and a refund.
     Twice { transfer: String },
-    /// Its two sides say different amounts or wallets.
+    /// The two sides of the transfer disagree about the amount or the wallets.
     Unequal { transfer: String },
-    /// It came back and never left.
+    /// The transfer was refunded but never debited.
     NeverLeft { transfer: String },
 }
 
@@ -45,7 +45,8 @@ struct Sides<'a> {
 type Side<'a> = (&'a str, &'a str, i128);
 
 impl Sums {
-    /// The same at every reading, but for what came from outside or went there.
+    /// Returns the total amount of money. It is the same whenever the wallets are read, unless money was credited or
+    /// debited from outside.
     pub fn total(&self) -> i128 {
         self.balances + self.in_flight - self.ahead
     }
@@ -70,10 +71,10 @@ impl fmt::Display for Fault {
 
 impl std::error::Error for Fault {}
 
-/// Wallets by id, each with its transactions from the first one on, hidden ones too, as `Transactions` pages them:
-/// those are appended to only, so pages of several moments are the wallet as it was at the last.
+/// Reconciles wallets, given by id, each with all of its transactions, including hidden ones, as `Transactions` returns
+/// them. The history is append-only, so pages that were read at different times show the wallet as of the last page.
 ///
-/// A deleted wallet takes its side of its transfers along: they are seen as in flight or ahead for ever.
+/// Deleting a wallet also deletes its side of its transfers, so those count as `in_flight` or `ahead` forever.
 pub fn reconcile<'a>(wallets: impl IntoIterator<Item = (&'a str, &'a [Transaction])>) -> Result<Sums, Fault> {
     let mut sums = Sums::default();
     let mut transfers: BTreeMap<&str, Sides> = BTreeMap::new();

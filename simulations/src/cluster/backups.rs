@@ -20,7 +20,8 @@ use wire::error::reasons;
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId, Term};
 use wire::{Endpoint, Error};
 
-/// Marks the requests between agents, which share the routers' connections. No request of a router begins with it.
+/// The prefix of requests between backup agents, which share the routers' connections. No request of a router begins
+/// with it.
 pub const PREFIX: &[u8] = &[0xff];
 
 /// Any secret would do, but a fixed one keeps runs repeatable.
@@ -31,14 +32,14 @@ pub static SECRET: LazyLock<Secret> = LazyLock::new(|| {
 /// How the nodes of a world take backups.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Mode {
-    /// Takes away what only helps a cut to succeed: no proposal is held back, followers claim to lead, and the
-    /// requests between nodes are delayed. Fewer cuts succeed then, but those must still be right.
+    /// Disables the optimizations that only help a backup's cut to succeed: no proposal is held back, followers claim
+    /// to lead, and the requests between nodes are delayed. Fewer cuts succeed then, but those must still be correct.
     pub unaided: bool,
     pub mutant: Option<Mutant>,
 }
 
 impl Mode {
-    /// Creates a node's agent, and puts its gates into `groups`.
+    /// Creates a node's backup agent, and installs its gates in `groups`.
     pub fn agent(
         self,
         groups: &mut BTreeMap<GroupId, GroupEntry>,

@@ -15,9 +15,9 @@ use std::time::Duration;
 use wire::Error;
 use wire::ids::{GroupId, Incarnation, NodeId};
 
-/// The longest until a broken connection is noticed.
+/// The longest time until a caller notices a broken connection.
 const NOTICED_MS: u64 = 1_500;
-/// As production's (P22).
+/// How long a peer may be silent before it counts as unreachable, as in production (P22).
 const CUT_OFF_MS: u64 = 1_000;
 
 impl World {
@@ -42,7 +42,7 @@ impl World {
         Ok(())
     }
 
-    /// Everybody's timers.
+    /// Runs the due tasks of all running machines and of the workloads.
     pub(super) fn run_all_tasks(&mut self) -> Result<(), String> {
         for machine in 0..self.machines.len() {
             if self.machines[machine].life.is_some() && !self.machines[machine].paused {
@@ -79,7 +79,7 @@ impl World {
         meta.topology.all().filter_map(|group| Some((group, contact.cut_off(group)?))).collect()
     }
 
-    /// A node that knows its cluster has a router.
+    /// Starts a node's router, if the node has the cluster metadata and no router yet.
     pub(super) fn begin_router(&mut self, machine: usize) {
         let (Some(node), Some(meta)) = (self.machines[machine].node, self.machines[machine].meta.clone()) else {
             return;
@@ -104,7 +104,7 @@ impl World {
     ) {
         let there = self.book.get(&to).copied().filter(|there| self.machines[*there].life.is_some());
         let Some(there) = there else {
-            // The router may have given up.
+            // The send fails if the router has stopped waiting.
             let _ = reply.send(Err(PeerError::NotSent("connection refused".into())));
             return;
         };
@@ -143,7 +143,7 @@ impl World {
         }
         let tasks = self.machines[machine].life.as_mut().and_then(|life| life.tasks.as_mut());
         if let Some((_, reply)) = tasks.and_then(|tasks| tasks.waiting.remove(&call)) {
-            // It may have given up.
+            // The send fails if the router has stopped waiting.
             let _ = reply.send(said);
         }
     }
@@ -169,7 +169,7 @@ impl World {
             self.crowd.iter_mut().for_each(|crowd| crowd.lose(visit));
             return self.at(0, Event::Arrive(machine, Arrival::Left { visit }));
         }
-        // In order.
+        // The events of one call must reach the client in order.
         let at = self.crowd.as_mut().map_or(0, |crowd| crowd.arrives(visit, self.now));
         let delay = self.delay(self.plan.delay_us);
         let at = at.max(self.now + delay);

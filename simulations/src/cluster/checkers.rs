@@ -18,7 +18,8 @@ pub struct Checkers {
 }
 
 impl Checkers {
-    /// Starts a group's history again at `seed`, from a survivor that had applied up to `applied` and held `tail`.
+    /// Restarts a rebuilt group's history at `seed`, from a surviving replica that had applied up to `applied` and held
+    /// `tail`.
     pub fn rebuilt(&mut self, seed: &ReplicaSeed, applied: Index, tail: &[Entry]) -> Result<(), Violation> {
         if self.history.rebuilt(seed, applied, tail)? {
             self.hashes.forget(seed.group);

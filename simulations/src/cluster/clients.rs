@@ -11,7 +11,7 @@ use cluster::runtime::mark;
 use storage::state::Op;
 use wire::ids::{GroupId, Index, Term};
 
-/// Rows of clients begin with it; marks and meta have others.
+/// The first key byte of the clients' rows. High-water marks and meta rows begin with other bytes.
 pub const ROW: u8 = 99;
 const KEYS: u64 = 12;
 
@@ -23,11 +23,11 @@ struct GroupView {
     term: Term,
     epoch: u64,
     n: u64,
-    /// The group's clock was there before.
+    /// The group's clock when this view was opened. New entries must not have an earlier time.
     floor_ns: i64,
 }
 
-/// Whoever may have left marks.
+/// Returns the names of all writers that may have stored a high-water mark.
 pub(super) fn writers(plan: &Plan) -> impl Iterator<Item = String> {
     let clients = plan.clients * usize::from(plan.groups) + 1;
     (0..clients).map(writer)
@@ -62,7 +62,7 @@ impl World {
         let slower = if self.clients[number].group == GroupId::META { 5 } else { 1 };
         self.at(think * slower, Event::Client(number));
         let group = self.clients[number].group;
-        // Whoever believes to lead, an old leader too.
+        // Choose among all nodes that believe that they lead, including a deposed leader.
         let leading = |at: &usize| {
             let life = self.machines[*at].life.as_ref().filter(|_| self.answers(*at))?;
             Some((*at, life.handles[&group].leading()?))
@@ -79,7 +79,7 @@ impl World {
         Ok(())
     }
 
-    /// From its own rows.
+    /// Returns whether a machine can serve requests from its own rows.
     fn answers(&self, machine: usize) -> bool {
         !self.machines[machine].paused && !self.is_clock_off(machine)
     }
@@ -140,7 +140,7 @@ impl World {
         self.plan_parts(machine);
     }
 
-    /// Answers, as soon as the part that gave them is done with its step.
+    /// Handles the outcomes of the clients' proposals and reads, right after the step that produced them.
     pub(super) fn hear_clients(&mut self, machine: usize) -> Result<(), String> {
         while let Some((id, how)) = self.machines[machine].life.as_ref().and_then(|life| life.settled.take()) {
             self.checkers.settled(&id, how)?;
@@ -165,7 +165,7 @@ impl World {
             let slot = &self.living(machine).slots[&group];
             let Some(store) = slot.get().filter(|_| held) else { continue };
             let state = store.view(|rows| Ok(rows.state().clone())).map_err(|error| error.to_string())?;
-            // The floor falls only when a forced removal takes the group back, which may happen while a read waits.
+            // The floor falls only when a forced removal rolls the group back, which may happen while a read waits.
             let floor = floor.min(self.checkers.reads.floor(group).max(Index(1)));
             self.checkers.reads.read(group, floor, state.applied, store.replica())?;
             self.counts.reads += 1;

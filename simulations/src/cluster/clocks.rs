@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::ids::NodeId;
 
-/// As production's.
+/// The interval between clock comparisons, as in production.
 const ASK_MS: u64 = 1_000;
 const WITHIN_MS: u64 = 900;
 const JUMP_MS: i64 = 100;
@@ -22,7 +22,7 @@ const EPOCH_NS: i64 = 1_700_000_000_000_000_000;
 const DAY_MS: u64 = 86_400_000;
 const MS_NS: i64 = 1_000_000;
 
-/// A machine's wall clock against the true time.
+/// A machine's wall clock, described by its deviation from the true time.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Wall {
     pub ahead_ns: i64,
@@ -48,12 +48,12 @@ fn true_ns(now_us: u64) -> i64 {
 /// What a node's process knows about the other nodes' clocks.
 pub struct ClockComparison {
     pub standing: SkewStatus,
-    /// The wall clock when it first served.
+    /// The node's wall clock when its skew status first allowed it to serve.
     pub agreed: Option<Wall>,
-    /// And when the others were last asked.
+    /// The node's wall clock when it last asked the other nodes for their time.
     wall: Wall,
     skew: Skew,
-    /// Wall clock and steady clock, when last looked.
+    /// The difference between the wall clock and the monotonic clock at the last comparison.
     apart_ms: Option<i64>,
     /// The clock requests in flight, each with its target node and both local clocks when it was sent.
     asked: BTreeMap<u64, (NodeId, i64, u64)>,
@@ -77,11 +77,11 @@ impl World {
         self.machines[machine].wall.ns(self.now)
     }
 
-    /// The clock calls live by on a machine.
+    /// Returns the time of a machine's slewed clock, which gives calls their timestamps.
     pub(super) fn hand_ns(&mut self, machine: usize) -> Result<i64, String> {
         let (wall, at, now) = (self.wall_ns(machine), self.clock(), self.now as i64);
         let told = self.living(machine).hand.move_to(wall, at).0;
-        // A start believes its wall clock. Nothing else moves the hand further than this.
+        // A starting node trusts its wall clock. In all other cases the slewed clock must not exceed this limit.
         let most = true_ns(0) + now * 1_050 + (500 + self.plan.clock_ms_max as i64) * MS_NS + now;
         if told > most && !self.believed {
             return Err(format!("the clock of machine {machine} leapt {} ms", (told - true_ns(self.now)) / MS_NS));
@@ -89,7 +89,8 @@ impl World {
         Ok(told)
     }
 
-    /// Worker numbers are leased by the clock a node starts on, agreed with or not.
+    /// Records whether a node starts with its clock ahead. Worker numbers are leased by that clock, whether or not the
+    /// other nodes agree with it.
     pub(super) fn believes(&mut self, machine: usize) {
         self.believed |= self.machines[machine].wall.ahead_ns > OFF_MS * MS_NS;
     }
@@ -110,7 +111,7 @@ impl World {
         self.trace.line(self.now, format_args!("the clock of machine {machine} is set wrong by {ms:+} ms"));
     }
 
-    /// Asks all others what time it is.
+    /// Sends a clock request to every other node.
     pub(super) fn compare(&mut self, machine: usize) {
         self.later(machine, ASK_MS * MS, Step::Clocks);
         self.renew_lease(machine);
@@ -153,7 +154,7 @@ impl World {
         }
     }
 
-    /// All have answered, or it took too long.
+    /// Evaluates the node's clock skew, once all other nodes have answered or the requests have timed out.
     pub(super) fn judge(&mut self, machine: usize) {
         let life = self.living(machine);
         life.compared.asked.clear();
@@ -167,8 +168,8 @@ impl World {
             return;
         }
         let (others, at) = (self.others(machine), self.clock());
-        // A sole voter has no other clock to go by, and request ids are kept by the clock: clients are promised nothing
-        // across a leap of a day, so it is one of a minute.
+        // A sole voter has no other clock to compare with, and request ids expire by the clock. Clients have no
+        // guarantees across a jump of a day, so the offset is limited to one minute.
         let has_none = self.crowd.is_some() && (alone || others.is_empty());
         let compared = &mut self.living(machine).compared;
         if has_none && compared.agreed.is_none() {
@@ -194,20 +195,22 @@ impl World {
         rows.map(|row| row.node).filter(|node| Some(*node) != at.node).collect()
     }
 
-    /// It answers nothing from its own rows, as its router has it.
+    /// Returns whether a node considers its clock off. Its router then serves nothing from the local rows.
     pub(super) fn is_clock_off(&self, machine: usize) -> bool {
         let life = self.machines[machine].life.as_ref();
         life.is_some_and(|life| matches!(life.compared.standing, SkewStatus::Off(_)))
     }
 
-    /// A node whose clock is off all others' knows it and leads nothing that others can, and no other node thinks so.
+    /// Returns a description of a violation of these rules, if there is one. A node whose clock differs from all others
+    /// must detect that, and must lead no group that another node could lead. No other node may consider its own clock
+    /// off.
     pub fn unheeded(&self) -> Option<String> {
         let alive = |at: &&usize| self.machines[**at].life.is_some() && !self.machines[**at].removed;
         let all: Vec<usize> = (0..self.machines.len()).collect();
         let alive: Vec<usize> = all.iter().filter(alive).copied().collect();
         for machine in alive.iter().copied() {
             let (off, others) = (self.machines[machine].wall.is_off(), self.others(machine));
-            // One that has not registered yet is asked by nobody.
+            // No node sends clock requests to a node that has not registered yet.
             let is_asked = |at: &usize| *at == machine || self.machines[*at].node.is_some_and(|n| others.contains(&n));
             let alive: Vec<usize> = alive.iter().copied().filter(is_asked).collect();
             if off && alive.len() > 2 && !self.is_clock_off(machine) {

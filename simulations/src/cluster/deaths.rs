@@ -34,7 +34,7 @@ impl World {
             && life.slots.values().filter_map(|slot| slot.get()).all(|store| store.state().applied == Index(0))
     }
 
-    /// Ends a machine for good, and returns its node. The run does not come to rest until that node is removed.
+    /// Stops a machine permanently, and returns its node. The cluster does not converge until that node is removed.
     pub(super) fn die(&mut self, machine: usize) -> NodeId {
         let node = self.row(machine).node;
         self.crash(machine, FOR_EVER_US);
@@ -44,7 +44,8 @@ impl World {
         node
     }
 
-    /// Asks for the node's removal until it is gone. If no other node takes replicas, they are all put back to work.
+    /// Requests the node's removal until it is gone. If no other node accepts replicas, all other nodes are returned to
+    /// service.
     pub(super) fn remove_dead(&mut self, node: NodeId) {
         let Some(meta) = self.newest().filter(|meta| !meta.removed.contains(&node)) else { return };
         let needs_others = meta.nodes.iter().all(|row| row.node == node || meta.duties.contains_key(&row.node));

@@ -11,14 +11,14 @@ use storage::disk::{Disk, Fault, MemoryDisk, Op, Rule};
 use storage::log::Log;
 
 const PAGE: usize = 4096;
-/// Of a page of the log; bytes 6 and 7 say how much follows it.
+/// The size of a log page's header. Bytes 6 and 7 hold the length of the payload that follows it.
 const HEADER: u64 = 40;
 /// Segments are named by their numbers, padded with zeros.
 const SEGMENT: &str = "0";
 const RESTART_MS: u64 = 50;
 
 impl World {
-    /// One of three faults. Those that cost the disk come only if every group can do without it.
+    /// Injects one of three disk faults. The two that lose the disk are injected only if every group can tolerate that.
     pub(super) fn break_disk(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
         if self.machines[machine].life.is_none() {
             return Ok(());
@@ -32,7 +32,7 @@ impl World {
         Ok(())
     }
 
-    /// The machine stops, and a bit of a record on its disk is wrong.
+    /// Crashes the machine and flips one bit of a record on its disk.
     pub(super) fn flip_bit(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
         self.crash(machine, down_us);
         loop {
@@ -52,10 +52,11 @@ impl World {
         }
     }
 
-    /// The machine stops, and reads the second page of its log for the first.
+    /// Crashes the machine, and makes a read of its log's first page return the second page.
     pub(super) fn misdirect_read(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
         self.crash(machine, down_us);
-        // Twice: the read of a whole segment runs off its end and fails, and then the log reads page by page.
+        // The fault is needed twice: the read of a whole segment runs past its end and fails, and then the log reads
+        // page by page.
         for _ in 0..2 {
             let fault = Fault::Misdirect { pages: 1 };
             self.machines[machine].disk.plan(Rule { on: Op::Read, file: SEGMENT, skip: 0, fault });
@@ -65,8 +66,8 @@ impl World {
         self.examine(machine, down_us)
     }
 
-    /// As `node::start` has it: a damaged log is set aside with the rows, and one that opens is believed. It is opened at
-    /// once, so that other faults know of the loss and leave a quorum.
+    /// Opens the log as `node::start` does: a damaged log is set aside together with the rows, and a log that opens is
+    /// trusted. This happens immediately, so that later faults take the loss into account and leave a quorum.
     fn examine(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
         let options = log_options(&self.plan, self.row(machine).node);
         let Err(error) = Log::open(Arc::new(self.machines[machine].disk.clone()), &options) else { return Ok(()) };
@@ -81,7 +82,8 @@ impl World {
         Ok(())
     }
 
-    /// As `node::damage` has it: the process ends, and the next sets log and rows aside. On any disk but an old one that is a bug.
+    /// Handles a detected rollback as `node::damage` does: the process ends, and the next one sets the log and the rows
+    /// aside. This is a bug unless the disk was restored from an old copy.
     pub(super) fn rolled_back(&mut self, machine: usize, damage: &Damage) -> Result<(), String> {
         if !std::mem::take(&mut self.machines[machine].put_back) {
             return Err(format!("machine {machine} stops: {damage}"));
@@ -112,7 +114,7 @@ impl World {
     }
 }
 
-/// File, offset and length of what each written page holds.
+/// Returns the file, offset and length of the content of each written page.
 fn records(disk: &MemoryDisk) -> Result<Vec<(String, u64, u64)>, String> {
     let files = disk.list().map_err(|error| error.to_string())?;
     let mut records = Vec::new();

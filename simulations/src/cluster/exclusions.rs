@@ -8,7 +8,7 @@ use cluster::topology::ReplicaStage;
 use std::collections::BTreeSet;
 use wire::ids::{GroupId, NodeId};
 
-/// As production's.
+/// How often a stopping node checks whether it may exit, as in production.
 const LOOK_MS: u64 = 10;
 const HAND_OVER_MS: u64 = 5_000;
 const UP_MS: u64 = 2_000;
@@ -26,13 +26,14 @@ impl World {
         self.trace.line(self.now, format_args!("machine {machine}: its disk is {level:?}"));
     }
 
-    /// Every write waits for the disk, for longer than a node may put up with.
+    /// Makes every write to the disk slower than a node tolerates, for a few seconds.
     pub(super) fn slow_down(&mut self, machine: usize) {
         self.machines[machine].slow_until = self.now + self.rng.between(3_000, 7_000) * MS;
         self.trace.line(self.now, format_args!("machine {machine}: its disk is slow"));
     }
 
-    /// What the node's watch over its disk does, and its member with every beat.
+    /// Updates a node's disk pressure and leadership exclusions, as its disk monitor and its membership loop do in
+    /// production.
     pub(super) fn weigh(&mut self, machine: usize) {
         let (now, me) = (self.now, self.row(machine).node);
         let at = &mut self.machines[machine];
@@ -70,7 +71,8 @@ impl World {
         }
     }
 
-    /// Looks whether it may end.
+    /// Ends a stopping process if its leaderships are transferred, cannot be transferred or have taken too long.
+    /// Otherwise it checks again later.
     pub(super) fn leave(&mut self, machine: usize) {
         let life = self.living(machine);
         let since = life.member.stopping.unwrap_or_default();

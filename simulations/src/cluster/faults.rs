@@ -138,7 +138,7 @@ impl World {
         }
     }
 
-    /// Who leads a group in the newest term, and its voters.
+    /// Returns the machine that leads a group in the newest term, and its view of the group.
     pub fn leader(&self, group: GroupId) -> Option<(usize, cluster::consensus::GroupView)> {
         let view = |at: usize| self.machines[at].life.as_ref()?.ready_loop.core().view(group);
         let all = (0..self.machines.len()).filter_map(|at| Some((at, view(at)?)));
@@ -164,7 +164,8 @@ impl World {
                 placed.iter().all(|placed| placed.stage == ReplicaStage::Active) && view.conf.learners.is_empty();
             settled && view.conf.voters_outgoing.is_empty() && view.conf.voters == here
         };
-        // Until the others have on disk that a third one votes, a group is still of two. Older plans keep their traces.
+        // A group effectively has two voters until the others have flushed the addition of the third. Plans without
+        // disk faults skip this check, so that their traces stay the same.
         let known = |group: GroupId| {
             let Some((_, view)) = self.leader(group) else { return false };
             let keeps = |replica: ReplicaId| self.checkers.history.keeps_voters(group, replica, &view.conf.voters);
@@ -179,13 +180,13 @@ impl World {
     }
 }
 
-/// Whoever is to hold nothing holds nothing.
+/// Returns whether no node is being removed, and every drained node is already empty.
 fn nobody_else_goes(meta: &Meta) -> bool {
     meta.duties.values().all(|duty| *duty == DesiredState::Drain)
         && !meta.topology.placed.iter().any(|placed| meta.duties.contains_key(&placed.node))
 }
 
-/// A replica goes to a node that has none of its group, if there is one.
+/// Moves one replica to a node that has no replica of its group, if there is such a node.
 pub fn move_one(meta: &mut Meta, choice: u64) -> Result<(), String> {
     let works = |node: &NodeId| !meta.duties.contains_key(node);
     let here = |placed: &&Placement| placed.stage == ReplicaStage::Active && works(&placed.node);
@@ -203,7 +204,7 @@ pub fn move_one(meta: &mut Meta, choice: u64) -> Result<(), String> {
     move_to(meta, moved.replica, to)
 }
 
-/// That replica leaves, and another comes on `to`.
+/// Marks `replica` as leaving, and places a new replica of its group on `to`.
 pub fn move_to(meta: &mut Meta, replica: ReplicaId, to: NodeId) -> Result<(), String> {
     let placed = meta.topology.placed.iter_mut().find(|p| p.replica == replica && p.stage == ReplicaStage::Active);
     let placed = placed.ok_or("it has left")?;
@@ -213,7 +214,7 @@ pub fn move_to(meta: &mut Meta, replica: ReplicaId, to: NodeId) -> Result<(), St
     Ok(())
 }
 
-/// As many replicas of each group from now on, as far as there are nodes.
+/// Sets the number of replicas of each group. The number of nodes limits how many are placed.
 pub fn resize(meta: &mut Meta, replication: u8) -> Result<(), String> {
     meta.topology.replication = replication;
     controller::plan(meta)

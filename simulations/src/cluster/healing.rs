@@ -14,14 +14,14 @@ use storage::state::{Order, View};
 use wire::Format;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
-/// Virtual time in which every group answers, and in which all is at rest after that.
+/// The virtual time within which every group must answer. The cluster then has twice as long to converge.
 pub const HEALING_MS: u64 = 10_000;
 
-/// And in which a node whose clock is off knows that, and leads nothing.
+/// The virtual time within which a node whose clock is off must detect that and give up its leaderships.
 pub const CLOCKS_MS: u64 = 6_000;
 
 impl World {
-    /// Faults stop; then all of it is checked against all of it.
+    /// Stops the faults, waits for the cluster to recover, and runs the final checks.
     pub fn heal(&mut self) -> Result<(), String> {
         self.faulty = false;
         self.wires.heal();
@@ -30,7 +30,7 @@ impl World {
         for at in &mut self.machines {
             (at.full, at.slow_until) = (None, 0);
         }
-        // Whoever is down comes back within the longest time anything stays down.
+        // Every machine that is down restarts within the longest downtime of the plan.
         let down_ms = if self.plan.remove_every_ms > 0 { DOWN_MS_MAX } else { self.plan.down_ms_max };
         let up = |world: &World| world.machines.iter().all(|at| at.life.is_some() || at.node.is_none() || at.removed);
         self.run_until(self.now + down_ms * MS + 100 * MS, up)?;
@@ -59,7 +59,7 @@ impl World {
         self.settle()
     }
 
-    /// Every workload got its answers, and found what it was promised.
+    /// Runs until every workload has finished its checks. Fails if one exceeds its time limit.
     fn content(&mut self) -> Result<(), String> {
         let Some(crowd) = &self.crowd else { return Ok(()) };
         crowd.rest();
@@ -73,7 +73,7 @@ impl World {
         }
     }
 
-    /// Nobody writes any more, and within a while nothing moves and everything is equal.
+    /// Stops the clients, and checks that the cluster converges in time and that all replicas are equal.
     pub fn settle(&mut self) -> Result<(), String> {
         self.ask_for_three()?;
         self.stop_clients();
@@ -106,7 +106,7 @@ impl World {
         self.machines.iter().filter_map(|at| at.meta.as_deref()).max_by_key(|meta| meta.version())
     }
 
-    /// Machines that are to be nodes.
+    /// Returns the machines that should be members of the cluster.
     fn members(&self) -> impl Iterator<Item = (usize, &Machine)> {
         self.machines.iter().enumerate().filter(|(_, machine)| !machine.removed && !self.is_stranded(machine))
     }
@@ -124,7 +124,7 @@ impl World {
         known.nodes.iter().all(|row| newest.removed.contains(&row.node))
     }
 
-    /// What is not as it should be at rest.
+    /// Returns a reason why the cluster has not converged yet, or `None` if it has.
     pub fn unrest(&self) -> Option<String> {
         let newest = self.newest()?;
         for (number, machine) in self.machines.iter().enumerate() {
@@ -203,7 +203,7 @@ impl World {
         None
     }
 
-    /// Every replica's rows are what the entries say.
+    /// Checks that every replica's rows match the model that was computed from the log entries.
     fn all_is_equal(&mut self) -> Result<(), String> {
         let members: Vec<usize> = self.members().map(|(number, _)| number).collect();
         for machine in members {

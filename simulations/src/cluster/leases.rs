@@ -10,7 +10,7 @@ use std::task::{Context, Poll, Waker};
 use wire::ids::GroupId;
 
 const TRY_MS: u64 = 2_000;
-/// Sooner than production's: a run takes seconds.
+/// Leases are renewed sooner than in production, because a run lasts only seconds.
 const RENEW_MS: u64 = 6_000;
 
 /// A worker number that is being leased to a node's process.
@@ -28,7 +28,7 @@ impl World {
         let (life, now) = (self.machines[machine].lives, self.now);
         let has_one = self.holders.values().any(|(who, until)| *who == (machine, life) && *until > now);
         self.later(machine, if has_one { RENEW_MS } else { TRY_MS } * MS, Step::Lease);
-        // At the node that leads, if this one knows; else at any that holds meta.
+        // Ask the meta leader if it is known, and otherwise any node with a meta replica.
         if let Some(to) = self.who_leads_meta(machine) {
             self.send(machine, to, Arrival::Lease { from: machine, life, asked: now });
         }
@@ -65,7 +65,7 @@ impl World {
             match leasing.future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
                 Poll::Pending => life.leases.push(leasing),
                 Poll::Ready(Ok(number)) => done.push((leasing.to, leasing.asked, number)),
-                // Asked again.
+                // The node will request a lease again.
                 Poll::Ready(Err(_)) => {}
             }
         }
@@ -95,7 +95,7 @@ impl World {
             ));
         }
         self.counts.leases += 1;
-        // Its stamps have the new one from now on.
+        // The process uses only the new number from now on, so forget its old one.
         self.holders.retain(|_, (who, _)| *who != (machine, life));
         self.holders.insert(number, ((machine, life), until));
         Ok(())

@@ -16,15 +16,15 @@ use wire::ids::{NodeId, ReplicaId};
 
 /// A machine, with or without a node on it.
 pub struct Machine {
-    /// Who it is in the cluster, once it has been let in.
+    /// The machine's node id, once it has joined the cluster.
     pub node: Option<NodeId>,
     pub disk: MemoryDisk,
-    /// Which disk this is; one more with every disk that was lost.
+    /// The number of the current disk. It increases whenever a disk is lost.
     pub disks: u64,
-    /// Its disk is an old copy.
+    /// Whether the disk was restored from an old copy.
     pub put_back: bool,
     pub engine: Arc<Memory>,
-    /// Meta as this node last kept it: on disk.
+    /// The cluster metadata that this node last stored on disk.
     pub meta: Option<Arc<Meta>>,
     /// The lowest replica id that this disk may open; lower ones were never on it or are lost. It is `None` if the disk
     /// was lost and meta does not know that yet.
@@ -43,7 +43,7 @@ pub struct Machine {
     pub full: Option<(u64, DiskLevel)>,
     pub slow_until: u64,
     pub paused: bool,
-    /// What came while it was paused.
+    /// The events that arrived while the machine was paused.
     pub backlog: Vec<Event>,
 }
 
@@ -86,7 +86,7 @@ impl World {
             at.disk.die_at(at.disk.calls() + self.rng.between(1, 6));
             let _ = life.writer.write(jobs);
         }
-        // Not by sectors: damage is the log's own tests' business.
+        // `CrashMode::Sectors` is left out, because it causes damage, which the log's own tests cover.
         let fate = *self
             .rng
             .pick(&[CrashMode::Kept, CrashMode::Lost, CrashMode::Pages, CrashMode::Pages])
@@ -133,7 +133,7 @@ impl World {
         Ok(())
     }
 
-    /// Whoever looks after a machine starts its process.
+    /// Restarts a machine's process, as an operator would.
     #[cfg(test)]
     pub fn start_again(&mut self, machine: usize) {
         self.restart(machine).expect("it opens");
@@ -159,7 +159,7 @@ impl World {
         }
     }
 
-    /// Log and state are gone; who it is, it still knows.
+    /// Crashes the machine and erases its log and state. The node keeps its identity.
     pub fn wipe(&mut self, machine: usize, down_us: u64) {
         self.crash(machine, down_us);
         let old_ids = self.plan.has(Mutant::OldIds);

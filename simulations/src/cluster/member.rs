@@ -17,23 +17,23 @@ use std::sync::Arc;
 use storage::replica::{Generation, ReplicaStore};
 use wire::ids::{GroupId, Incarnation, Index, NodeId, ReplicaId};
 
-/// As production's.
+/// The interval of the membership loop, as in production.
 const BEAT_MS: u64 = 100;
 const SWEEP_BEATS: u64 = 10;
 const REPORT_MS: u64 = 500;
 const REGISTER_MS: u64 = 300;
-/// Who was silent for longer is not searched for a newer meta.
+/// A node that has been silent for longer than this is not asked for a newer meta.
 const HEARD_MS: u64 = 1000;
 
 /// The membership state of a node's process, which is lost when the process ends.
 #[derive(Default)]
 pub struct Membership {
     pub controller: PlacementController,
-    /// Who should lead, as the placement controller last said.
+    /// The replica that should lead each group, according to the placement controller's last directives.
     pub orders: BTreeMap<GroupId, ReplicaId>,
     pub registered: bool,
     pub founding: bool,
-    /// Where somebody said that meta is led.
+    /// The node that another node last named as the meta leader.
     pub hint: Option<NodeId>,
     /// Whether the last report or registration got no answer, in which case the meta leader may be a node that this one
     /// does not know.
@@ -43,9 +43,9 @@ pub struct Membership {
     /// Nodes whose disks are full, as the placement controller last said.
     pub full: BTreeSet<NodeId>,
     pub was_slow: bool,
-    /// Since when it is to stop.
+    /// When the graceful shutdown began.
     pub stopping: Option<u64>,
-    /// Led here when it was told so, and by nobody else yet.
+    /// The groups that this node has led during its shutdown and that have no other leader yet.
     pub open: BTreeSet<GroupId>,
     /// The first replicas of rebuilt groups that this process has created.
     pub rebuilt: BTreeSet<ReplicaId>,
@@ -72,7 +72,7 @@ impl World {
         }
     }
 
-    /// The meta group's rows here.
+    /// Returns the machine's replica of the meta group, if it has one.
     pub(super) fn seat(&self, machine: usize) -> Option<ReplicaStore> {
         self.machines[machine].life.as_ref()?.slots.get(&GroupId::META)?.get()
     }
@@ -111,7 +111,7 @@ impl World {
         Ok(())
     }
 
-    /// Keeps meta as new as can be: from the replica here, else from those who have one.
+    /// Keeps a node's copy of meta up to date, from its own meta replica or else from other nodes.
     fn follow(&mut self, machine: usize) -> Result<(), String> {
         let Some(store) = self.seat(machine) else {
             if self.living(machine).member.beats.is_multiple_of(5) {
@@ -131,7 +131,7 @@ impl World {
         Ok(())
     }
 
-    /// Takes a newer meta in: on disk first, since replicas are made by it.
+    /// Adopts a newer meta. It is stored on disk first, because replicas are created according to it.
     pub(super) fn learn(&mut self, machine: usize, meta: &Meta) -> Result<(), String> {
         let at = &mut self.machines[machine];
         if at.meta.as_ref().is_none_or(|known| meta.version() > known.version()) {
@@ -198,7 +198,7 @@ impl World {
     }
 
     fn look(&mut self, machine: usize, report: bool) {
-        // Before the look: what it shows was done by this meta or a newer one.
+        // Read meta's version before the groups' status, so that the status reflects this version or a newer one.
         let report = report.then(|| self.machines[machine].meta.as_ref().map_or(0, |meta| meta.version()));
         let life = self.living(machine);
         let looks = life.looks.clone();
@@ -221,7 +221,7 @@ impl World {
         }
     }
 
-    /// A group led here is taken towards what meta has placed.
+    /// Takes the next step that brings a group led by this node closer to its placement in meta.
     fn tend(&mut self, machine: usize, meta: &Meta, view: &GroupView) {
         let placed: Vec<Placement> = meta.topology.of(view.group).copied().collect();
         let group = view.group;
@@ -268,7 +268,7 @@ impl World {
         Ok(())
     }
 
-    /// A machine that belongs to nothing asks whomever it finds, until it is let in.
+    /// Sends a join request to a random member, and repeats that until the machine has joined.
     pub(super) fn ask_to_join(&mut self, machine: usize) {
         if self.machines[machine].node.is_some() {
             return;
@@ -322,7 +322,7 @@ impl World {
             }
             MetaResponse::Meta(Some(meta)) => self.learn(machine, &meta)?,
             MetaResponse::Lost { floor, meta } => {
-                // On disk before any replica is made.
+                // The floor is stored on disk before any replica is created.
                 self.machines[machine].floor.get_or_insert(floor);
                 self.learn(machine, &meta)?;
             }

@@ -28,7 +28,7 @@ pub struct Amending {
     for_whom: Option<Caller>,
 }
 
-/// A change and what its caller is answered.
+/// A change to meta. `Answers` builds the response to its caller.
 type Change = Box<dyn FnOnce(&mut Meta) -> Result<(), String>>;
 type Answers = Box<dyn FnOnce(&Meta) -> MetaResponse>;
 
@@ -67,7 +67,7 @@ impl World {
                 let change: Change = Box::new(move |meta| controller::join(meta, formats).map(drop));
                 let answers: Answers = Box::new(|meta| MetaResponse::Joined {
                     cluster: ClusterId([7; 16]),
-                    // The one that was next before.
+                    // The join has just allocated this id and incremented `next_node`.
                     node: wire::ids::NodeId(meta.topology.next_node.0 - 1),
                     meta: meta.clone(),
                     token: String::new(),
@@ -106,7 +106,7 @@ impl World {
         self.send(machine, to, Arrival::Answer { from: machine, life, call, answer: Box::new(answer) });
     }
 
-    /// Changes meta, if it is led here.
+    /// Starts a change to meta, which succeeds only if this node leads the meta group.
     pub(super) fn update(&mut self, machine: usize, for_whom: Option<Caller>, change: Change, answers: Answers) {
         let Some(store) = self.seat(machine) else { return };
         let (epoch, now_ns) = (self.epoch(), self.wall_ns(machine));
@@ -119,7 +119,8 @@ impl World {
         life.amends.push(Amending { future, for_whom });
     }
 
-    /// The founder's first: nothing is there until it is done, and it is begun again until then.
+    /// Writes the first version of meta on the founding node. No meta exists until this succeeds, so it is retried
+    /// until then.
     pub(super) fn found(&mut self, machine: usize) {
         let Some(store) = self.seat(machine).filter(|_| machine == 0) else { return };
         let (epoch, now_ns, row, groups) = (self.epoch(), self.wall_ns(machine), self.row(machine), self.plan.groups);
@@ -151,7 +152,7 @@ impl World {
         for (for_whom, ended) in done {
             let answer = match ended {
                 Ok((answer, meta)) => {
-                    // Whoever leads has it in its rows; it learns of it at its next beat at the latest.
+                    // The leader already has the change in its rows, and would adopt it at its next tick at the latest.
                     self.learn(machine, &meta)?;
                     answer
                 }
@@ -170,7 +171,7 @@ impl World {
         Ok(())
     }
 
-    /// What the node that leads meta does for all.
+    /// Runs one round of the placement controller, if this node leads the meta group.
     pub(super) fn run_controller(&mut self, machine: usize) -> Result<(), String> {
         self.later(machine, CONTROLLER_MS * MS, Step::Controller);
         let Some(meta) = self.machines[machine].meta.clone().filter(|_| self.leads_meta(machine)) else {
@@ -201,13 +202,13 @@ impl World {
         let leader = (0..self.machines.len()).find(|at| self.leads_meta(*at) && !self.machines[*at].paused);
         let Some(machine) = leader else { return false };
         self.update(machine, None, Box::new(change), Box::new(|_| MetaResponse::Meta(None)));
-        // Polled for the first time here: nothing has come to this node.
+        // Poll the future for the first time here, because no event on this node would do that.
         self.hear_amends(machine).expect("nothing is violated by asking");
         self.plan_parts(machine);
         true
     }
 
-    /// Leadership of a group goes to somebody.
+    /// Makes a machine give up its leadership of a group.
     pub fn step_down(&mut self, machine: usize, group: GroupId) {
         if let Some(life) = &self.machines[machine].life {
             life.asks.put(cluster::runtime::LoopRequest::Input(Input::StepDown { group }));

@@ -61,9 +61,10 @@ pub fn run(plan: Plan, trace: Trace) -> Result<Report, String> {
     run_world(plan, trace, |_| ())
 }
 
-/// The same, of nodes that run services, and clients that use them.
+/// Like [`run`], but the nodes run `services` and the `workloads` call them.
 pub fn run_with(plan: Plan, trace: Trace, services: &Services, workloads: &[Workload]) -> Result<Report, String> {
-    // Their rows are not a few bytes: in chunks of so few a snapshot would take longer than a log is kept, again and again.
+    // Services have much larger rows. With the usual tiny chunks, every snapshot would take longer than the log is
+    // retained.
     let plan = Plan { chunk_bytes: 64 * plan.chunk_bytes, ..plan };
     run_world(plan, trace, |world| world.populate(services.clone(), workloads))
 }
@@ -82,7 +83,7 @@ fn run_world(plan: Plan, trace: Trace, prepare: impl FnOnce(&mut World)) -> Resu
 }
 
 impl World {
-    /// The run so far.
+    /// Returns the statistics of the run so far.
     pub fn report(&self) -> Report {
         Report {
             trace_hash: self.trace.hash(),

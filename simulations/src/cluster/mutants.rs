@@ -10,29 +10,29 @@ use wire::ids::{GroupId, NodeId};
 /// A mutant: the code with one rule removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// A replica is destroyed when it is to leave, not once it has left and a quorum has that on disk (Raft §4).
+    /// A replica is destroyed as soon as it is marked as leaving, before a quorum has its removal on disk (Raft §4).
     DestroyAtOnce,
     /// A node that lost its disk opens the replicas it had, under their old ids (Raft §4).
     OldIds,
     /// Batches are reported as synced before they are written (P18).
     AckBeforeSync,
-    /// A node that is to leave is removed while replicas are on it.
+    /// A leaving node is removed while it still holds replicas.
     RetireAtOnce,
-    /// Nodes that are to go are given the groups they hold to lead.
+    /// Nodes that are being drained or removed are given the leadership of their groups.
     LeadDrained,
     /// A node whose clock is off goes on leading.
     ClockUnheeded,
     /// A node that was removed may register.
     LetInAgain,
-    /// Two entries that are committed together are applied in each other's place.
+    /// Two entries that are committed together are applied in reverse order.
     ApplyOutOfOrder,
     /// A move drops the entries after the snapshot, which the new replica needs to catch up.
     MoveDropsTail,
-    /// A damaged log is cut like a torn tail, and its replicas go on (P17).
+    /// A damaged log is truncated like a torn tail, and its replicas keep running (P17).
     CutDamage,
-    /// The log shrinks up to what is applied, not what is flushed (P18). Needs the feature `mutants`.
+    /// The log is purged up to the applied index instead of the flushed index (P18). Needs the feature `mutants`.
     PurgeToApplied,
-    /// The feature's, of services only: see [`actors::mutants::Mutant`].
+    /// A mutant that needs the feature `mutants` and affects only services: see [`actors::mutants::Mutant`].
     Shard(actors::mutants::Mutant),
 }
 
@@ -50,7 +50,7 @@ pub enum RecoveryMutant {
     AnySurvivor,
     /// A rebuild leaves out the entries that the survivor had not applied (P29).
     DropTail,
-    /// A rebuilt group continues its message numbers where its survivor stood (P29).
+    /// A rebuilt group continues its message numbers from those of its surviving replica (P29).
     ReuseMessageNumbers,
     /// Placement does not know which nodes are down (P30).
     IgnoreAbsence,
@@ -60,7 +60,7 @@ pub enum RecoveryMutant {
     KeepDeadMoves,
 }
 
-/// Whatever is on them, nodes that are to leave are nodes no more.
+/// Removes the leaving nodes from the cluster, even if they still hold replicas.
 pub(super) fn retire_at_once(meta: &mut Meta) {
     let leave: Vec<NodeId> =
         meta.duties.iter().filter(|(_, d)| **d == DesiredState::Leave).map(|(node, _)| *node).collect();
@@ -71,7 +71,7 @@ pub(super) fn retire_at_once(meta: &mut Meta) {
     }
 }
 
-/// The first two proposals of a job change places; indexes stay in order.
+/// Swaps the payloads of a job's first two entries. Their indexes stay in order.
 pub(super) fn swap_entries(job: &mut ApplyJob) {
     if let ApplyJob::Entries { entries, .. } = job
         && let [(first, _), (second, _), ..] = entries.as_mut_slice()
@@ -81,7 +81,7 @@ pub(super) fn swap_entries(job: &mut ApplyJob) {
     }
 }
 
-/// Of the first entries that a new replica applies, only the indexes count.
+/// Empties the first entries that a new replica applies, so that only its applied index advances.
 pub(super) fn drop_tail(job: &mut ApplyJob, moved_in: &mut BTreeSet<GroupId>) {
     if let ApplyJob::Open { group, .. } = job {
         moved_in.insert(*group);

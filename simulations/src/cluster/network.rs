@@ -15,7 +15,7 @@ use wire::ids::{GroupId, NodeId, ReplicaId};
 /// The current network partitions.
 pub type Partitions = Network;
 
-/// What comes to a machine.
+/// A message that arrives at a machine.
 #[derive(Clone)]
 pub enum Arrival {
     Frame {
@@ -44,7 +44,7 @@ pub enum Arrival {
         asked: u64,
         number: u16,
     },
-    /// For this node's router.
+    /// A call from another node's router to this node's router.
     Call {
         from: usize,
         life: u64,
@@ -57,26 +57,27 @@ pub enum Arrival {
         call: u64,
         answer: Result<Bytes, wire::Error>,
     },
-    /// A client's.
+    /// A call from a client.
     Visit {
         visit: u64,
         asked: ClientCall,
     },
-    /// Its client hung up.
+    /// The client of a call has closed its connection.
     Left {
         visit: u64,
     },
 }
 
 impl Machine {
-    /// On which machine a replica is, as this one knows.
+    /// Returns the node that holds a replica, according to this machine's copy of meta.
     pub fn node_of(&self, group: GroupId, replica: ReplicaId) -> Option<NodeId> {
         self.meta.as_ref()?.topology.node_of(group, replica)
     }
 }
 
 impl World {
-    /// One frame a node and turn, as in production.
+    /// Sends a frame through the simulated network. As in production, a turn sends one frame of Raft messages to each
+    /// node.
     pub(super) fn send(&mut self, from: usize, to: usize, arrival: Arrival) {
         if from == to {
             return self.at(1, Event::Arrive(to, arrival));

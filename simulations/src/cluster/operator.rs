@@ -9,16 +9,16 @@ use std::sync::Arc;
 use storage::disk::CrashMode;
 use wire::ids::{NodeId, ReplicaId};
 
-/// The longest that a node is down that is to be removed.
+/// The longest downtime of a node that is being removed.
 pub const DOWN_MS_MAX: u64 = 5_000;
 
 impl World {
-    /// A node is drained; one of which anything is wanted already works like others again.
+    /// Drains a node. If it is already being drained or removed, it is returned to service instead.
     pub(super) fn drain(&mut self, machine: usize) {
         self.want(machine, DesiredState::Drain);
     }
 
-    /// Most that are removed are down.
+    /// Requests a node's removal. Most removed nodes are down in practice, so this also crashes it half of the time.
     pub(super) fn remove(&mut self, machine: usize) {
         self.want(machine, DesiredState::Leave);
         if self.rng.chance(500) {
@@ -29,7 +29,7 @@ impl World {
 
     fn want(&mut self, machine: usize, wanted: DesiredState) {
         let force = self.rng.chance(500);
-        // Who shrinks a group while one of its disks is lost has lost two.
+        // Shrinking a group while one of its disks is lost would amount to losing two replicas.
         let Some(node) = self.machines[machine].node.filter(|_| self.has_all_disks()) else { return };
         self.script(move |meta| {
             let wanted = Some(wanted).filter(|_| !meta.duties.contains_key(&node));
@@ -38,13 +38,13 @@ impl World {
         });
     }
 
-    /// A replica that is to go, as long as it votes.
+    /// Returns another voter of the group whose node is being drained or removed.
     pub(super) fn leaver(&self, meta: &Meta, view: &GroupView) -> Option<ReplicaId> {
         let goes = |placed: &&Placement| meta.duties.contains_key(&placed.node) && view.conf.votes(placed.replica);
         meta.topology.of(view.group).find(goes).map(|placed| placed.replica).filter(|goes| *goes != view.replica)
     }
 
-    /// Counted is what came true.
+    /// Counts the operator's changes that have taken effect in this version of meta.
     pub(super) fn watch(&mut self, meta: &Arc<Meta>) {
         let before = self.watched.as_ref();
         if before.is_some_and(|before| before.version() >= meta.version()) {
@@ -89,7 +89,7 @@ impl World {
                 let (seed, at) = (self.rng.next(), &mut self.machines[machine]);
                 let (lives, disks, wall) = (at.lives, at.disks + 1, at.wall);
                 *at = Machine { lives, disks, wall, ..Machine::new(machine, seed) };
-                // Later than anything that was said to the one before.
+                // Join only after all messages to the machine's previous node have arrived.
                 self.at(1_500 * MS, Event::Join(machine));
             }
             _ => {}

@@ -12,10 +12,10 @@ use storage::state::Engine;
 use wire::ids::{GroupId, Index, ReplicaId};
 
 const ASKS_A_TURN: usize = 64;
-/// As production's to its segments: a quarter of one.
+/// The request bytes that one turn accepts. As in production, this is a quarter of a segment.
 const ASK_BYTES_A_TURN: usize = 16 << 10;
 const LOG_QUIET_MS: u64 = 200;
-/// In worlds with services rows are compared at every so many indexes.
+/// In worlds with services, the replicas' rows are compared only at multiples of this index.
 const HASHED_EVERY: u64 = 8;
 
 impl World {
@@ -163,7 +163,7 @@ impl World {
                 ApplyJob::Discard { .. } | ApplyJob::Open { .. } => {}
             }
         }
-        // Behind the history's back: it is the rows that must give these away.
+        // The history checker does not see these mutations, so the comparison of rows must detect them.
         match self.plan.mutant {
             Some(Mutant::ApplyOutOfOrder) => jobs.iter_mut().for_each(mutants::swap_entries),
             Some(Mutant::MoveDropsTail) => jobs.iter_mut().for_each(|job| mutants::drop_tail(job, &mut life.moved_in)),
@@ -175,7 +175,7 @@ impl World {
             if let Input::Applied { group, .. } | Input::Flipped { group, .. } = input
                 && let Some(store) = life.slots.get(group).and_then(|slot| slot.get())
                 && !self.checkers.history.is_superseded(*group, store.replica())
-                // It reads every row, and services have many.
+                // Hashing reads every row, and services have many rows.
                 && (self.crowd.is_none() || store.state().applied.0.is_multiple_of(HASHED_EVERY))
             {
                 let hash = store.hash().map_err(|error| error.to_string())?;

@@ -3,20 +3,21 @@
 use super::mutants::Mutant;
 use crate::consensus::Rng;
 
-/// Tests pin what lower seeds stand for, so their disks neither lie nor fail, except in a storm.
+/// Tests depend on the plans of lower seeds, so those have no disk corruption or I/O errors, except in [`Plan::storm`].
 const BAD_DISKS_FROM: u64 = 1_000_000;
 
-/// The configuration of one run. Times end in their unit; `_pm` is in a thousand; `every` 0 = never.
+/// The configuration of one run. The name of a time ends in its unit, and `_pm` is a probability per mille. An `every`
+/// interval of 0 means never.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub seed: u64,
-    /// The founder, and those that join it.
+    /// The number of nodes, including the founder.
     pub nodes: usize,
-    /// Beside meta.
+    /// The number of groups, not counting the meta group.
     pub groups: u16,
-    /// Milliseconds of faults; then everything must heal.
+    /// The duration of the phase with faults. The cluster must recover after it.
     pub faulty_ms: u64,
-    /// How long after one another nodes join.
+    /// The interval at which nodes join.
     pub join_every_ms: u64,
     pub clients: usize,
     pub think_us: (u64, u64),
@@ -34,51 +35,51 @@ pub struct Plan {
     pub flush_every_ms: u64,
     pub chunk_us: (u64, u64),
     pub chunk_bytes: usize,
-    /// A chunk is the last that arrives.
+    /// The probability that a snapshot transfer breaks at each chunk.
     pub break_chunk_pm: u64,
     pub snapshot_max_ms: u64,
     pub window_bytes_max: usize,
     pub segment_bytes: u32,
     pub crash_every_ms: u64,
     pub down_ms_max: u64,
-    /// All machines at once.
+    /// The interval between power failures, which crash all machines at once.
     pub power_every_ms: u64,
     pub pause_every_ms: u64,
     pub pause_ms_max: u64,
     pub cut_every_ms: u64,
     pub cut_ms_max: u64,
-    /// From when to when routers do not reach each other, while consensus goes on. For directed tests.
+    /// The period in which routers cannot reach each other, while Raft messages still arrive. Scripted tests use it.
     pub calls_cut_ms: std::ops::Range<u64>,
-    /// A replica moves to another node.
+    /// The interval between moves of a replica to another node.
     pub move_every_ms: u64,
-    /// The number of replicas changes.
+    /// The interval between changes of the replication factor.
     pub resize_every_ms: u64,
     pub wipe_every_ms: u64,
-    /// A node is drained, or works again.
+    /// The interval at which a node is drained or returned to service.
     pub drain_every_ms: u64,
-    /// A node is to leave for good.
+    /// The interval between permanent removals of a node.
     pub remove_every_ms: u64,
-    /// A node starts again with another weight.
+    /// The interval at which a node restarts with another placement weight.
     pub weigh_every_ms: u64,
-    /// A disk is full for a while.
+    /// The interval at which a disk becomes full for a while.
     pub full_every_ms: u64,
     pub full_ms_max: u64,
-    /// A disk is slow for a while.
+    /// The interval at which a disk becomes slow for a while.
     pub slow_every_ms: u64,
     /// The interval between graceful shutdowns.
     pub stop_every_ms: u64,
-    /// A clock is set wrong, or right.
+    /// The interval at which a clock is set wrong or corrected.
     pub clock_every_ms: u64,
-    /// How far clocks are from the true time when nothing is wrong with them.
+    /// The largest offset of a healthy clock from the true time.
     pub clock_ms_max: u64,
     pub drift_ppm_max: u64,
-    /// A bit flips, a read is misdirected, or an fsync fails.
+    /// The interval between disk faults: a flipped bit, a misdirected read or a failed fsync.
     pub disk_every_ms: u64,
     pub mutant: Option<Mutant>,
 }
 
 impl Plan {
-    /// The plan a seed stands for.
+    /// Expands a seed into its plan.
     pub fn of(seed: u64) -> Plan {
         let mut rng = Rng::new(seed ^ 0xC1A5);
         let calm = rng.chance(50);
@@ -127,7 +128,7 @@ impl Plan {
             move_every_ms,
             resize_every_ms,
             wipe_every_ms,
-            // Drawn last: what a seed stood for before is the same.
+            // These values are drawn last, so that adding them did not change a seed's earlier values.
             drain_every_ms: every(&mut rng, calm, 700, 1500, 6000),
             remove_every_ms: every(&mut rng, calm, 800, 1500, 5000),
             weigh_every_ms: every(&mut rng, calm, 300, 3000, 9000),
@@ -143,7 +144,8 @@ impl Plan {
         }
     }
 
-    /// Thirty seconds on three nodes or more, with every kind of fault: what the seed leaves out comes at its rarest.
+    /// Returns a plan of thirty seconds on three or more nodes, with every kind of fault. Faults that the seed leaves
+    /// out occur at their lowest rate.
     pub fn storm(seed: u64) -> Plan {
         let plan = Plan::of(seed);
         let on = |drawn: u64, otherwise: u64| if drawn == 0 { otherwise } else { drawn };
@@ -179,7 +181,7 @@ impl Plan {
         Plan { segment_bytes: 8 << 20, window_bytes_max: 1 << 20, chunk_bytes: 256 << 10, ..self }
     }
 
-    /// A world in which nothing goes wrong by itself, for directed tests.
+    /// Returns a plan without random faults, for scripted tests.
     pub fn calm(seed: u64, nodes: usize) -> Plan {
         Plan {
             nodes,
@@ -220,7 +222,7 @@ impl Plan {
         }
     }
 
-    /// The same world with one rule left out.
+    /// Returns the same plan with one rule removed.
     pub fn with_mutant(self, mutant: Mutant) -> Plan {
         Plan { mutant: Some(mutant), ..self }
     }
@@ -230,7 +232,8 @@ impl Plan {
     }
 }
 
-/// Milliseconds between two of something that happens to so many worlds in a thousand, but to no calm one.
+/// Draws a fault's interval in milliseconds. The fault is enabled in `pm` of a thousand plans, and never in a calm one.
+/// Otherwise this returns 0.
 fn every(rng: &mut Rng, calm: bool, pm: u64, low: u64, high: u64) -> u64 {
     let (happens, ms) = (rng.chance(pm), rng.between(low, high));
     if happens && !calm { ms } else { 0 }

@@ -37,7 +37,8 @@ pub struct NodeProcess {
     pub asks: Arc<Queue<LoopRequest>>,
     pub looks: Arc<Queue<(Option<u64>, Vec<GroupView>)>>,
     pub settled: Arc<Queue<(EntryId, Settled)>>,
-    /// A read of a client, what it must show at least, and whether the round held.
+    /// The finished reads, each with its client, the lowest index that it may see, and whether its read round
+    /// succeeded.
     pub reads: Arc<Queue<(usize, Index, bool)>>,
     pub log_queue: Vec<LogJob>,
     pub writing: Option<Vec<LogJob>>,
@@ -47,7 +48,7 @@ pub struct NodeProcess {
     pub flushing: bool,
     /// Whether an fsync failure was injected into its disk.
     pub fsync_fails: bool,
-    /// For [`Mutant::MoveDropsTail`]: groups that came here and have applied no entry yet.
+    /// For [`Mutant::MoveDropsTail`]: the groups that were moved to this node and have applied no entry yet.
     pub moved_in: BTreeSet<GroupId>,
     pub held: BTreeMap<SnapshotId, SnapshotData>,
     pub built: u64,
@@ -58,7 +59,7 @@ pub struct NodeProcess {
     pub amends: Vec<Amending>,
     pub leases: Vec<Leasing>,
     pub compared: ClockComparison,
-    /// The clock calls live by.
+    /// The slewed clock, which gives calls their timestamps.
     pub hand: SlewedClock,
     /// Router, actors and services, in a world that has any.
     pub tasks: Option<Tasks>,

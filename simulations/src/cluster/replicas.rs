@@ -57,7 +57,8 @@ impl World {
                 self.living(machine).asks.put(runtime::LoopRequest::Open { seed, store });
                 Ok(())
             }
-            // Made by an earlier round, which the loop has not come to yet; or it was here once and is gone for good.
+            // Either an earlier round created the replica and the ready loop has not opened it yet, or it was
+            // permanently destroyed on this node.
             Err(Error::Used(_)) => Ok(()),
             Err(error) => Err(format!("machine {machine}: {replica} of {group} cannot be made: {error}")),
         }

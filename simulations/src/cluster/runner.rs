@@ -35,7 +35,7 @@ struct RunningWorkload {
 struct CallInFlight {
     machine: usize,
     back: UnboundedSender<ClientEvent>,
-    /// When the last that was said to it arrives.
+    /// When the latest event that was sent to the client arrives.
     last: u64,
 }
 
@@ -59,27 +59,27 @@ impl WorkloadRunner {
         self.run_state.rest();
     }
 
-    /// How nodes reach servers that are not of the cluster.
+    /// Returns the mock through which nodes reach external servers.
     pub fn way_out(&self) -> MockOutbound {
         MockOutbound(self.run_state.clone())
     }
 
-    /// As [`Run::leapt`].
+    /// Records that a node's clock has jumped ahead. See [`Run::leapt`].
     pub fn leaps(&self) {
         self.run_state.leaps();
     }
 
-    /// Every workload has ended.
+    /// Returns whether every workload has ended.
     pub fn is_content(&self) -> bool {
         self.working.is_empty()
     }
 
-    /// One that should have ended, so long after the last fault.
+    /// Returns the name of a workload that has exceeded its time limit, `healed_ms` after the last fault.
     pub fn late(&self, healed_ms: u64) -> Option<&'static str> {
         self.working.iter().find(|work| work.within_ms <= healed_ms).map(|work| work.name)
     }
 
-    /// When something that is said to it now arrives, at the earliest.
+    /// Returns the earliest time at which a call's next event may arrive, so that its events stay in order.
     pub fn arrives(&self, visit: u64, now: u64) -> u64 {
         self.visitors.get(&visit).map_or(now, |visitor| visitor.last)
     }
@@ -90,7 +90,7 @@ impl WorkloadRunner {
         }
     }
 
-    /// Its connection broke.
+    /// Forgets a call whose connection broke.
     pub fn lose(&mut self, visit: u64) {
         self.visitors.remove(&visit);
     }
@@ -101,7 +101,7 @@ impl WorkloadRunner {
 }
 
 impl World {
-    /// Clients go on up to now; their calls start their way.
+    /// Runs the workloads up to the current time, and sends their new calls.
     pub(super) fn run_crowd(&mut self) -> Result<(), String> {
         let Some(crowd) = &mut self.crowd else { return Ok(()) };
         drive(&crowd.runtime, Duration::from_micros(self.now - crowd.at));
@@ -128,7 +128,7 @@ impl World {
         Ok(())
     }
 
-    /// A client's call goes to some node.
+    /// Sends a client's call to a random node.
     fn let_in(&mut self, PendingCall { asked, back }: PendingCall) {
         let machine = self.rng.below(self.machines.len() as u64) as usize;
         let delay = self.delay(self.plan.delay_us);
@@ -151,7 +151,7 @@ impl World {
         }
     }
 
-    /// Something comes back to a client.
+    /// Delivers a response or stream event to a client.
     pub(super) fn back(&mut self, visit: u64, what: ClientEvent) -> Result<(), String> {
         self.trace.line(self.now, format_args!("call {visit}: {}", show(&what)));
         self.counts.streams += u64::from(matches!(what, ClientEvent::Live));
@@ -164,7 +164,7 @@ impl World {
         self.run_crowd()
     }
 
-    /// Nodes notice whose client has gone.
+    /// Notifies the nodes of calls that their clients have abandoned.
     fn see_out(&mut self) {
         let Some(crowd) = &mut self.crowd else { return };
         let gone = crowd.visitors.iter().filter(|(_, visitor)| visitor.back.is_closed());
@@ -176,7 +176,7 @@ impl World {
     }
 }
 
-/// For the trace.
+/// Formats a client event for the trace.
 fn show(what: &ClientEvent) -> String {
     match what {
         ClientEvent::Reply(Ok(bytes)) => {

@@ -19,7 +19,7 @@ pub struct SnapshotData {
     chunks: Vec<Bytes>,
 }
 
-/// A snapshot on its way.
+/// A snapshot transfer in progress.
 pub struct Stream {
     from: (usize, u64),
     to: (usize, u64),
@@ -27,7 +27,7 @@ pub struct Stream {
     replica: ReplicaId,
     head: Bytes,
     chunks: Vec<Bytes>,
-    /// The chunk that goes next.
+    /// The index of the next chunk to send.
     next: usize,
     incoming: Option<Incoming>,
 }
@@ -40,18 +40,18 @@ impl Stream {
 }
 
 enum ReceiverEvent {
-    /// It has all chunks before this one.
+    /// The receiver already has all chunks before this one.
     Have(u64),
     Wants,
     Ended(Result<(), String>),
 }
 
-/// The receiver's side, in lockstep.
+/// The receiving side of a transfer. Its thread runs in lockstep with the world.
 struct Incoming {
     feed: Option<mpsc::Sender<Bytes>>,
     said: mpsc::Receiver<ReceiverEvent>,
     thread: Option<JoinHandle<()>>,
-    /// The chunk it began with.
+    /// The chunk at which the receiver started or resumed.
     from: Option<u64>,
 }
 
@@ -62,7 +62,7 @@ impl Incoming {
             let (wants, has) = (say.clone(), say.clone());
             let have = |next| drop(has.send(ReceiverEvent::Have(next)));
             let next = || {
-                // The world waits for this, or is gone.
+                // The send fails only if the world has dropped the transfer.
                 wants.send(ReceiverEvent::Wants).ok()?;
                 chunks.recv().ok()
             };
@@ -72,7 +72,7 @@ impl Incoming {
         Incoming { feed: Some(feed), said, thread: Some(thread), from: None }
     }
 
-    /// What it ended with, if it did not ask for another chunk.
+    /// Waits for the receiver. Returns its result if it has ended, or `None` if it asks for another chunk.
     fn wait(&mut self) -> Option<Result<(), String>> {
         loop {
             match self.said.recv() {
@@ -86,7 +86,7 @@ impl Incoming {
 }
 
 impl Drop for Incoming {
-    /// Without a sender it ends, and before anything else happens.
+    /// Ends the receiver's thread by closing its channel, and joins it before the world continues.
     fn drop(&mut self) {
         self.feed = None;
         if let Some(thread) = self.thread.take() {
@@ -165,7 +165,8 @@ impl World {
             return self.end_stream(stream, Err("broken off".into()));
         }
         let (again, view) = (self.delay(self.plan.chunk_us), self.living(from).ready_loop.core().view(stream.group));
-        // As production's throttle: what the log has outrun goes as fast as it can, or the next one would be outrun too.
+        // As with the production throttle, a snapshot that the log has outrun is sent at full speed. Otherwise the next
+        // one would be outrun too.
         let again = if view.is_some_and(|view| view.pressure == 8) { self.plan.chunk_us.0 } else { again };
         if self.machines[from].paused || self.machines[to].paused {
             self.streams.insert(number, stream);
@@ -190,7 +191,7 @@ impl World {
                 let Some(chunk) = stream.chunks.get(stream.next - 1).cloned() else {
                     return self.end_stream(stream, Err("no chunk is left and the receiver wants more".into()));
                 };
-                // It waits for it: it said so.
+                // The send cannot fail, because the receiver has asked for this chunk and is waiting.
                 let _ = incoming.feed.as_ref().map(|feed| feed.send(chunk));
                 incoming.wait()
             }

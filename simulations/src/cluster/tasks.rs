@@ -31,7 +31,7 @@ use wire::Error;
 use wire::error::reasons;
 use wire::ids::{GroupId, Incarnation, NodeId};
 
-/// The key data is sealed under, as the founder has it.
+/// The key with which data is encrypted. It is the one that the founder stores in meta.
 pub const KEY: [u8; 32] = [3; 32];
 
 /// Identifies a call by its machine, that machine's incarnation and the call's number.
@@ -42,11 +42,11 @@ pub type PeerResponse = Result<Bytes, PeerError>;
 
 /// The output of a node's tasks, which the world delivers.
 pub enum TaskOutput {
-    /// For the router of another node.
+    /// A call to the router of another node.
     Call { to: NodeId, body: Bytes, left: Duration, reply: oneshot::Sender<PeerResponse> },
-    /// Of a call that came from another node.
+    /// The response to a call from another node.
     Answer { to: Caller, answer: Result<Bytes, Error> },
-    /// For a client.
+    /// A response or stream event for a client.
     Back { visit: u64, what: ClientEvent },
     /// The router did not start.
     Failed(String),
@@ -54,14 +54,14 @@ pub enum TaskOutput {
 
 pub struct Tasks {
     runtime: Runtime,
-    /// Where its clock stands, µs of the world.
+    /// The time of the runtime's clock, in microseconds of world time.
     at: u64,
     machine: Arc<VirtualEnv>,
     router: Arc<OnceLock<Router>>,
     /// Sends newer versions of meta to the router. It is `None` until the router has started.
     meta: Option<watch::Sender<Arc<Meta>>>,
     pub out: Arc<Queue<TaskOutput>>,
-    /// Calls at other machines, and who waits for them.
+    /// The calls in flight to other machines, each with its target and the channel for its response.
     pub waiting: BTreeMap<u64, (usize, oneshot::Sender<PeerResponse>)>,
     pub calls: u64,
     pub standing: Arc<ClusterView>,
@@ -75,7 +75,7 @@ pub struct Tasks {
 pub struct ClusterView {
     pub cut_off: Mutex<BTreeMap<GroupId, CutOff>>,
     pub clock_off: AtomicBool,
-    /// 0 until its clock is agreed with.
+    /// The node's wall clock in nanoseconds, or 0 until it has passed the comparison with the other nodes.
     pub agreed_ns: AtomicI64,
 }
 
@@ -105,15 +105,16 @@ impl Env for VirtualEnv {
     }
 }
 
-/// A runtime that runs on this thread, as long as the world lets it.
+/// Creates a single-threaded runtime with a paused clock. It runs only when the world drives it.
 pub fn runtime() -> Runtime {
     let mut builder = Builder::new_current_thread();
-    // Between two looks at what waits outside it runs every task that can: so a yield returns when none is left.
+    // With this interval the runtime runs every ready task before it polls its driver again, so a yield returns only
+    // when no task is ready.
     builder.enable_time().start_paused(true).event_interval(1 << 20);
     builder.build().expect("a runtime of one thread needs nothing")
 }
 
-/// Lets time pass, and everybody go on who can.
+/// Advances the runtime's clock by `passed`, and runs all tasks that are ready.
 pub fn drive(runtime: &Runtime, passed: Duration) {
     runtime.block_on(async {
         if !passed.is_zero() {
@@ -144,7 +145,8 @@ impl Tasks {
         }
     }
 
-    /// Steps of the node's other parts call back into tasks' business: they do it in here.
+    /// Returns the runtime's handle. The node's other components run their steps inside it, because they call back into
+    /// async code.
     pub fn handle(&self) -> tokio::runtime::Handle {
         self.runtime.handle().clone()
     }
@@ -153,7 +155,7 @@ impl Tasks {
         self.meta.is_some()
     }
 
-    /// Time passes up to `now`, and tasks go on.
+    /// Advances the clock to `now`, and runs the tasks that are ready.
     pub fn run(&mut self, now: u64, wall_ns: i64) {
         self.machine.wall_ns.store(wall_ns, Ordering::Relaxed);
         drive(&self.runtime, Duration::from_micros(now - self.at));
@@ -166,7 +168,7 @@ impl Tasks {
         }
     }
 
-    /// Another router's call.
+    /// Starts serving a call from another node's router.
     pub fn remote(&self, from: NodeId, who: Caller, body: Bytes, left: Duration) {
         let (router, agent, out) = (self.router.get().cloned(), self.agent.clone(), self.out.clone());
         self.runtime.spawn(async move {
@@ -179,7 +181,7 @@ impl Tasks {
         });
     }
 
-    /// A client's call.
+    /// Starts serving a client's call.
     pub fn visit(&mut self, visit: u64, asked: ClientCall) {
         let (router, out) = (self.router.get().cloned(), self.out.clone());
         let agent = self.agent.clone().filter(|_| backups::answers(&asked.endpoint));
@@ -211,7 +213,7 @@ impl Tasks {
         self.visits.insert(visit, task.abort_handle());
     }
 
-    /// Its client has hung up.
+    /// Aborts a call whose client has closed its connection.
     pub fn leave(&mut self, visit: u64) {
         if let Some(task) = self.visits.remove(&visit) {
             task.abort();
@@ -224,7 +226,7 @@ fn starting() -> Error {
 }
 
 impl NodeProcess {
-    /// The router starts, as soon as the node knows its cluster.
+    /// Starts the router. This is called as soon as the node has the cluster metadata.
     pub fn begin_router(
         &mut self,
         node: NodeId,

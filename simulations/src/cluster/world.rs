@@ -29,7 +29,7 @@ pub enum Event {
     Start(usize),
     /// A machine without a node asks to join.
     Join(usize),
-    /// A paused process goes on.
+    /// A paused process resumes.
     Wake(usize),
     /// A step of one incarnation of a machine. It is dropped when that incarnation ends.
     Of(usize, u64, Step),
@@ -37,14 +37,14 @@ pub enum Event {
     /// The next chunk of a snapshot.
     Chunk(u64),
     Client(usize),
-    /// Something comes back to a client of a service.
+    /// A response or stream event reaches a client of a service.
     Back(u64, ClientEvent),
     Fault(Fault),
     /// The operator removes a node that has died.
     RemoveDead(NodeId),
 }
 
-/// What a process does.
+/// A scheduled step of a node's process.
 pub enum Step {
     Turn,
     Tick,
@@ -57,13 +57,13 @@ pub enum Step {
     Report,
     Register,
     Controller,
-    /// Asks others what time it is.
+    /// The node compares its clock with those of the other nodes.
     Clocks,
     Judge,
-    /// A node that is to stop looks whether it may.
+    /// A stopping node checks whether it may exit.
     Leave,
     Lease,
-    /// The connection that a call of its router went over is gone.
+    /// The router notices that the connection of one of its calls has broken.
     Broken(u64),
 }
 
@@ -78,44 +78,44 @@ pub struct Counts {
     pub wipes: u64,
     pub flipped_bits: u64,
     pub misdirected_reads: u64,
-    /// Logs that did not open after either; each is among the wipes too.
+    /// Logs that did not open after a flipped bit or a misdirected read. Each is also counted in `wipes`.
     pub damaged_logs: u64,
-    /// That ended a process.
+    /// Failed fsyncs that ended a process.
     pub failed_fsyncs: u64,
     pub moves: u64,
     pub resizes: u64,
-    /// Nodes that were to hold nothing.
+    /// Drains that began.
     pub drains: u64,
-    /// And held nothing.
+    /// Drains that completed, so that the node held no replica.
     pub drained: u64,
-    /// That were to work again.
+    /// Nodes that were returned to service.
     pub undrains: u64,
-    /// That are nodes no more.
+    /// Nodes that were removed from the cluster.
     pub removes: u64,
-    /// That have another weight.
+    /// Changes of a node's placement weight.
     pub weighs: u64,
     /// Disks that were full.
     pub fulls: u64,
-    /// Entries in groups that could not go on without a full disk.
+    /// Proposals that were limited to deletes, because the leader or a quorum of its group had no disk space.
     pub no_rooms: u64,
-    /// Nodes that yielded since their disks were slow.
+    /// Nodes that were excluded from leadership because their disks were slow.
     pub slows: u64,
     /// Completed graceful shutdowns.
     pub stops: u64,
-    /// And led nothing by then.
+    /// Graceful shutdowns in which the node had transferred all of its leaderships.
     pub handed_over: u64,
     /// Clocks that were set wrong.
     pub clocks: u64,
-    /// Nodes that yielded since theirs was.
+    /// Nodes that were excluded from leadership because their clocks were off.
     pub clock_offs: u64,
-    /// Worker numbers leased, or leased on.
+    /// Leases of worker numbers that were granted or renewed.
     pub leases: u64,
     pub joins: u64,
     pub changes: u64,
     pub transfers: u64,
     pub snapshots: u64,
     pub broken_snapshots: u64,
-    /// That went on where an earlier stream broke off.
+    /// Snapshot transfers that resumed where an earlier one broke off.
     pub resumed_snapshots: u64,
     pub flips: u64,
     pub destroyed: u64,
@@ -124,49 +124,48 @@ pub struct Counts {
     pub unknown: u64,
     pub reads: u64,
     pub purges: u64,
-    /// Of clients to services, tries included.
+    /// Calls from clients to services, including retries.
     pub calls: u64,
     /// Streams of clients that went live, those that were resumed included.
     pub streams: u64,
-    /// Terms led by another replica than the one before, hand-overs included. Known at the end of a run.
+    /// Changes of a group's leader to another replica, including transfers. This is set only in the report of a run.
     pub failovers: u64,
-    /// Messages between nodes that were lost, by chance or in a cut.
+    /// Messages between nodes that were dropped, at random or by a partition.
     pub drops: u64,
-    /// That came twice.
+    /// Messages between nodes that were delivered twice.
     pub duplicates: u64,
 }
 
-/// The services of every node's program.
+/// Creates the services that every node runs.
 pub type Services = Arc<dyn Fn() -> Vec<sdk::Service> + Send + Sync>;
 
 pub struct World {
     pub plan: Plan,
     pub rng: Rng,
     pub trace: Trace,
-    /// Microseconds since the beginning.
+    /// The virtual time in microseconds since the run began.
     pub now: u64,
     queue: BTreeMap<(u64, u64), Event>,
     events: u64,
     pub machines: Vec<Machine>,
-    /// Where each node is.
+    /// The machine that each node runs on.
     pub book: BTreeMap<NodeId, usize>,
     pub wires: Partitions,
     pub streams: BTreeMap<u64, Stream>,
     pub streams_made: u64,
     pub epochs: u64,
     pub clients: Vec<Client>,
-    /// What nodes run, and who calls it; without them a world has no routers.
+    /// The services that the nodes run. `crowd` holds the workloads that call them; without it a world has no routers.
     pub(super) services: Services,
     pub(super) crowd: Option<WorkloadRunner>,
     /// How nodes take part in backups, if they do.
     pub(super) backups: Option<super::backups::Mode>,
     pub checkers: Checkers,
-    /// The newest meta that anybody knew.
-    /// Who has which worker number.
+    /// The holder of each worker number.
     pub(super) holders: BTreeMap<u16, Holder>,
-    /// Questions about time that were ever asked.
+    /// The number of clock requests sent so far.
     pub(super) calls: u64,
-    /// Somebody started on a clock far ahead.
+    /// Whether any node has started with its clock far ahead.
     pub(super) believed: bool,
     pub(super) watched: Option<Arc<Meta>>,
     pub counts: Counts,
@@ -177,7 +176,8 @@ pub struct World {
     pub(super) recovery_mutant: Option<super::RecoveryMutant>,
     /// How long a node is down before its replicas are rebuilt on other nodes.
     pub(super) replace_after: Duration,
-    /// The chance in a thousand that a node dies for good at a beat while it waits for its first snapshots.
+    /// The probability per mille that a node dies permanently at each membership tick while it waits for its first
+    /// snapshots.
     pub(super) death_pm: u64,
     /// How many nodes have died for good.
     pub(super) deaths: u64,
@@ -218,7 +218,7 @@ impl World {
         }
     }
 
-    /// Nodes run these services, and somebody uses them.
+    /// Sets the services that the nodes run, and the workloads that call them.
     pub fn populate(&mut self, services: Services, workloads: &[Workload]) {
         self.services = services;
         self.crowd = Some(WorkloadRunner::new(self.plan.seed, workloads));
@@ -228,7 +228,7 @@ impl World {
         self.resting = true;
     }
 
-    /// The founder starts, the others join one by one, clients and faults begin.
+    /// Starts the founder, and schedules the joins of the other nodes, the clients and the faults.
     pub fn start(&mut self) {
         self.machines[0].node = Some(NodeId(1));
         self.book.insert(NodeId(1), 0);
@@ -265,17 +265,17 @@ impl World {
         Duration::from_micros(self.now)
     }
 
-    /// Used once.
+    /// Returns a new epoch that was never used before.
     pub fn epoch(&mut self) -> u64 {
         self.epochs += 1;
         self.epochs
     }
 
-    /// Runs everything up to `until`, unless `enough`.
+    /// Runs all events up to the time `until`, or stops earlier once `enough` returns true.
     pub fn run_until(&mut self, until: u64, enough: impl Fn(&World) -> bool) -> Result<(), String> {
         while !enough(self) {
             let next = self.queue.first_key_value().map_or(until, |((when, _), _)| (*when).min(until));
-            // Tasks' timers are due between events, too.
+            // The timers of async tasks also fire between events.
             let beat = (self.now / MS + 1) * MS;
             if self.crowd.is_some() && beat <= next {
                 self.now = beat;

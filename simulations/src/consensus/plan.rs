@@ -38,7 +38,7 @@ pub enum Sabotage {
     StaleTail,
     /// A removed replica is destroyed at once.
     StopRemoved,
-    /// A snapshot's log reset does not wait for the flip (P16).
+    /// The log is reset for a snapshot before the snapshot is installed (P16).
     ResetBeforeFlip,
 }
 

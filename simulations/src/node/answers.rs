@@ -14,12 +14,12 @@ use wire::ids::{GroupId, NodeId};
 use wire::{Error, Outcome};
 
 impl World {
-    /// The group an entity lives in.
+    /// Returns the group that holds an entity.
     pub fn group_of(&self, account: &str, service: &str, entity: &str) -> GroupId {
         Topology::founded(NodeId(1), self.plan.groups).group_of(account, service, entity)
     }
 
-    /// One more attempt at a call.
+    /// Sends a new attempt of a call.
     pub(super) fn send(&mut self, call: usize) -> Result<(), String> {
         if self.calls[call].done.is_some() {
             return Ok(());
@@ -40,7 +40,7 @@ impl World {
         Ok(())
     }
 
-    /// The network hands the call over twice.
+    /// Sends a duplicate of the call, as a network that delivers it twice would.
     fn copy(&mut self, call: usize) {
         let late = self.rng.below(self.plan.copies_late_us_max);
         let request_id = self.clients[self.calls[call].client].style.renewed(&self.calls[call].request_id);
@@ -50,7 +50,7 @@ impl World {
         self.at(late, Event::Deliver(copy));
     }
 
-    /// Another payload under the id of a call that ran.
+    /// Sends a different payload under the request id of a call that has run.
     fn forge(&mut self, call: usize) {
         let kind = Kind::Append;
         let (_, body) = kind.request("forged", u64::MAX - call as u64);
@@ -76,14 +76,14 @@ impl World {
         self.attempts_made
     }
 
-    /// It arrives at the node: a query is answered from committed rows, a command waits for its shard.
+    /// Delivers an attempt to the node. A query is answered from committed rows, and a command is queued for its shard.
     pub(super) fn deliver(&mut self, number: u64) -> Result<(), String> {
         let Some(attempt) = self.attempts.get_mut(&number) else { return Ok(()) };
         let Some(to) = attempt.to.take() else { return Ok(()) };
         let call = &self.calls[attempt.call];
         self.trace.line(self.now, format_args!("attempt {number} of call {} arrives", call.token));
         if self.life.is_none() {
-            // Nobody there to take it: the caller knows it did not run.
+            // The node is down, so the caller knows that the call did not run.
             let _ = to.send(Err(reasons::STOPPING.refuse("connection refused")));
             return Ok(());
         }
@@ -130,7 +130,7 @@ impl World {
         heard.into_iter().try_for_each(|(number, reply)| self.answered(number, reply))
     }
 
-    /// The node said something, or its mouth is gone.
+    /// Handles the node's reply to an attempt. `None` means that the node dropped the reply channel.
     fn answered(&mut self, number: u64, reply: Option<Reply>) -> Result<(), String> {
         let Some(attempt) = self.attempts.remove(&number) else { return Ok(()) };
         let shown = reply.as_ref().map_or("nothing".into(), show);
@@ -172,12 +172,12 @@ impl World {
         Ok(())
     }
 
-    /// The client has an answer.
+    /// Handles a reply that has reached the client.
     fn heard(&mut self, number: usize, reply: Reply) {
         let call = &mut self.calls[number];
         match definite(&reply) {
             Some(Outcome::Ran) => self.end(number, Done::Ran(reply)),
-            // It panics whenever it runs, so that is the only end it has.
+            // This call panics whenever it runs, so it can have no other outcome.
             Some(Outcome::NotRun) if call.kind == Kind::Explode => self.end(number, Done::NotRun),
             Some(Outcome::NotRun) if !call.unsure && call.open == 0 => {
                 if !call.has_id() || self.faulty && self.rng.chance(300) {
@@ -205,7 +205,7 @@ impl World {
         self.calls[call].unsure = true;
         self.trace.line(self.now, format_args!("attempt {number} is given up"));
         if on_its_way || self.rng.chance(500) {
-            // Its connection is closed, on the way or later: the node may notice.
+            // The client closes the connection, before or after delivery. The node may notice that.
             self.attempts.remove(&number);
             self.calls[call].open -= 1;
         }
@@ -215,7 +215,8 @@ impl World {
         Ok(())
     }
 
-    /// Nobody knows whether it ran: asked again under the same id, and never without one.
+    /// Handles a call whose outcome is unknown. It is retried under the same request id, and a command without an id is
+    /// never retried.
     fn unheard(&mut self, call: usize) {
         if self.calls[call].has_id() || self.calls[call].kind.is_query() {
             self.retry(call);
@@ -258,7 +259,7 @@ impl World {
     }
 }
 
-/// What an answer says about its attempt, if it is certain.
+/// Returns an attempt's outcome according to its reply, or `None` if the outcome is unknown.
 pub fn definite(reply: &Reply) -> Option<Outcome> {
     match reply {
         Ok(_) => Some(Outcome::Ran),

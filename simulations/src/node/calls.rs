@@ -11,7 +11,7 @@ use wire::{Endpoint, Error, Request};
 
 pub type Reply = Result<Bytes, Error>;
 
-/// What is asked. `token` of a call is its number.
+/// The kind of request that a call makes. A call's `token` is its number.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Kind {
     Append,
@@ -39,7 +39,7 @@ impl Kind {
         matches!(self, Kind::Look | Kind::Get | Kind::ReadCount | Kind::Balance)
     }
 
-    /// It adds its token to its entity's items, if it runs.
+    /// Returns whether the call adds its token to its entity's items when it runs.
     pub fn adds_item(&self) -> bool {
         matches!(self, Kind::Append | Kind::Fill { .. } | Kind::Lend { .. } | Kind::Alarm { .. })
     }
@@ -86,12 +86,12 @@ fn made<R: Request>(request: R) -> (Endpoint, Bytes) {
     (Endpoint::of::<R>(), encode(&request).expect("a request is plain data").into())
 }
 
-/// What a client knows in the end.
+/// The final outcome of a call, as its client knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Done {
     Ran(Reply),
     NotRun,
-    /// It had no id to ask again under.
+    /// The outcome is unknown, and the call had no request id under which to retry.
     Unknown,
 }
 
@@ -110,11 +110,11 @@ pub struct Call {
     pub done_at: Option<u64>,
     /// The entity's newest position that any client had seen when the call was issued.
     pub floor: u64,
-    /// The group's clock stood no lower when it ran.
+    /// A lower bound on the group's clock at the time when the call ran.
     pub clock_low: i64,
-    /// Attempts not ended, ghosts included.
+    /// The number of unfinished attempts, including abandoned ones.
     pub open: u32,
-    /// Attempts that may still run, or may have.
+    /// Whether any attempt may have run or may still run.
     pub unsure: bool,
     pub done: Option<Done>,
     /// The first reply to any attempt, whether or not the client received it.
@@ -131,26 +131,26 @@ impl Call {
     }
 }
 
-/// One copy of a call on its way.
+/// One attempt of a call that is in flight.
 pub struct Attempt {
     pub call: usize,
     pub request_id: RequestId,
-    /// Another payload under the same id: must never run.
+    /// A different payload that is sent under the same request id. It must never run.
     pub forged: Option<Bytes>,
     pub deadline_us: u64,
     /// Whether the client has abandoned this attempt and ignores its reply.
     pub ghost: bool,
-    /// Not delivered yet.
+    /// The reply channel, until the attempt is delivered to the node.
     pub to: Option<oneshot::Sender<Reply>>,
     pub from: oneshot::Receiver<Reply>,
-    /// The clock a query ran at.
+    /// The group's time at which a query ran.
     pub read_at: Option<i64>,
 }
 
-/// How long an answer's text may be in a trace.
+/// The most characters of a reply that a trace shows.
 const SHOWN: usize = 60;
 
-/// An answer for the trace.
+/// Formats a reply for the trace.
 pub fn show(reply: &Reply) -> String {
     match reply {
         Ok(bytes) => format!("ok {:016x}", crate::node::checkers::digest(bytes)),

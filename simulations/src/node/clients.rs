@@ -6,14 +6,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use wire::rpc::RequestId;
 
-/// How a client names its calls.
+/// The kind of request id that a client sends.
 #[derive(Clone, Debug)]
 pub enum Style {
-    /// As the Rust client: dense numbers, and the lowest it still waits for.
+    /// Like the Rust client, it sends consecutive numbers, and the lowest number that it still waits for.
     Session { client: u128, next: u64, waits: BTreeSet<u64> },
-    /// As one that sends `Idempotency-Key`.
+    /// It chooses its own ids, like a client that sends `Idempotency-Key`.
     Caller { next: u64 },
-    /// No id: never asked again.
+    /// It sends no id, so its commands are not retried.
     Bare,
 }
 
@@ -21,9 +21,9 @@ pub struct Client {
     pub account: Arc<str>,
     pub style: Style,
     pub open: u64,
-    /// Its own cache key is being changed.
+    /// Whether a call that changes this client's own cache key is in flight.
     pub own_busy: bool,
-    /// It asks no more.
+    /// Whether the client has stopped making calls.
     pub resting: bool,
 }
 
@@ -46,7 +46,7 @@ impl Style {
         }
     }
 
-    /// The id as it travels now.
+    /// Returns the request id for a new attempt, with the session's current `low`.
     pub fn renewed(&self, id: &RequestId) -> RequestId {
         match (self, id) {
             (Style::Session { waits, .. }, RequestId::Session { client, n, low }) => {
@@ -62,7 +62,7 @@ impl Style {
         }
     }
 
-    /// The client still waits for the call.
+    /// Returns whether the client still waits for the call with this id.
     pub fn waits_for(&self, id: &RequestId) -> bool {
         match (self, id) {
             (Style::Session { waits, .. }, RequestId::Session { n, .. }) => waits.contains(n),
@@ -137,7 +137,7 @@ impl World {
         if self.rng.chance(500) { "default".into() } else { "w1".into() }
     }
 
-    /// A key nobody else touches, so that every answer is known beforehand.
+    /// Chooses a request for a cache key that no other client uses, so that every reply can be predicted.
     fn own_key(&mut self, number: usize) -> (Kind, String) {
         let key = format!("own{number}");
         if self.clients[number].own_busy {
@@ -152,7 +152,7 @@ impl World {
         (kind, key)
     }
 
-    /// A new call begins; returns its number.
+    /// Starts a new call and returns its number.
     pub fn issue(&mut self, number: usize, kind: Kind, entity: Arc<str>) -> usize {
         let token = self.calls.len() as u64 + 1;
         let (endpoint, body) = kind.request(&entity, token);

@@ -10,11 +10,11 @@ use wire::ids::GroupId;
 #[derive(Clone, Copy, Debug)]
 pub enum Fault {
     Crash,
-    /// Leadership of a group goes, with whatever is in flight.
+    /// The node loses the leadership of a group while proposals may be in flight.
     StepDown,
     /// A shard's actor is replaced while its proposals are in flight.
     DropShard,
-    /// The machine's clock is set.
+    /// The machine's wall clock jumps.
     WallJump,
     Disk,
     /// The consensus loop rejects some proposals at admission.
@@ -24,8 +24,8 @@ pub enum Fault {
 const FAULTS: [Fault; 6] =
     [Fault::Crash, Fault::StepDown, Fault::DropShard, Fault::WallJump, Fault::Disk, Fault::TurnAway];
 
-/// Both ways. A clock that is a day ahead when the node starts is believed, and ids kept for a day are over: no rule
-/// forbids that yet.
+/// The largest offset of the wall clock, in either direction. A node trusts a clock that is a day ahead when it starts,
+/// which expires the request ids that are kept for a day. No rule forbids that yet.
 const WALL_OFF_MAX_NS: i64 = 11 * 3_600 * 1_000_000_000;
 
 impl World {

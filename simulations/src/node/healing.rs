@@ -12,15 +12,15 @@ use std::sync::Arc;
 use wire::ids::GroupId;
 use wire::{Endpoint, Request};
 
-/// Virtual time in which everything open must end.
+/// The virtual time within which every pending call must end.
 const HEALING_MS: u64 = 120_000;
-/// And in which everything due must be swept.
+/// The virtual time within which all expired data must be swept.
 const SWEEPING_MS: u64 = 60_000;
 const DAY_US: u64 = 86_400_000_000;
 const LOOK_EVERY_MS: u64 = 300;
 
 impl World {
-    /// Faults stop. Whatever was called must be answered, then all of it is checked against all of it.
+    /// Stops the faults, waits until every call is answered, and runs the final checks.
     pub fn heal(&mut self) -> Result<(), String> {
         self.faulty = false;
         self.clients.iter_mut().for_each(|client| client.resting = true);
@@ -37,7 +37,8 @@ impl World {
         self.look_at_rows()?;
         self.look_at_lines()?;
         self.checkers.at_rest(&self.calls)?;
-        // A clock that was set back far would stand for all of the day that now passes.
+        // Move the wall clock forward first. If it was set far back, the groups' time would stand still during the day
+        // that passes next.
         let mut latest = self.clocks.wall_ns(self.now);
         for group in (1..=u64::from(self.plan.groups)).map(GroupId) {
             for service in super::process::SERVICES {
@@ -45,7 +46,7 @@ impl World {
             }
         }
         self.clocks.wall_off_ns += latest - self.clocks.wall_ns(self.now);
-        // As a router does at its start, with every mark known.
+        // A router does the same when it starts, once it has read every high-water mark.
         self.living().hand.not_before(wire::Rfc3339(latest));
         self.sleep(25 * DAY_US / 24);
         if self.plan.sweep_every_ms > 0 {
@@ -59,7 +60,8 @@ impl World {
         Ok(())
     }
 
-    /// Every timer whose call has left its item rang once, no other did, and none early.
+    /// Checks that every timer whose call added its item fired once, that no other timer fired, and that none fired
+    /// early.
     fn look_at_alarms(&mut self) -> Result<(), String> {
         let alarms = self.calls.iter().filter(|call| matches!(call.kind, Kind::Alarm { .. }));
         let whose: BTreeSet<_> = alarms.map(|call| (call.account.clone(), call.entity.clone())).collect();
@@ -100,7 +102,7 @@ impl World {
         Ok(())
     }
 
-    /// Every line, read as a query would, at rest.
+    /// Reads and checks the final history of every probe entity, as a query would.
     fn look_at_lines(&mut self) -> Result<(), String> {
         let mut whose: Vec<_> = self.calls.iter().filter(|call| call.endpoint.service == "probe").collect();
         whose.sort_by_key(|call| (call.account.clone(), call.entity.clone()));

@@ -5,7 +5,7 @@ use super::world::{Event, MS, World};
 use std::sync::Arc;
 use storage::disk::{CrashMode, Fault as DiskFault, Op, Rule};
 
-/// A restart that fails is tried again so often.
+/// The maximum number of attempts to open the node at a restart.
 const OPENS_MAX: u32 = 5;
 
 impl World {
@@ -21,7 +21,8 @@ impl World {
             let _ = life.writer.write(jobs);
         }
         drop(life);
-        // Not by sectors: a page of neither version is damage, which the log refuses by name (P17; its own tests).
+        // `CrashMode::Sectors` is left out. A partly written page is damage, which the log reports and its own tests
+        // cover (P17).
         let fates = [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages, CrashMode::Pages];
         let fate = *self.rng.pick(&fates).unwrap_or(&CrashMode::Lost);
         self.disk = self.disk.crash(fate);
@@ -40,7 +41,7 @@ impl World {
             return Ok(());
         }
         for left in (0..OPENS_MAX).rev() {
-            // The machine may stop while it opens, too.
+            // The machine may also crash while the node is opening.
             if self.faulty && left > 0 && self.rng.chance(150) {
                 self.disk.die_at(self.disk.calls() + self.rng.between(1, 40));
             }
@@ -89,7 +90,7 @@ impl World {
         Ok(())
     }
 
-    /// The disk fails once, soon.
+    /// Makes one of the next disk operations fail.
     pub(super) fn fail_disk(&mut self) {
         match self.rng.below(5) {
             0 => self.disk.plan(Rule { on: Op::Sync, file: "", skip: 0, fault: DiskFault::Eio }),
@@ -101,7 +102,8 @@ impl World {
     }
 }
 
-/// A machine that stops while it opens shows as a failing disk; anything else is a refusal, and there is no reason for one.
+/// Returns whether an injected fault explains the error. A crash during opening looks like a failing disk. Any other
+/// error means that the node rejected its data, which must not happen.
 fn is_of_this_fault(error: &OpenError) -> bool {
     match error {
         OpenError::Log(log) => {

@@ -12,7 +12,7 @@ use wire::ids::GroupId;
 /// The longest time after which the sender gives up on an unacknowledged batch.
 const GIVEN_UP_US: u64 = 200_000;
 
-/// What waits for a shard.
+/// The work that is queued for a shard.
 #[derive(Default)]
 pub struct ShardInbox {
     pub commands: Queue<Command>,
@@ -94,7 +94,7 @@ impl World {
         }
     }
 
-    /// A batch comes to its shard.
+    /// Delivers a message batch to its shard.
     pub(super) fn batch(&mut self, id: u64) -> Result<(), String> {
         let Some((batch, _)) = self.living().under_way.batches.get(&id) else { return Ok(()) };
         let batch = batch.clone();

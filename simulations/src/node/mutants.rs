@@ -15,15 +15,15 @@ use wire::ids::{GroupId, Term};
 pub enum Mutant {
     /// A caller gets its reply as soon as the proposal is submitted (P3).
     ReplyBeforeApplied,
-    /// Entries land whatever view they come from (P1).
+    /// Entries are applied even if they come from an outdated view (P1).
     NoFence,
     /// Batches are reported as synced before they are written (P18).
     AckBeforeSync,
-    /// The log shrinks up to what is applied, not what is flushed (P18).
+    /// The log is purged up to the applied index instead of the flushed index (P18).
     PurgeToApplied,
-    /// The group's clock is the machine's (P13).
+    /// The group uses the machine's wall clock as its time (P13).
     WallClock,
-    /// The feature's: see [`actors::mutants::Mutant`].
+    /// A mutant that needs the feature `mutants`: see [`actors::mutants::Mutant`].
     Shard(actors::mutants::Mutant),
 }
 
@@ -45,7 +45,7 @@ impl Mutant {
     }
 }
 
-/// [`Mutant::ReplyBeforeApplied`].
+/// Implements [`Mutant::ReplyBeforeApplied`].
 pub struct EarlyReplyGroup(pub Arc<dyn Group>);
 
 impl Group for EarlyReplyGroup {
@@ -78,7 +78,8 @@ impl Group for EarlyReplyGroup {
     }
 }
 
-/// [`Mutant::NoFence`]: before the applier sees an entry, it is made to fit the open view.
+/// Implements [`Mutant::NoFence`]. It rewrites each entry's fence to match the current view before the applier sees the
+/// entry.
 #[derive(Default)]
 pub struct Unfence {
     marks: BTreeMap<ShardId, (u64, u64)>,
@@ -105,7 +106,7 @@ impl Unfence {
     }
 }
 
-/// The services' names are few and static.
+/// Returns a service's name as a static string, by looking it up among the few known names.
 fn leak(writer: &str) -> &'static str {
     super::process::SERVICES.iter().copied().find(|name| *name == writer).unwrap_or("other")
 }

@@ -3,12 +3,12 @@
 use super::mutants::Mutant;
 use crate::consensus::Rng;
 
-/// The configuration of one run. Times end in their unit; `_pm` is in a thousand.
+/// The configuration of one run. The name of a time ends in its unit, and `_pm` is a probability per mille.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub seed: u64,
     pub groups: u16,
-    /// Milliseconds of faults; then everything must heal.
+    /// The duration of the phase with faults. The node must recover after it.
     pub faulty_ms: u64,
     pub clients: usize,
     /// The most calls that one client has in flight.
@@ -18,7 +18,7 @@ pub struct Plan {
     pub network_us: (u64, u64),
     pub lost_calls_pm: u64,
     pub lost_replies_pm: u64,
-    /// A copy of a call arrives again, this much later at most.
+    /// The probability that a duplicate of a call arrives. `copies_late_us_max` is its longest delay.
     pub copies_pm: u64,
     pub copies_late_us_max: u64,
     pub tick_ms: u64,
@@ -27,7 +27,7 @@ pub struct Plan {
     pub slow_sync_pm: u64,
     pub slow_sync_us_max: u64,
     pub apply_us: (u64, u64),
-    /// From the applier or the loop back to a shard.
+    /// The delay of an event from the applier or the ready loop to a shard.
     pub settle_us: (u64, u64),
     pub wake_us: (u64, u64),
     pub flush_every_ms: u64,
@@ -38,7 +38,7 @@ pub struct Plan {
     pub segment_bytes: u32,
     /// How many proposals in a thousand the consensus loop rejects at admission.
     pub refuse_pm: u64,
-    /// 0 = never, for each of these.
+    /// The interval between crashes. For this and the following intervals, 0 means never.
     pub crash_every_ms: u64,
     pub down_ms_max: u64,
     pub step_down_every_ms: u64,
@@ -49,7 +49,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// The plan a seed stands for.
+    /// Expands a seed into its plan.
     pub fn of(seed: u64) -> Plan {
         let mut rng = Rng::new(seed ^ 0x0DE5);
         let calm = rng.chance(50);
@@ -109,7 +109,7 @@ impl Plan {
         }
     }
 
-    /// Nothing fails and nothing is slow: the ground of directed tests.
+    /// Returns a plan in which nothing fails and nothing is slow, as the basis of scripted tests.
     pub fn quiet() -> Plan {
         Plan {
             seed: 0,
@@ -149,7 +149,7 @@ impl Plan {
         }
     }
 
-    /// The same world with one rule left out.
+    /// Returns the same plan with one rule removed.
     pub fn with_mutant(self, mutant: Mutant) -> Plan {
         Plan { mutant: Some(mutant), ..self }
     }

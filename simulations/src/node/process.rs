@@ -19,7 +19,7 @@ use storage::replica::ReplicaStore;
 use storage::state::Memory;
 use wire::ids::{ClusterId, GroupId, NodeId};
 
-/// A shard's name.
+/// Identifies a shard by its service and group.
 pub type ShardId = (&'static str, GroupId);
 
 pub const SERVICES: [&str; 3] = ["cache", "probe", "wallet"];
@@ -51,7 +51,7 @@ impl<T> Queue<T> {
     }
 }
 
-/// Which read asked, and whether the round held.
+/// The number of a finished read, and whether its read round succeeded.
 pub type ReadEnded = (u64, bool);
 
 pub struct NodeProcess {
@@ -99,7 +99,8 @@ pub fn options(plan: &Plan) -> Options {
 }
 
 impl NodeProcess {
-    /// The real way to open: log, state, checks between them, clock.
+    /// Opens the node as production does: it opens the log and the state, checks them against each other, and sets up
+    /// the clock.
     pub fn open(
         plan: &Plan,
         number: u64,
@@ -116,7 +117,8 @@ impl NodeProcess {
             window_bytes_max: plan.window_bytes_max,
             uncommitted_bytes_max: plan.uncommitted_bytes_max,
             apply_bytes_max: plan.apply_bytes_max,
-            // The library wants it below the other; a node alone sends nothing.
+            // The Raft library requires this to be below `uncommitted_bytes_max`. A single node sends no messages
+            // anyway.
             message_bytes_max: plan.uncommitted_bytes_max.min(1 << 20) / 2,
             mutants: Mutant::of_core(plan.mutant),
             ..Settings::default()
@@ -168,12 +170,12 @@ impl NodeProcess {
         })
     }
 
-    /// Where a shard's commands wait, whether or not it runs.
+    /// Returns the queue of a shard's commands, which exists whether or not the shard is running.
     pub fn inbox(&mut self, shard: ShardId) -> Arc<ShardInbox> {
         self.inboxes.entry(shard).or_default().clone()
     }
 
-    /// The shard's host, started if need be.
+    /// Returns the shard's driver, and starts it if necessary.
     pub fn host(&mut self, plan: &Plan, shard: ShardId) -> &mut ShardDriver {
         if !self.hosts.contains_key(&shard) {
             self.shards_made += 1;

@@ -18,7 +18,7 @@ impl World {
         {
             let reply = self.look(number, group)?;
             if handle.sole() == Some(term) {
-                // Whoever asked may be gone.
+                // The send fails if the caller has stopped waiting.
                 let _ = to.send(reply);
                 return Ok(());
             }
@@ -33,7 +33,7 @@ impl World {
         Ok(())
     }
 
-    /// Read rounds that ended.
+    /// Answers the queries whose read rounds have ended.
     pub(super) fn hear_reads(&mut self) -> Result<(), String> {
         let Some(life) = &self.life else { return Ok(()) };
         for (read, held) in life.reads.take_all() {
@@ -59,7 +59,7 @@ impl World {
         self.ask(group, &call.endpoint.clone(), &call.account.clone(), &call.entity.clone(), &call.body.clone(), now)
     }
 
-    /// What a query takes for now.
+    /// Returns the time that a query in this group would see as the current time.
     pub(super) fn group_time(&mut self, group: GroupId, service: &str) -> Result<sdk::Time, String> {
         let now = self.moment().time;
         let store = self.living().stores[&group].clone();
@@ -67,7 +67,7 @@ impl World {
         now.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
     }
 
-    /// A query run on the rows as they are now.
+    /// Runs a query on the current rows.
     pub(super) fn ask(
         &mut self,
         group: GroupId,

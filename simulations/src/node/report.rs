@@ -3,7 +3,7 @@
 use super::world::{MS, World};
 use std::ops::AddAssign;
 
-/// What happened, counted.
+/// How often each kind of event happened in a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Counts {
     pub lives: u64,
@@ -20,7 +20,7 @@ pub struct Counts {
     pub not_run: u64,
     pub unknown: u64,
     pub retries: u64,
-    /// Replies that came again under the same id.
+    /// Replies that were repeated for the same request id.
     pub repeated: u64,
     pub late_copies: u64,
     pub forged: u64,

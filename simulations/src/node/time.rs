@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 const EPOCH_NS: i64 = 1_700_000_000_000_000_000;
 
 pub struct Clocks {
-    /// Where all [`Instant`]s of a run are measured from: only differences count.
+    /// The origin of all [`Instant`]s of a run. Only the differences between them matter.
     base: Instant,
-    /// How wrong the wall clock is.
+    /// The wall clock's offset from the true time.
     pub wall_off_ns: i64,
 }
 

@@ -114,7 +114,7 @@ impl World {
         Duration::from_micros(self.now)
     }
 
-    /// The node's clocks, as its parts read them.
+    /// Returns the current readings of the node's clocks, as its components see them.
     pub fn moment(&mut self) -> Now {
         let (wall, since) = (self.clocks.wall_ns(self.now), self.since_start());
         let instant = self.clocks.instant(self.now);
@@ -126,7 +126,7 @@ impl World {
         Now { time, instant }
     }
 
-    /// Runs everything up to `until`, unless `enough`.
+    /// Runs all events up to the time `until`, or stops earlier once `enough` returns true.
     pub fn run_until(&mut self, until: u64, enough: impl Fn(&World) -> bool) -> Result<(), String> {
         while !enough(self) {
             let Some(entry) = self.queue.first_entry().filter(|entry| entry.key().0 <= until) else {
@@ -141,7 +141,7 @@ impl World {
         Ok(())
     }
 
-    /// Time passes in which the machine sleeps: nothing of it happens in between.
+    /// Advances the time as if the machine were suspended. All scheduled events are postponed by the same amount.
     pub fn sleep(&mut self, us: u64) {
         let queue = std::mem::take(&mut self.queue);
         self.queue = queue.into_iter().map(|((when, n), event)| ((when + us, n), event)).collect();

@@ -10,7 +10,7 @@ pub static HEAD: Row<Head> = Row::new("head");
 pub static ITEMS: Table<u64, u64> = Table::new("items");
 pub static FILLING: Table<u64, (u64, Vec<u8>)> = Table::new("filling");
 pub static LENT: Table<u64, ()> = Table::new("lent").expiring();
-/// How often a timer rang, and whether ever early.
+/// How often each timer fired, and whether it ever fired early.
 pub static RUNG: Table<u64, (u64, bool)> = Table::new("rung");
 
 /// More rows than any run writes.
@@ -46,7 +46,7 @@ pub fn refuse(tx: &mut Tx, req: RefuseRequest) -> Result<Position> {
 pub fn explode(tx: &mut Tx, req: ExplodeRequest) -> Result<Position> {
     let position = append(tx, AppendRequest { entity: req.entity, token: req.token })?;
     tx.put_at(&ITEMS, &(position.len + 1), &req.token)?;
-    // A panic like any other, but one that nobody prints: it is meant.
+    // This panic is intentional, so it bypasses the panic hook and is not printed.
     std::panic::resume_unwind(Box::new("as told"));
 }
 
@@ -71,7 +71,7 @@ pub fn alarm(tx: &mut Tx, req: AlarmRequest) -> Result<Position> {
     append(tx, AppendRequest { entity, token })
 }
 
-/// Adds no item, for items are calls'.
+/// Records that a timer fired. It adds no item, because items stand for client calls.
 pub fn ring(tx: &mut Tx, RingRequest { token, due_ns, .. }: RingRequest) -> Result<Position> {
     let (times, early) = tx.get_at(&RUNG, &token)?.unwrap_or_default();
     tx.put_at(&RUNG, &token, &(times + 1, early || never_early(wire::Rfc3339(due_ns), tx.now()).is_err()))?;

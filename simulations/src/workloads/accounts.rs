@@ -5,7 +5,7 @@ use crate::run::Run;
 use futures::future::try_join_all;
 use services::cache::{GetRequest, ListKeysRequest, SetRequest};
 
-/// One name begins with the other, as the keys of their rows might.
+/// One name is a prefix of the other, to detect row keys that overlap in the same way.
 const ACCOUNTS: [&str; 2] = ["acme", "acme2"];
 const KEY: &str = "same";
 

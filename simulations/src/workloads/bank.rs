@@ -14,7 +14,7 @@ const WALLETS: u64 = 4;
 const EACH: i64 = 100;
 const TELLERS: usize = 3;
 
-/// Now and then money goes to a wallet that is not there, and has to come back.
+/// The id of a wallet that does not exist. Some transfers go to it, and must be refunded.
 pub(super) const ASTRAY: &str = "nobody";
 
 /// A transfer and the outcome that its sender received.
@@ -29,13 +29,13 @@ struct SentTransfer {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum TransferOutcome {
     Done,
-    /// It was debited, and credited again.
+    /// The sender was debited and then refunded.
     CameBack,
     Refused,
 }
 
 impl SentTransfer {
-    /// What it leaves in a wallet's statement, the oldest first.
+    /// Returns the amounts that this transfer adds to a wallet's statement, oldest first.
     fn leaves_in(&self, wallet: u64) -> Vec<i64> {
         match self.told {
             TransferOutcome::Done if self.from == wallet => vec![-self.amount],
@@ -50,7 +50,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     audited_by(run, Sums::total).await
 }
 
-/// `total`: what the auditor takes for all the money there is.
+/// Runs the workload with an auditor that uses `total` to compute the sum of all money.
 pub async fn audited_by(run: Run, total: fn(&Sums) -> i128) -> Result<(), String> {
     let client = run.client(run.account());
     for wallet in 0..WALLETS {
@@ -91,7 +91,8 @@ async fn work(run: &Run, teller: usize) -> Result<Vec<SentTransfer>, String> {
     Ok(all)
 }
 
-/// While money moves, the wallets are read at different moments, and add up by transfer id.
+/// Audits the wallets during the transfers. They are read at different times, so their entries are reconciled by
+/// transfer id.
 async fn audit(run: &Run, client: &Client, total: fn(&Sums) -> i128) -> Result<(), String> {
     while run.goes_on() {
         let read = |wallet| async move {
@@ -108,7 +109,7 @@ async fn audit(run: &Run, client: &Client, total: fn(&Sums) -> i128) -> Result<(
     Ok(())
 }
 
-/// Every wallet's entries are those of the transfers that happened, and of no others.
+/// Checks that every wallet has exactly the entries of the transfers that took effect.
 async fn reconcile(client: &Client, sent: &[SentTransfer]) -> Result<(), String> {
     let mut total = 0;
     for wallet in 0..WALLETS {

@@ -32,7 +32,7 @@ async fn count(run: &Run, client: &Client, counters: &[Mutex<Counter>]) -> Resul
     Ok(())
 }
 
-/// By 0 it is a read.
+/// Increments a counter by `by`. An increment of 0 is a read.
 async fn raise(client: &Client, key: usize, by: i64, counter: &Mutex<Counter>) -> Result<(), String> {
     let floor = lock(counter).floor();
     let value = match by {

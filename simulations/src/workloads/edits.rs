@@ -9,7 +9,7 @@ use wire::Error;
 
 const EDITORS: usize = 3;
 
-/// Each has a text that editors add words to.
+/// A record with a text that the editors add words to.
 #[derive(Debug)]
 enum Record {
     Note(String),
@@ -19,7 +19,7 @@ enum Record {
 }
 
 impl Record {
-    /// Its text and version.
+    /// Returns the record's text and version.
     async fn read(&self, client: &Client) -> Result<(String, i64), Error> {
         match self {
             Record::Note(id) => {
@@ -88,7 +88,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     try_join(editing, follow(&run, &client)).await.map(drop)
 }
 
-/// The note's id, and all four.
+/// Creates the four records, and returns the note's id together with them.
 async fn create(client: &Client) -> Result<(String, [Record; 4]), Error> {
     let note = client.call(notes::CreateRequest { title: "a".into(), ..Default::default() }).await?.note.id;
     let list = client.call(lists::CreateRequest { name: "a".into(), items: vec![] }).await?.list.id;
@@ -110,9 +110,9 @@ async fn edit(run: &Run, editor: usize, records: &[Record; 4]) -> Result<Vec<(us
     Ok(added)
 }
 
-/// Every version of the note, up to its deletion.
+/// Follows the change feed, and checks that it delivers every version of the note up to its deletion.
 async fn follow(run: &Run, client: &Client) -> Result<(), String> {
-    // Ten minutes pass only where a clock leaps.
+    // A position expires after ten minutes, which pass only if a clock jumps ahead.
     let is_over = |error: &Error| error.is(&notes::POSITION_EXPIRED) && run.leapt();
     let (mut after, mut version) = ("0".to_string(), 0);
     loop {

@@ -11,7 +11,7 @@ use wire::JsonObject;
 const TOPIC: &str = "t";
 const WRITERS: u64 = 2;
 
-/// The ids of what was published and answered, by writer.
+/// The ids of the acknowledged events of each writer.
 type Published = Mutex<Vec<Vec<String>>>;
 
 pub async fn run(run: Run) -> Result<(), String> {

@@ -13,7 +13,7 @@ const PROJECT: &str = "p";
 const BYTES: u64 = 6_000;
 
 pub async fn run(run: Run) -> Result<(), String> {
-    // The newest that was saved for certain.
+    // The newest version whose save was acknowledged.
     let saved = AtomicU64::new(0);
     put(&run, content(0)).await?;
     try_join(write(&run, &saved), read(&run, &saved)).await?;
@@ -21,7 +21,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     if last == saved.load(Ordering::Relaxed) { Ok(()) } else { broken(format!("file {last} was never saved")) }
 }
 
-/// A few files of two pieces, each read while it replaces the one before, and afterwards.
+/// Saves a few files of two pieces each. Each is read while it replaces the previous one, and again afterwards.
 pub async fn pieces(run: Run) -> Result<(), String> {
     let large = |n: u64| n.to_string().repeat(sdk::blob::PIECE_BYTES + 100);
     put(&run, large(0)).await?;
@@ -56,7 +56,7 @@ async fn read(run: &Run, saved: &AtomicU64) -> Result<(), String> {
     Ok(())
 }
 
-/// A file of one word, again and again.
+/// Returns the content of version `n`, which is that number repeated many times.
 fn content(n: u64) -> String {
     format!("{n} ").repeat((BYTES / 4 + n * 37 % BYTES) as usize / 2)
 }
@@ -72,7 +72,7 @@ async fn get(run: &Run) -> Result<String, String> {
     Ok(sure("a read", read)?.file.content)
 }
 
-/// Which one is there: whole, and no older than `floor`.
+/// Reads the file and returns its version. The file must be complete and no older than `floor`.
 async fn look(run: &Run, floor: u64) -> Result<u64, String> {
     let found = get(run).await?;
     let n = found.split(' ').next().and_then(|word| word.parse().ok()).unwrap_or(u64::MAX);

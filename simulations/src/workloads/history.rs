@@ -64,7 +64,7 @@ async fn work(run: &Run, history: &History) -> Result<(), String> {
     Ok(())
 }
 
-/// Against all that was said of it.
+/// Checks an entity's whole history against all earlier replies about it.
 fn judge(history: &History, seen: &Seen) -> Result<(), String> {
     let mut line = lock(&history.line);
     let floor = line.floor();

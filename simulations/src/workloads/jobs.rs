@@ -14,7 +14,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     let job = ScheduleRequest {
         id: JOB.into(),
         name: JOB.into(),
-        // Not while this lasts.
+        // This schedule is never due during a simulation.
         interval: "0 0 1 1 *".into(),
         callback: CALLBACK.into(),
         ..Default::default()
@@ -31,11 +31,12 @@ pub async fn run(run: Run) -> Result<(), String> {
     }
     while runs(&client).await? {
         if run.leapt() {
-            // Its next try may be a day away. There is one at a time, so those before it have ended.
+            // The last run's next attempt may be a day away. Only one run is active at a time, so the earlier ones have
+            // ended.
             fired.pop();
             break;
         }
-        // tidy: sleep because a job that failed rests before it is tried again
+        // tidy: sleep because a job that failed backs off before it is retried
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     let heard = run.outbound_requests();
@@ -46,7 +47,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     }
 }
 
-/// Whether one still goes on.
+/// Returns whether a run of the job is still in progress.
 async fn runs(client: &Client) -> Result<bool, String> {
     let runs = sure("the runs", client.call(RunsRequest { id: JOB.into() }).await)?.runs;
     match runs.iter().find(|run| run.status != "done" && run.status != "running") {

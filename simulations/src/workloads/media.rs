@@ -40,14 +40,14 @@ async fn track(run: &Run) -> Result<u64, String> {
 }
 
 #[test]
-fn what_moves_is_found_once_where_it_is_and_crosses_a_fence_once() {
+fn a_moving_entity_is_found_once_at_its_position_and_each_geofence_crossing_counts_once() {
     Simulation::of(|| vec![event::service(), location::service()]).clients(1, moves).seeds(SEEDS).check();
 }
 
 async fn moves(run: Run) -> Result<(), String> {
     let client = run.client(run.account());
     let north = |degrees: u64, timestamp| Some(location::Point { latitude: degrees as f64, longitude: 0.0, timestamp });
-    // Between 4 and 5 degrees.
+    // The radius is between 4 and 5 degrees of latitude.
     let fence = location::FenceRequest { id: "0".into(), center: north(0, 0), radius: 5e5, ..Default::default() };
     sure("a fence", client.call(fence).await)?;
     let (mut timestamp, mut crossings) = (0, vec![]);
@@ -81,7 +81,7 @@ async fn moves(run: Run) -> Result<(), String> {
 }
 
 #[test]
-fn a_call_that_is_tried_again_keeps_one_picture_and_all_of_it() {
+fn a_retried_call_stores_exactly_one_complete_image() {
     let services = || vec![avatar::service(), image::service(), qr::service(), visitor::service()];
     Simulation::of(services).plan(Plan::roomy).clients(1, names).clients(1, pieces).seeds(SEEDS).check();
 }
@@ -125,13 +125,13 @@ async fn pieces(run: Run) -> Result<(), String> {
 }
 
 #[test]
-fn an_object_is_whole_and_the_last_acknowledged_and_racing_creates_have_one_winner() {
+fn reads_return_the_complete_latest_object_and_racing_creates_have_one_winner() {
     Simulation::of(|| vec![space::service()]).clients(1, objects).seeds(SEEDS).check();
 }
 
 async fn objects(run: Run) -> Result<(), String> {
     let (client, mut told) = (run.client(run.account()), vec![]);
-    // Small: a whole piece does not fit into a segment of these worlds' logs.
+    // The content is small, because a whole blob piece does not fit into a log segment of these worlds.
     let content = |mark: u8| wire::Bytes(vec![mark; 500 + usize::from(mark)]);
     let seen = |read: space::ReadResponse| (read.object.etag, read.object.data);
     while run.goes_on() {
@@ -151,7 +151,7 @@ async fn objects(run: Run) -> Result<(), String> {
         let update = space::UpdateRequest { name, object: content(3), if_match: old.0.clone(), ..Default::default() };
         let (updated, meanwhile) = join(client.call(update), client.call(read.clone())).await;
         let new = (sure("an update", updated)?.etag, content(3));
-        // A clock that leaps ends the time for which what was replaced can be read.
+        // A clock jump can end the grace period in which the replaced content is still readable.
         if meanwhile.is_ok() || !run.leapt() {
             let found = seen(sure("a read during an update", meanwhile)?);
             same("it is the old or the new one", found == old || found == new, true)?;

@@ -35,7 +35,7 @@ use crate::cluster::{Plan, Services};
 use crate::workload::Workload;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Those of the world `services`; each has an account of its own.
+/// Returns the workloads of the world `services`. Each has its own account.
 pub fn all() -> Vec<Workload> {
     vec![
         Workload::new("bank", bank::run),
@@ -44,7 +44,7 @@ pub fn all() -> Vec<Workload> {
         Workload::new("feed", feed::run),
         Workload::new("files", files::run),
         Workload::new("history", history::run),
-        // After its second try `cron` rests for 30 s; beside that, the lease of a node that is gone.
+        // `cron` backs off for 30 s after its second attempt, and the lease of a lost node may have to expire too.
         Workload::new("jobs", jobs::run).within_ms(60_000),
         Workload::new("names", names::run),
         Workload::new("outcomes", outcomes::run),
@@ -55,7 +55,8 @@ pub fn all() -> Vec<Workload> {
     ]
 }
 
-/// A seed of the world `storm`: also accounts side by side and, in one of ten, files of several pieces.
+/// Returns the plan and workloads for a seed of the world `storm`. It adds the `accounts` workload and, for one seed in
+/// ten, files of several pieces.
 pub fn storm(seed: u64) -> (Plan, Vec<Workload>) {
     let (mut plan, mut workloads) = (Plan::storm(seed), all());
     workloads.push(Workload::new("accounts", accounts::run));
@@ -98,17 +99,17 @@ pub fn services() -> Services {
     })
 }
 
-/// What the clients of a workload share.
+/// Locks state that the clients of a workload share, ignoring poisoning.
 fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A promise that does not hold.
+/// Returns the error for a violated guarantee.
 fn broken<T>(why: String) -> Result<T, String> {
     Err(why)
 }
 
-/// An answer that can only be one.
+/// Turns the error of a call that must succeed into a violation.
 fn sure<T>(what: &str, answer: Result<T, wire::Error>) -> Result<T, String> {
     answer.map_err(|error| format!("{what} is refused: {error}"))
 }

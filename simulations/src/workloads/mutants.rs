@@ -16,7 +16,8 @@ fn found(mutant: OfShard, within: u64) {
     hunt::found(mutant, within, |seed| run(seed).err());
 }
 
-/// By one workload in a world made for it, which is clean without the mutant.
+/// Checks that one workload detects the mutant under a plan designed for it, and that the same seed passes without the
+/// mutant.
 fn trapped(mutant: OfShard, workload: Workload, plan: fn(u64) -> Plan) {
     let run = |plan| run_with(plan, Trace::default(), &services(), std::slice::from_ref(&workload));
     let seed = hunt::found(mutant, 200, |seed| run(plan(seed).with_mutant(Mutant::Shard(mutant))).err());
@@ -28,93 +29,93 @@ fn found_in_chains(mutant: OfShard) {
 }
 
 #[test]
-fn a_local_message_that_overtakes_the_outbox() {
+fn detects_a_local_message_that_overtakes_the_outbox() {
     found_in_chains(OfShard::OvertakeOutbox);
 }
 
 #[test]
-fn a_local_chain_whose_rest_is_not_stored() {
+fn detects_a_local_chain_whose_remaining_messages_are_not_stored() {
     found_in_chains(OfShard::DropRestOfChain);
 }
 
 #[test]
-fn several_messages_with_one_id_in_their_saga() {
+fn detects_several_messages_with_the_same_id_in_a_saga() {
     found_in_chains(OfShard::ShareSagaId);
 }
 
 #[test]
-fn a_message_forgotten_when_it_leaves() {
+fn detects_a_message_deleted_before_it_is_acknowledged() {
     found(OfShard::ForgetSent, 100);
 }
 
 #[test]
-fn a_message_that_happens_as_often_as_it_arrives() {
+fn detects_a_duplicate_message_that_is_applied_again() {
     found(OfShard::TakeAgain, 100);
 }
 
 #[test]
-fn a_refused_message_that_nobody_undoes() {
+fn detects_a_rejected_message_that_is_not_compensated() {
     found(OfShard::NoUndo, 25);
 }
 
 #[test]
-fn a_reply_that_does_not_wait_for_what_it_sent() {
+fn detects_a_reply_that_does_not_wait_for_its_messages() {
     found(OfShard::SettleAtOnce, 100);
 }
 
 #[test]
-fn a_timer_that_rings_early() {
+fn detects_a_timer_that_fires_early() {
     found(OfShard::RingEarly, 25);
 }
 
 #[test]
-fn a_timer_that_is_there_when_it_has_rung() {
+fn detects_a_timer_that_is_not_deleted_after_it_fires() {
     found(OfShard::RingAgain, 25);
 }
 
 #[test]
-fn a_staged_view_kept_over_a_lost_term() {
+fn detects_speculative_state_kept_after_a_lost_term() {
     found(OfShard::KeepStaged, 300);
 }
 
 #[test]
-fn a_request_id_in_an_entry_of_its_own() {
+fn detects_an_idempotency_record_written_in_a_later_entry() {
     found(OfShard::DeferRequestRow, 300);
 }
 
 #[test]
-fn a_query_that_does_not_wait_for_its_read_index() {
+fn detects_a_query_that_does_not_wait_for_its_read_index() {
     found(OfShard::ReadAtOnce, 200);
 }
 
 #[test]
-fn a_call_that_runs_behind_its_fence() {
+fn detects_a_call_that_runs_after_its_request_id_was_fenced() {
     found(OfShard::NoTombstone, 100);
 }
 
 #[test]
-fn a_handler_whose_calls_have_no_ids() {
+fn detects_a_handler_whose_calls_have_no_request_ids() {
     found(OfShard::NoInnerIds, 100);
 }
 
 #[test]
-fn a_new_entity_named_anew_at_every_retry() {
+fn detects_a_new_entity_that_gets_a_different_id_on_each_retry() {
     found(OfShard::RandomEntity, 200);
 }
 
 #[test]
-fn a_node_that_is_cut_off_and_answers_queries() {
+fn detects_a_partitioned_node_that_answers_queries() {
     found(OfShard::CutOffReads, 200);
 }
 
 #[test]
-fn a_command_on_the_rows_of_another_account() {
+fn detects_a_command_that_runs_on_another_accounts_rows() {
     found(OfShard::WrongAccount, 25);
 }
 
 /// P10 is a rule for readers, so this mutant is in the auditor.
 #[test]
-fn an_audit_that_takes_a_gather_for_a_moment() {
+fn detects_an_audit_that_treats_reads_of_several_groups_as_one_snapshot() {
     let bank = [Workload::new("bank", |run| bank::audited_by(run, |sums| sums.balances))];
     hunt::found(format_args!("PlainSum"), 20, |seed| {
         run_with(Plan::of(seed), Trace::default(), &services(), &bank).err()
@@ -123,7 +124,7 @@ fn an_audit_that_takes_a_gather_for_a_moment() {
 
 /// The entities of names and of their claimants are partitioned for longer than a reservation may take.
 #[test]
-fn a_reservation_that_ends_by_the_clock() {
+fn detects_a_reservation_that_is_released_only_because_it_is_overdue() {
     let plan = |seed| Plan {
         groups: 3,
         faulty_ms: 42_000,
@@ -135,12 +136,12 @@ fn a_reservation_that_ends_by_the_clock() {
 }
 
 #[test]
-fn a_deadline_that_grows_on_its_way() {
+fn detects_a_deadline_that_is_extended_when_a_call_is_forwarded() {
     let plan = |seed| Plan { faulty_ms: 10_000, sync_us: (50_000, 60_000), ..Plan::calm(seed, 3) };
     trapped(OfShard::HopAddsTime, Workload::new("hurried", hurried), plan);
 }
 
-/// A shard's first command waits for an fsync, which opens the view. This one has less time than that.
+/// A shard's first command waits for the fsync that opens its view. This command's deadline is shorter than that.
 async fn hurried(run: Run) -> Result<(), String> {
     let client = run.client(run.account());
     while run.goes_on() {

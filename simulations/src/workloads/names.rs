@@ -10,7 +10,8 @@ use std::sync::{Mutex, PoisonError};
 
 const CLIENTS: usize = 3;
 const NAMES: u64 = 3;
-/// Racers are imported: a real hash each would be most of a seed's time.
+/// The competing users are imported with this password hash, because computing one for each would take most of a seed's
+/// time.
 const HASH: &str = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW";
 
 /// A username and an email.
@@ -33,7 +34,8 @@ fn sign_up(id: &str, [username, email]: Names) -> CreateRequest {
     CreateRequest { id: id.into(), username, email, password_hash: HASH.into(), ..Default::default() }
 }
 
-/// Only this client changes the user `id`. `held`: the names of users between two calls, when they have them for certain.
+/// Competes for names as the user `id`, which only this client changes. `held` contains the names that users certainly
+/// own, because they have no call in flight.
 async fn race(run: &Run, id: String, held: &Mutex<BTreeSet<String>>) -> Result<(), String> {
     let held = || held.lock().unwrap_or_else(PoisonError::into_inner);
     let (client, mut own) = (run.client(run.account()), None::<Names>);
@@ -61,7 +63,7 @@ async fn race(run: &Run, id: String, held: &Mutex<BTreeSet<String>>) -> Result<(
     Ok(())
 }
 
-/// Checks that every lookup of the user matches what its client was acknowledged.
+/// Checks that every lookup of the user matches the changes that were acknowledged to its client.
 async fn compare(client: &Client, id: &str, own: &Option<Names>) -> Result<(), String> {
     let ways = match own.clone() {
         None => vec![ReadRequest { id: id.into(), ..Default::default() }],
@@ -82,7 +84,8 @@ async fn compare(client: &Client, id: &str, own: &Option<Names>) -> Result<(), S
     Ok(())
 }
 
-/// Handlers that draw salts, and change what they have read, come to one result however often they are begun.
+/// Checks that handlers that draw random salts and modify what they have read produce one result, however often they
+/// are restarted.
 async fn change_password(run: &Run) -> Result<(), String> {
     let (client, [username, email]) = (run.client(run.account()), names(NAMES, NAMES));
     let [old_password, new_password, confirm_password, password] =

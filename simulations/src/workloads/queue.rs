@@ -74,7 +74,8 @@ async fn drained(run: &Run, client: &Client) -> Result<(), String> {
     }
 }
 
-/// Waits until the workers have heard that exactly these jobs are acknowledged. The last replies may be on their way.
+/// Waits until the workers have received confirmation that exactly these jobs are acknowledged. The last replies may
+/// still be in flight.
 async fn wait_for(run: &Run, seen: &Mutex<Seen>, jobs: &BTreeSet<String>) -> Result<(), String> {
     for _ in 0..100 {
         if lock(seen).acknowledged == *jobs {
@@ -85,7 +86,7 @@ async fn wait_for(run: &Run, seen: &Mutex<Seen>, jobs: &BTreeSet<String>) -> Res
     broken(format!("jobs are lost, or both acknowledged and dead: {:?}", &lock(seen).acknowledged ^ jobs))
 }
 
-/// Returns only if a rule is broken.
+/// Runs a worker. It returns only if a guarantee is violated.
 async fn work(client: Client, seen: &Mutex<Seen>) -> Result<(), String> {
     let consume = ConsumeV2Request::default().topic(TOPIC.into()).group(GROUP.into()).manual_ack(true).ack_wait(3);
     loop {

@@ -80,7 +80,7 @@ async fn publish(run: &Run, client: &Client, deliveries: &Mutex<Vec<Delivery>>) 
     Ok(())
 }
 
-/// Returns only if a call is refused.
+/// Runs a worker. It returns only if a call is rejected.
 async fn work(client: Client, deliveries: &Mutex<Vec<Delivery>>) -> Result<(), String> {
     let consume = ConsumeV2Request::default().topic(TOPIC.into()).group(GROUP.into()).manual_ack(true).ack_wait(2);
     loop {

@@ -54,7 +54,7 @@ async fn raise(run: &Run, raised: &AtomicI64) -> Result<(), String> {
     Ok(())
 }
 
-/// A query that all records have to match.
+/// Runs a query, and checks that it returns all records.
 async fn read(client: &Client, query: String) -> Result<ReadResponse, String> {
     let page = sure("a read", client.call(ReadRequest { query: query.clone(), ..Default::default() }).await)?;
     if page.records.iter().map(|record| &record.0["id"]).eq(IDS) {

@@ -19,7 +19,7 @@ fn the_same_seed_gives_the_same_trace_byte_for_byte() {
 }
 
 #[test]
-fn random_seeds_hold() {
+fn random_seeds_pass_all_checks() {
     for seed in 0..if cfg!(feature = "long-tests") { 20 } else { 3 } {
         let plan = Plan::of(seed);
         if let Err(why) = run_with(plan.clone(), Trace::default(), &services(), &all()) {
@@ -62,7 +62,7 @@ fn chains_of_messages_keep_their_order_with_and_without_local_delivery() {
 }
 
 #[test]
-fn timers_ring_under_a_leader_that_started_a_day_behind_and_was_set_right() {
+fn timers_fire_under_a_leader_whose_clock_started_a_day_behind_and_was_corrected() {
     run_with(Plan::of(107), Trace::default(), &services(), &all()).expect("all of them ring");
 }
 
@@ -77,6 +77,6 @@ fn a_group_whose_only_staying_replica_is_lost_does_not_wait_for_ever() {
 }
 
 #[test]
-fn one_of_two_that_starts_a_day_ahead_makes_no_call_run_twice() {
+fn no_call_runs_twice_when_one_of_two_nodes_starts_with_its_clock_a_day_ahead() {
     storm(74);
 }

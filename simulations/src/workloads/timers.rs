@@ -7,7 +7,7 @@ use std::time::Duration;
 
 const AHEAD_MS: u64 = 2_000;
 const ENTITY: &str = "e";
-/// Looks, five a second, until the last must have rung.
+/// The number of polls, at five a second, within which the last timer must have fired.
 const TRIES: usize = 40;
 
 pub async fn run(run: Run) -> Result<(), String> {
@@ -28,7 +28,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         if alarms.rung.len() as u64 == set {
             return Ok(());
         }
-        // tidy: sleep because the last is not due yet
+        // tidy: sleep because the last timer is not due yet
         tokio::time::sleep(Duration::from_millis(200)).await;
         (rung, items) = (alarms.rung.len(), alarms.items.len());
     }

@@ -5,8 +5,8 @@ use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// Replaces `path`, readable by its owner only. On disk when this returns; after an error the old content is still
-/// there.
+/// Replaces `path` with a file that only its owner can read. The content is durable when this returns. After an error
+/// the old content is still there, unless only the final sync of the directory failed.
 pub fn write(path: &Path, content: &[u8]) -> io::Result<()> {
     let new = path.with_extension("new");
     let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
@@ -25,7 +25,7 @@ pub fn read(path: &Path) -> io::Result<Option<String>> {
     }
 }
 
-/// Makes `dir` and what is missing above it, for its owner only; each name synced.
+/// Creates `dir` and any missing parents, accessible only to their owner. Each new directory entry is synced.
 pub fn make_dir(dir: &Path) -> io::Result<()> {
     if dir.is_dir() {
         return Ok(());

@@ -89,7 +89,8 @@ fn number<T: FromStr>(text: &str) -> Option<T> {
 }
 
 fn cluster(text: &str) -> Option<ClusterId> {
-    // Exactly the digits `Display` writes, no sign or capital that another reader might take otherwise.
+    // Accept only the exact digits that `Display` writes. Another reader might interpret a sign or a capital letter
+    // differently.
     let id = ClusterId(u128::from_str_radix(text, 16).ok()?.to_be_bytes());
     (id.to_string() == text).then_some(id)
 }

@@ -78,7 +78,7 @@ impl DataDir {
         }
         let fresh = !exists(&dir.join(IDENTITY))?;
         if fresh {
-            // Before anything is written into a directory that may be somebody else's.
+            // Check this before writing anything, because the directory may belong to another program.
             nothing_foreign(dir)?;
         }
         let lock = lock(dir)?;
@@ -198,12 +198,12 @@ impl DataDir {
         &self.dir
     }
 
-    /// Where the write-ahead log lives.
+    /// Returns the path of the write-ahead log.
     pub fn log(&self) -> PathBuf {
         self.dir.join(LOG)
     }
 
-    /// Where the state engine lives.
+    /// Returns the path of the state engine.
     pub fn state(&self) -> PathBuf {
         self.dir.join(STATE)
     }
@@ -289,7 +289,7 @@ fn lock(dir: &Path) -> Result<File, DataDirError> {
         }
         Err(TryLockError::WouldBlock) => {
             let mut owner = String::new();
-            // Only for the message: without it the refusal is the same.
+            // The lock's owner is read only for the error message, so a failure is ignored.
             let _ = file.read_to_string(&mut owner);
             Err(DataDirError::Locked { dir: dir.into(), pid: owner.trim().parse().ok() })
         }

@@ -60,7 +60,7 @@ fn mode(path: &Path) -> u32 {
 }
 
 #[test]
-fn a_folder_is_made_settled_and_found_again() {
+fn a_directory_is_created_initialised_and_reopened() {
     let test_dir = TestDir::new();
     let mut folder = open(&test_dir.path).expect("opened");
     assert_eq!(folder.identity(), None);
@@ -82,7 +82,7 @@ fn a_folder_is_made_settled_and_found_again() {
 }
 
 #[test]
-fn an_unsettled_folder_may_be_opened_again() {
+fn a_directory_without_an_identity_can_be_opened_again() {
     let test_dir = TestDir::new();
     for name in ["pid", "token"] {
         let folder = open(&test_dir.path).expect("opened");
@@ -92,7 +92,7 @@ fn an_unsettled_folder_may_be_opened_again() {
 }
 
 #[test]
-fn the_identity_is_text_and_stays_as_it_is() {
+fn the_text_format_of_the_identity_is_stable() {
     let identity =
         Identity { format: Format(5), cluster: CLUSTER, node: NodeId(17), incarnation: Incarnation(4), complete: true };
     let text = "commons node folder\nformat 5\ncluster 0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f\nnode 17\nincarnation 4\ncomplete yes\ncrc f7c8e161\n";
@@ -101,7 +101,7 @@ fn the_identity_is_text_and_stays_as_it_is() {
 }
 
 #[test]
-fn two_processes_are_one_too_many() {
+fn a_second_process_cannot_open_a_locked_directory() {
     let test_dir = TestDir::settled();
     let folder = open(&test_dir.path).expect("opened");
     let before = fs::read(test_dir.identity()).expect("read");
@@ -116,7 +116,7 @@ fn two_processes_are_one_too_many() {
 }
 
 #[test]
-fn another_clusters_folder_is_refused() {
+fn another_clusters_directory_is_rejected() {
     let test_dir = TestDir::settled();
     let folder = open(&test_dir.path).expect("opened");
     folder.expect_cluster(CLUSTER).expect("its own");
@@ -127,7 +127,7 @@ fn another_clusters_folder_is_refused() {
 }
 
 #[test]
-fn a_format_that_is_not_known_is_refused_untouched() {
+fn a_directory_with_an_unknown_format_is_rejected_and_left_unchanged() {
     let test_dir = TestDir::settled();
     let text = fs::read_to_string(test_dir.identity()).expect("read");
     for (format, told) in
@@ -148,7 +148,7 @@ fn a_format_that_is_not_known_is_refused_untouched() {
 }
 
 #[test]
-fn its_format_is_raised_and_never_lowered() {
+fn the_directorys_format_is_raised_and_never_lowered() {
     let test_dir = TestDir::complete();
     let mut folder = open(&test_dir.path).expect("opened");
     let found = folder.identity().expect("settled").clone();
@@ -165,7 +165,7 @@ fn its_format_is_raised_and_never_lowered() {
 }
 
 #[test]
-fn a_damaged_identity_is_refused_whichever_bit_it_is() {
+fn an_identity_with_any_flipped_bit_is_rejected() {
     let test_dir = TestDir::settled();
     let whole = fs::read(test_dir.identity()).expect("read");
     let check = |content: &[u8], what: String| {
@@ -186,7 +186,7 @@ fn a_damaged_identity_is_refused_whichever_bit_it_is() {
 }
 
 #[test]
-fn a_good_checksum_over_nonsense_is_refused() {
+fn an_invalid_identity_with_a_valid_checksum_is_rejected() {
     for lines in [
         "",
         "x\n",
@@ -203,7 +203,7 @@ fn a_good_checksum_over_nonsense_is_refused() {
 }
 
 #[test]
-fn a_write_that_was_cut_off_leaves_the_old_identity() {
+fn an_interrupted_write_leaves_the_old_identity() {
     let test_dir = TestDir::settled();
     fs::write(test_dir.path.join("identity.new"), "commons node fol").expect("written");
     let folder = open(&test_dir.path).expect("opened");
@@ -215,7 +215,7 @@ fn a_write_that_was_cut_off_leaves_the_old_identity() {
 }
 
 #[test]
-fn somebody_elses_folder_is_refused_untouched() {
+fn a_directory_with_foreign_files_is_rejected_and_left_unchanged() {
     let test_dir = TestDir::new();
     fs::create_dir_all(test_dir.path.join("photos")).expect("made");
     assert_eq!(
@@ -226,7 +226,7 @@ fn somebody_elses_folder_is_refused_untouched() {
 }
 
 #[test]
-fn a_lost_identity_is_no_fresh_folder() {
+fn a_directory_that_lost_its_identity_is_not_treated_as_new() {
     for engine in [LOG, STATE] {
         let test_dir = TestDir::complete();
         fs::remove_file(test_dir.identity()).expect("removed");
@@ -237,7 +237,7 @@ fn a_lost_identity_is_no_fresh_folder() {
 }
 
 #[test]
-fn a_lost_engine_is_refused_once_there_was_one() {
+fn a_missing_engine_is_rejected_once_the_directory_is_complete() {
     drop(open(&TestDir::settled().path).expect("a node that died before its engines were made starts again"));
     for engine in [LOG, STATE] {
         for empty in [false, true] {
@@ -254,7 +254,7 @@ fn a_lost_engine_is_refused_once_there_was_one() {
 }
 
 #[test]
-fn what_cannot_be_written_is_said_so() {
+fn an_unwritable_directory_is_reported_with_the_cause() {
     let test_dir = TestDir::new();
     fs::create_dir_all(test_dir.path.parent().expect("above")).expect("made");
     fs::write(&test_dir.path, "a file").expect("written");

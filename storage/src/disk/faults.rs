@@ -25,7 +25,7 @@ pub enum Fault {
     Full,
     /// The machine stops here: every later call fails until [`super::MemoryDisk::crash`].
     Die,
-    /// The read or write silently happens this many pages further on.
+    /// The read or write silently goes to an offset that is this many pages too high.
     Misdirect { pages: u64 },
     /// One bit of the data, chosen by the seed, is silently flipped.
     FlipBit,

@@ -8,7 +8,7 @@ use wire::ids::{Index, ReplicaId};
 /// A kind of damage: something found on disk that no crash can explain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DamageKind {
-    /// A page that is neither new nor old.
+    /// A page that was not written for this position, and is neither zero nor left over from an earlier segment.
     Page(&'static str),
     /// A page that is not part of the write group expected at its position, or that follows a gap in the acknowledged
     /// write groups.

@@ -33,7 +33,8 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// What is damaged, whatever kind of damage it is: after it, the replicas of this log never vote again.
+    /// Returns the damage, if this error reports any kind of it. After damage, the replicas of this log never vote
+    /// again.
     pub fn damage(&self) -> Option<&Damage> {
         match self {
             OpenError::Damaged(damage) | OpenError::MissingFile(damage) | OpenError::ShortFile(damage) => Some(damage),
@@ -73,13 +74,13 @@ pub enum LogError {
     Io { doing: &'static str, source: io::Error },
     #[error("the log is closed since it could not {doing}; start the node again")]
     Dead { doing: &'static str },
-    /// Nothing was written.
+    /// The batch exceeds the size limit. Nothing was written.
     #[error("a batch of {bytes} bytes is more than the {max} a segment holds")]
     TooLarge { bytes: usize, max: usize },
     /// The append violates the log's rules, which is a bug in the caller. Nothing was written.
     #[error("the log refuses an append that breaks its rules: {0}")]
     RuleViolation(#[from] RuleViolation),
-    /// An old segment, read again to move its entries, is damaged. The handle is dead.
+    /// Damage was found in an old segment while it was read to move its entries. The log rejects all further calls.
     #[error("{0}")]
     Damaged(Box<Damage>),
 }

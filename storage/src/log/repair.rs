@@ -73,7 +73,8 @@ impl Log {
             replayed.end = Some(End::Open { page });
         }
         let mut log = Log::start(disk, lock, options, manifest, replayed)?;
-        // The record that purged their older entries was cut away, so their remaining entries have a gap before them.
+        // The record that purged these replicas' older entries was cut away, so their remaining entries have a gap
+        // before them.
         let mut batch = LogBatch::default();
         for replica in incomplete {
             let Some(known) = log.ledger.replicas.get(&replica) else { continue };

@@ -23,7 +23,7 @@ use tests::{binary, wait};
 
 const SIZE: Size = Size { nodes: 3, groups: 16 };
 const SOON: Duration = Duration::from_secs(120);
-/// Clients of each kind.
+/// The number of clients of each kind.
 const CLIENTS: usize = 3;
 /// How long the load runs before the first upgrade and after the last.
 const CALM: Duration = Duration::from_secs(3);
@@ -58,7 +58,7 @@ fn parse(args: &[String]) -> Result<(PathBuf, u64)> {
     Ok((from.context("--from PROGRAM: the earlier one")?, seed))
 }
 
-/// The oldest and the newest format that a program knows.
+/// Returns the oldest and the newest format that a binary supports.
 fn formats(program: &Path) -> Result<(u64, u64)> {
     let output = Command::new(program).args(["version", "--output", "json"]).output()?;
     let told: Value = serde_json::from_slice(&output.stdout)?;
@@ -98,7 +98,7 @@ async fn run(from: &Path, seed: u64) -> Result<()> {
     Ok(())
 }
 
-/// Every node says so, and its folder.
+/// Waits until every node reports `format`, both in its status and in its data directory.
 async fn works_in(cluster: &Cluster, format: u64) -> Result<()> {
     let look = || async {
         for (number, node) in cluster.nodes.iter().enumerate() {
@@ -113,7 +113,8 @@ async fn works_in(cluster: &Cluster, format: u64) -> Result<()> {
     wait::until(&format!("format {format} on all nodes and in their folders"), SOON, look).await
 }
 
-/// The earlier program on the newer one's folder.
+/// Checks the downgrade by starting the earlier binary on an upgraded data directory. If `refused` is set, it must
+/// refuse to start.
 async fn back(cluster: &mut Cluster, from: &Path, refused: bool) -> Result<()> {
     let node = &mut cluster.nodes[1];
     node.stop().await?;
@@ -135,7 +136,7 @@ async fn back(cluster: &mut Cluster, from: &Path, refused: bool) -> Result<()> {
     cluster.settled(SOON).await
 }
 
-/// All that is asked of the cluster meanwhile.
+/// The load that runs against the cluster during the upgrade.
 struct Work {
     up: Up,
     stop: Arc<AtomicBool>,

@@ -7,14 +7,15 @@ use std::process::{Command, ExitCode};
 use tests::{Setup, Verb};
 use wire::Kind;
 
-/// One seed and few examples: the same requests every time, in a few minutes. `--seed` and `--max-examples` hunt further.
+/// The default arguments. A fixed seed and few examples give the same requests on every run, in a few minutes. Pass
+/// `--seed` and `--max-examples` to search further.
 const USUAL: [&str; 5] = ["--seed", "1", "--max-examples", "5", "--no-color"];
 
 /// The streams that end by themselves.
 const ENDING: [&str; 2] = ["file/Download", "helloworld/Stream"];
 
-/// A pattern for the paths of all other streams: a client that waits for the end of their answer waits for ever. They have
-/// tests of their own.
+/// Returns a pattern that matches the paths of all other streams. They never end, so a client that reads the whole
+/// response would hang. They have their own tests.
 fn endless() -> String {
     let mut paths: Vec<String> = Vec::new();
     for service in services::all() {
@@ -40,12 +41,12 @@ async fn run() -> Result<()> {
     let installed =
         std::env::var_os("SCHEMATHESIS_IN").context("run it as `cargo xtask schemathesis`, which installs it")?;
     let installed = Path::new(&installed);
-    // The clone it was started in: others share the target folder, and may have built this.
+    // Use the current checkout. Checkouts share the target directory, so another one may have built this binary.
     let folder = std::env::current_dir()?.join("tests/clients/schemathesis");
     let node = Setup::new(Verb::Dev)?.arg("--outbound=off").start().await?;
     let paths = std::env::join_paths([installed, &folder])?;
     let mut command = Command::new("python3");
-    // What it leaves behind goes to its own folder.
+    // Run Schemathesis in its installation directory, so that the files it creates go there.
     command.current_dir(installed).env("PYTHONPATH", paths).env("PYTHONDONTWRITEBYTECODE", "1");
     command.arg(installed.join("bin/schemathesis")).arg("--config-file").arg(folder.join("schemathesis.toml"));
     command.arg("run").arg(format!("http://{}/openapi.json", node.http())).args(USUAL);

@@ -9,12 +9,12 @@ use std::fmt;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
-/// The next try does not wait for the one before.
+/// The interval between write attempts. An attempt does not wait for the previous one.
 const EVERY: Duration = Duration::from_millis(50);
-/// With a majority alive a group is led again long before.
+/// The time limit for a successful write. A group whose majority is alive elects a leader much sooner.
 const BACK_WITHIN: Duration = Duration::from_secs(30);
 
-/// Writes to one key of each of some groups until one is answered.
+/// Writes repeatedly to one key in each of the given groups, until a write to that group succeeds.
 pub struct Probe {
     asking: JoinSet<Result<Duration>>,
 }
@@ -23,14 +23,14 @@ impl Probe {
     /// `listeners` belong to nodes that the fault did not affect, and `of` is the number of groups.
     pub fn start(hit: &[u64], of: u16, listeners: &[Http], since: Instant) -> Probe {
         let mut asking = JoinSet::new();
-        // Meta has no keys.
+        // The meta group has no keys.
         for group in hit.iter().copied().filter(|group| *group > 0) {
             asking.spawn(first_answer(group, key_of(group, of), listeners.to_vec(), since));
         }
         Probe { asking }
     }
 
-    /// Waits for all of them.
+    /// Waits until every probed group has acknowledged a write, and returns the gaps.
     pub async fn gaps(mut self) -> Result<Vec<Duration>> {
         let mut gaps = vec![];
         while let Some(gap) = self.asking.join_next().await {
@@ -62,7 +62,7 @@ async fn first_answer(group: u64, key: String, listeners: Vec<Http>, since: Inst
     unreachable!("turns do not end")
 }
 
-/// A key of `cache` that the group owns, as topology has it: an even share of the slots each.
+/// Returns a `cache` key that the group owns. As in the real topology, each group has an equal share of the slots.
 fn key_of(group: u64, groups: u16) -> String {
     let owner = |key: &str| {
         let slot = u64::from(wire::slot::slot("local", "cache", key));
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn percentiles_are_of_what_was_measured() {
+    fn the_summary_shows_the_percentiles_of_the_measured_gaps() {
         let mut gaps = Gaps::default();
         gaps.add("a kill", (1..=200).rev().map(Duration::from_millis).collect());
         gaps.add("nothing", vec![]);

@@ -9,12 +9,12 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// Between two questions to a node.
+/// The interval between two polls of a node.
 const EVERY: Duration = Duration::from_millis(50);
-/// A node that is stopped does not hold up the others; it is asked again.
+/// The timeout of one poll. A paused node does not delay the others, and is polled again later.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// Asks until it is dropped.
+/// Polls the nodes until this value is dropped.
 pub struct Leaders {
     seen: Arc<Mutex<Seen>>,
     asking: JoinSet<()>,
@@ -22,7 +22,7 @@ pub struct Leaders {
 
 #[derive(Debug, Default)]
 struct Seen {
-    /// (group, term) → the node that said it leads it.
+    /// For each (group, term), the node that reported itself as the leader.
     led: BTreeMap<(u64, u64), u64>,
     twice: Option<String>,
 }
@@ -34,7 +34,7 @@ impl Leaders {
         leaders
     }
 
-    /// One node more.
+    /// Starts polling one more node.
     pub fn add(&mut self, listener: Http) {
         let seen = self.seen.clone();
         self.asking.spawn(async move {
@@ -49,7 +49,7 @@ impl Leaders {
         });
     }
 
-    /// How many (group, term) were seen led; two leaders of one are an error.
+    /// Returns the number of (group, term) pairs for which a leader was seen. Fails if any pair had two leaders.
     pub fn check(&self) -> Result<usize> {
         let seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         match &seen.twice {
@@ -60,7 +60,7 @@ impl Leaders {
 }
 
 impl Seen {
-    /// A node tells the term of those groups only that it leads itself.
+    /// Records the leaderships in a node's status. A node reports a term only for the groups that it leads.
     fn note(&mut self, status: &serde_json::Value) {
         let Some(node) = status["node"].as_u64() else { return };
         for group in status["groups"].as_array().into_iter().flatten() {
@@ -80,7 +80,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn two_leaders_of_one_term_are_found_and_one_after_the_other_is_fine() {
+    fn two_leaders_in_one_term_are_an_error_but_leaders_of_different_terms_are_not() {
         let said = |node: u64, term| json!({"node": node, "groups": [{"id": 3, "leads_in_term": term}, {"id": 4}]});
         let mut seen = Seen::default();
         [said(1, 7), said(1, 7), said(2, 8), said(1, 9)].iter().for_each(|status| seen.note(status));

@@ -21,29 +21,29 @@ use std::process::Command;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
-/// A node with nothing in the way tells its status within this.
+/// The time within which a healthy node answers a status request.
 const STATUS_WITHIN: Duration = Duration::from_secs(2);
-/// Between two looks at the cluster.
+/// The interval between polls of the cluster.
 const LOOK: Duration = Duration::from_millis(50);
 
-/// How many nodes at first, of what kind.
+/// The initial number of nodes, and the number of groups.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
     pub nodes: usize,
     pub groups: u16,
 }
 
-/// Nodes that know each other. Dropped, all of them go.
+/// The nodes of one cluster. Dropping it kills all of them.
 pub struct Cluster {
-    /// All that were ever started. Those that left for good stay in here, so that numbers do not change.
+    /// Every node that was ever started. Removed nodes stay in the list, so that node numbers do not change.
     pub nodes: Vec<Node>,
-    /// Numbers of those that left.
+    /// The numbers of the nodes that were permanently removed.
     left: BTreeSet<usize>,
     pub size: Size,
-    /// Each node in a network namespace of its own, if they can be cut off from each other.
+    /// If the test needs partitions, the network that gives each node its own network namespace.
     pub network: Option<Network>,
     token: String,
-    /// What clients trust; without it they are on the nodes' own machine.
+    /// The CA certificate that clients trust. It is `None` if the clients reach the nodes over loopback.
     ca: Option<String>,
 }
 
@@ -53,7 +53,7 @@ impl Cluster {
         Cluster::start_with(size, network, |_, setup| Ok(setup)).await
     }
 
-    /// As [`Cluster::start`], each node as `change` wants it; the nodes' numbers begin with 0.
+    /// Like [`Cluster::start`], but `change` may modify the setup of each node. Node numbers start at 0.
     pub async fn start_with(
         size: Size,
         network: Option<Network>,
@@ -65,7 +65,8 @@ impl Cluster {
             let setup = change(number, cluster.next()?)?;
             cluster.nodes.push(setup.start().await.with_context(|| format!("node {}", number + 1))?);
             if number == 0 {
-                // Of its folder's own: it may leave before others come.
+                // Copy the secret out of the first node's data directory, because that node may be removed before
+                // others join.
                 std::fs::copy(cluster.nodes[0].path("secret"), cluster.secret())?;
                 cluster.ca = cluster.network.is_some().then(|| ca(&cluster.nodes[0])).transpose()?;
             }
@@ -73,12 +74,13 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// The next node with an empty folder: the first founds, the others join.
+    /// Returns the setup of the next node, with an empty data directory. The first node creates the cluster, and the
+    /// others join it.
     fn next(&mut self) -> Result<Setup> {
         let number = self.nodes.len();
         let mut setup = Setup::new(Verb::Start)?.token(&self.token)?.arg("--groups").arg(self.size.groups.to_string());
         setup = setup.env("COMMONS_USAGE_SECS", "10");
-        // Chaos moves all it has written, round after round.
+        // Raise the rate limit, because the chaos test moves all of its data again in every round.
         setup = setup.env("COMMONS_MOVE_RATE", "64MiB");
         if let Some(network) = &mut self.network {
             network.reach(number)?;
@@ -97,14 +99,14 @@ impl Cluster {
         self.nodes[0].setup.folder().join("secret")
     }
 
-    /// Starts one node more, which joins, and does not wait for it.
+    /// Starts one more node, which joins the cluster. It does not wait for the node to be ready.
     pub fn join(&mut self) -> Result<usize> {
         let node = self.next()?.spawn()?;
         self.nodes.push(node);
         Ok(self.nodes.len() - 1)
     }
 
-    /// A node is of the cluster no more: nothing of it is left but what it said.
+    /// Kills a node that has left the cluster and deletes its data directory. Only its log output is kept.
     pub fn leave(&mut self, number: usize) -> Result<()> {
         self.nodes[number].kill()?;
         std::fs::remove_dir_all(self.nodes[number].data())?;
@@ -112,12 +114,12 @@ impl Cluster {
         Ok(())
     }
 
-    /// Numbers of those that are of the cluster.
+    /// Returns the numbers of the current members.
     pub fn members(&self) -> Vec<usize> {
         (0..self.nodes.len()).filter(|number| !self.left.contains(number)).collect()
     }
 
-    /// Replicas that each group has when nothing is wrong.
+    /// Returns the number of replicas that each group has in a healthy cluster.
     fn replicas(&self) -> usize {
         self.members().len().min(3)
     }
@@ -127,7 +129,7 @@ impl Cluster {
         Http::new(self.nodes[number].http(), Some(self.token.clone()))
     }
 
-    /// Those of all members, in turn from the `first`th.
+    /// Returns the HTTP clients of all members, starting with the one at position `first`.
     pub fn https(&self, first: usize) -> Vec<Http> {
         self.from(first).map(|number| self.http(number)).collect()
     }
@@ -137,7 +139,7 @@ impl Cluster {
         (0..members.len()).map(move |n| members[(first + n) % members.len()])
     }
 
-    /// A Rust client that knows all members and begins with the `first`th.
+    /// Returns a Rust client that knows all members and tries the one at position `first` first.
     pub async fn client(&self, first: usize) -> Result<Client> {
         let mut builder = Client::builder().token(&self.token).deadline(Duration::from_secs(30));
         for number in self.from(first) {
@@ -156,15 +158,15 @@ impl Cluster {
         Ok(Listeners { client: self.client(first).await?, http, others: https, era: 0 })
     }
 
-    /// What a node says of the cluster.
+    /// Returns the cluster's status as one node reports it.
     pub async fn status(&self, number: usize) -> Result<Value> {
         let http = self.http(number);
         let reply = timeout(STATUS_WITHIN, http.get("/status")).await.context("no status in time")??;
         reply.done()
     }
 
-    /// Waits until nothing is left to do: every node is ready and sees a leader for each group, and each group has all its
-    /// voters and nothing else.
+    /// Waits until the cluster has settled: every node is ready and sees a leader for each group, and each group has
+    /// all its voters and no other replicas.
     pub async fn settled(&self, within: Duration) -> Result<()> {
         let deadline = Instant::now() + within;
         loop {
@@ -183,7 +185,8 @@ impl Cluster {
                 timeout(STATUS_WITHIN, self.http(number).get("/readyz")).await.context("no answer in time")??;
             ensure!(ready.code == 200, "{node} is not ready: {}", ready.text());
             let status = self.status(number).await.with_context(|| node.clone())?;
-            // Of groups it does not hold a node need not know anything; a replica that has been moved away may linger on it.
+            // A node need not know about groups that are not placed on it, and it may still have a stale replica of a
+            // group that was moved away.
             let holds = |group: &&Value| group["nodes"].as_array().is_none_or(|on| on.contains(&status["node"]));
             for group in status["groups"].as_array().context("groups in the status")?.iter().filter(holds) {
                 let of = || format!("{node} (topology {}) about group {}", status["topology_version"], group["id"]);
@@ -202,7 +205,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Groups that a node leads, as it says itself.
+    /// Returns the groups that a node leads, according to its own status.
     pub async fn led_by(&self, number: usize) -> Result<Vec<u64>> {
         let status = self.status(number).await?;
         let groups = status["groups"].as_array().context("groups in the status")?;
@@ -214,7 +217,8 @@ impl Cluster {
         self.nodes.iter().try_for_each(Node::check_no_panic)
     }
 
-    /// Copies all folders, what the nodes said and their last status included, to where the next run does not remove them.
+    /// Copies the directories of all nodes, with their log output and last status, to a place where the next run does
+    /// not remove them.
     pub async fn keep(&mut self, name: &str) -> Result<PathBuf> {
         let path = std::env::temp_dir().join(name);
         for number in self.members() {

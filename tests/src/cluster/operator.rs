@@ -7,20 +7,20 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
-/// A member that says nothing for so long is passed over.
+/// A member that does not reply within this time is skipped.
 const PATIENCE: Duration = Duration::from_secs(1);
 const LOOK: Duration = Duration::from_millis(100);
 
-/// What came of a question.
+/// The result of an operator request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Asked {
     Done(Value),
-    /// Nobody could do it just now; asked again it is the same.
+    /// No member could handle the request at this time. It is safe to send it again.
     NotNow(String),
 }
 
 impl Cluster {
-    /// Asks the members in turn until one has an answer. What is refused for good is an error.
+    /// Sends the request to each member in turn until one succeeds. A permanent rejection is an error.
     pub async fn ask(&self, endpoint: &str, body: &Value) -> Result<Asked> {
         let mut why = "there is no member".to_string();
         for number in self.members() {
@@ -36,7 +36,7 @@ impl Cluster {
         Ok(Asked::NotNow(why))
     }
 
-    /// What the cluster knows of a node, by where it listens; null if it is none of its nodes.
+    /// Returns the cluster's description of a node, found by its listen address, or null if the node is not a member.
     pub async fn shown(&self, number: usize) -> Result<Asked> {
         let nodes = match self.ask("Nodes", &json!({})).await? {
             Asked::Done(nodes) => nodes,
@@ -47,7 +47,7 @@ impl Cluster {
         Ok(Asked::Done(node.cloned().unwrap_or_default()))
     }
 
-    /// Waits until nothing is left to do, neither in the nodes' eyes nor in the planner's. How long that took.
+    /// Waits until neither the nodes nor the placement planner have work left, and returns how long that took.
     pub async fn at_rest(&self, within: Duration) -> Result<Duration> {
         let began = Instant::now();
         loop {
@@ -59,7 +59,7 @@ impl Cluster {
         }
     }
 
-    /// An error says what is still to do.
+    /// Succeeds if the cluster has no work left. Otherwise the error describes the remaining work.
     pub async fn rests(&self) -> Result<()> {
         self.look().await?;
         for (endpoint, what) in [("Moves", "on their way"), ("Plan", "planned")] {

@@ -143,8 +143,8 @@ pub async fn check(http: &Http, example: &Example) -> Result<Found> {
     provider.unconfigure(http).await.and(found)
 }
 
-/// Makes the call, after creating what the example assumes, and compares. A provider's data changes, so a reply from one
-/// must have only the documented shape.
+/// Creates the data that the example assumes, makes the call and compares the reply. A provider's data changes, so a
+/// reply from a provider only has to have the documented shape.
 async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<Found> {
     let id = example.id();
     let request = prepare::before(http, &id, example.request.clone()).await.context("what it takes for granted")?;

@@ -25,7 +25,7 @@ fn at(path: &str, ours: &Value, documented: &Value, free: &[String]) -> Result<(
         // The documented list is truncated. An item has the same path as its list.
         (Value::Array(ours), Value::Array(theirs)) => {
             let Some(documented) = theirs.first() else { return Ok(()) };
-            // A holiday of the whole country has no regions, in the original too.
+            // A nationwide holiday has no regions, as in the original service.
             ensure!(!ours.is_empty() || path == "holidays.regions", "{path} is empty: nothing to compare");
             ours.iter().try_for_each(|ours| at(path, ours, documented, free))
         }
@@ -61,7 +61,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_field_may_be_added_but_none_left_out_or_of_another_type() {
+    fn a_reply_may_add_fields_but_not_omit_them_or_change_their_type() {
         let documented = json!({"a": "1", "list": [{"n": 1}], "map": {"x": 1}});
         let free = ["map".to_string()];
         let same = |ours: Value| same(&ours, &documented, &free).map_err(|error| error.to_string());

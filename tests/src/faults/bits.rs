@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 pub const PAGE: usize = 4096;
 
-/// Flips one bit of a file; `bit` counts from the file's first.
+/// Flips one bit of a file. `bit` is counted from the start of the file.
 pub fn flip(path: &Path, bit: u64) -> Result<()> {
     let file = OpenOptions::new().read(true).write(true).open(path).with_context(|| path.display().to_string())?;
     let mut byte = [0];
@@ -16,12 +16,12 @@ pub fn flip(path: &Path, bit: u64) -> Result<()> {
     Ok(file.write_all_at(&byte, bit / 8)?)
 }
 
-/// Leaves the first `bytes` of a file.
+/// Truncates a file to `bytes` bytes.
 pub fn cut(path: &Path, bytes: u64) -> Result<()> {
     Ok(OpenOptions::new().write(true).open(path)?.set_len(bytes)?)
 }
 
-/// The log's segments in a node's folder, oldest first.
+/// Returns the log segments in a node's data directory, oldest first.
 pub fn segments(data: &Path) -> Result<Vec<PathBuf>> {
     let entries = fs::read_dir(data.join("log"))?.collect::<Result<Vec<_>, _>>()?;
     let mut all: Vec<PathBuf> =
@@ -38,7 +38,7 @@ pub fn last_written_page(segment: &Path) -> Result<u64> {
     Ok(page.context("an empty segment")? as u64)
 }
 
-/// CRC-32 (IEEE), for putting a good checksum on wrong words.
+/// Computes CRC-32 (IEEE), so that a test can give altered content a valid checksum.
 pub fn crc32(bytes: &[u8]) -> u32 {
     !bytes.iter().fold(!0_u32, |sum, byte| {
         (0..8).fold(sum ^ u32::from(*byte), |sum, _| if sum & 1 == 1 { sum >> 1 ^ 0xEDB8_8320 } else { sum >> 1 })
@@ -58,7 +58,7 @@ pub fn flip_in_largest_table(data: &Path) -> Result<()> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_checksum_is_the_usual_one() {
+    fn crc32_matches_the_standard_check_value() {
         assert_eq!(super::crc32(b"123456789"), 0xCBF4_3926);
     }
 }

@@ -6,14 +6,14 @@ use anyhow::Result;
 use std::fs;
 use std::path::PathBuf;
 
-/// What sets the clock of one node.
+/// Controls the wall clock of one node.
 #[derive(Debug)]
 pub struct Clock {
     file: PathBuf,
 }
 
 impl Clock {
-    /// Has the node that is set up here read a clock which is so many milliseconds ahead.
+    /// Configures a node so that its wall clock is `ahead_ms` milliseconds ahead.
     pub fn on(setup: Setup, ahead_ms: i64) -> Result<(Setup, Clock)> {
         let clock = Clock { file: setup.folder().join("clock") };
         clock.set(ahead_ms)?;
@@ -21,9 +21,9 @@ impl Clock {
         Ok((setup.env("LD_PRELOAD", library).env("CLOCK_FILE", &clock.file), clock))
     }
 
-    /// From now on it is so far ahead.
+    /// Sets how many milliseconds the clock is ahead from now on.
     pub fn set(&self, ahead_ms: i64) -> Result<()> {
-        // In one step: whoever reads it meanwhile reads one or the other.
+        // Replace the file atomically, so that a concurrent reader sees either the old or the new offset.
         let next = self.file.with_extension("next");
         fs::write(&next, ahead_ms.to_string())?;
         Ok(fs::rename(next, &self.file)?)

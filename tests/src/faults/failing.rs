@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Which calls.
+/// The kind of system call that fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Call {
     Sync,
@@ -25,22 +25,23 @@ impl Call {
     }
 }
 
-/// How many of them, counted from arming.
+/// Which of the matching calls fail, counted from when the fault is armed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Which {
-    /// Only the nth: later ones work again, as after a fault that the kernel has forgotten.
+    /// Only the nth call fails. Later calls succeed, as they do once the kernel has cleared a write error.
     Only(u32),
     From(u32),
 }
 
-/// A fault that waits to be armed.
+/// A disk fault that has no effect until it is armed.
 #[derive(Debug)]
 pub struct Failing {
     arm: PathBuf,
 }
 
 impl Failing {
-    /// Has the node that is set up here fail `call`s on files below `under` (within its folder) with `errno`, once armed.
+    /// Configures a node so that, once the fault is armed, `call` fails with `errno` on files below `under`, a path
+    /// within the data directory.
     pub fn on(setup: Setup, under: &str, call: Call, which: Which, errno: i32) -> Result<(Setup, Failing)> {
         let arm = setup.folder().join("armed");
         let (nth, all) = match which {
@@ -58,20 +59,20 @@ impl Failing {
         Ok((setup, Failing { arm }))
     }
 
-    /// A disk whose syncs take `us` microseconds longer: for what depends on how slow disks are.
+    /// Makes each of a node's syncs take `us` microseconds longer, for tests that depend on the speed of the disk.
     pub fn slow(setup: Setup, under: &str, us: u32) -> Result<Setup> {
         Ok(preloaded(setup, under)?.env("SLOW_SYNC_US", us.to_string()))
     }
 
-    /// The environment of a command that is killed at the nth such call on a file below `under`. `folder`: where the
-    /// library may lie.
+    /// Returns the environment variables that kill a command at its nth `call` on a file below `under`. The preloaded
+    /// library is built in `folder`.
     pub fn killing(folder: &Path, under: &Path, call: Call, nth: u32) -> Result<Vec<(&'static str, OsString)>> {
         let library = library(folder, "failing", include_str!("failing.c"))?;
         Ok(vec![
             ("FAIL_UNDER", under.canonicalize()?.into()),
             ("FAIL_CALL", call.name().into()),
             ("FAIL_NTH", nth.to_string().into()),
-            // Armed from the start.
+            // This file already exists, so the fault is armed from the start.
             ("FAIL_ARM", library.clone().into()),
             ("LD_PRELOAD", library.into()),
         ])
@@ -84,13 +85,13 @@ impl Failing {
 
 fn preloaded(setup: Setup, under: &str) -> Result<Setup> {
     let library = library(setup.folder(), "failing", include_str!("failing.c"))?;
-    // The kernel tells paths without links; /tmp may be one.
+    // The kernel reports paths with symbolic links resolved, and /tmp may be a link.
     fs::create_dir_all(&setup.data)?;
     let under = setup.data.canonicalize()?.join(under);
     Ok(setup.env("LD_PRELOAD", library).env("FAIL_UNDER", under))
 }
 
-/// C compiled to what can be preloaded.
+/// Compiles C source to a shared library that can be preloaded.
 pub(super) fn library(folder: &Path, name: &str, text: &str) -> Result<PathBuf> {
     let (source, library) = (folder.join(format!("{name}.c")), folder.join(format!("{name}.so")));
     fs::write(&source, text)?;

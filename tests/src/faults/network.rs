@@ -9,33 +9,34 @@ use std::io::Write;
 use std::net::{IpAddr, Ipv4Addr};
 use std::process::{Command, Stdio};
 
-/// Begins all names; the kernel takes 15 characters for those of interfaces.
+/// The prefix of all names. It is short because the kernel limits interface names to 15 characters.
 const PREFIX: &str = "cmt";
 
-/// Namespaces 0 to n - 1, with an address each, and this one at the bridge.
+/// Network namespaces 0 to n - 1, each with one address. The test process has an address on the bridge.
 #[derive(Debug)]
 pub struct Network {
     nodes: usize,
-    /// Third number of the addresses.
+    /// The third octet of the IP addresses.
     third: u8,
     name: String,
 }
 
-/// What is dropped between one node and the others. This process reaches all of them at any time, and they it.
+/// Which traffic is dropped between one node and the others. Traffic between the test process and the nodes is never
+/// dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cut {
-    /// Both ways.
+    /// All packets, in both directions.
     Full,
-    /// What it sends.
+    /// The packets that the node sends.
     Out,
-    /// What it is sent.
+    /// The packets that are sent to the node.
     In,
-    /// One packet in five, both ways.
+    /// One packet in five, in both directions.
     Lossy,
 }
 
 impl Network {
-    /// What is missing here for such a network, by name; `None` if nothing is.
+    /// Returns what this machine lacks to create such a network, or `None` if it has everything.
     pub fn missing() -> Option<String> {
         if !binary::is_root() {
             return Some("root".into());
@@ -50,7 +51,7 @@ impl Network {
         sweep();
         let pid = std::process::id();
         let mut network = Network { nodes: 0, third: (pid % 250) as u8 + 1, name: format!("{PREFIX}{pid}") };
-        // From here on it is dropped, half-made or whole.
+        // From here on, dropping `network` cleans up, even if the setup fails halfway.
         let bridge = network.bridge();
         ip(&["link", "add", &bridge, "type", "bridge"])?;
         ip(&["addr", "add", &format!("{}/24", network.at(254)), "dev", &bridge])?;
@@ -61,7 +62,7 @@ impl Network {
         Ok(network)
     }
 
-    /// Grows until it has a namespace of this number.
+    /// Adds namespaces until the one with this number exists.
     pub fn reach(&mut self, number: usize) -> Result<()> {
         while self.nodes <= number {
             let number = self.nodes;
@@ -86,7 +87,7 @@ impl Network {
         Ipv4Addr::new(10, 213, self.third, last)
     }
 
-    /// Words that run a program in a node's namespace: for [`crate::Setup::under`].
+    /// Returns the command prefix that runs a program in a node's namespace, for [`crate::Setup::under`].
     pub fn enter(&self, number: usize) -> Vec<OsString> {
         vec!["nsenter".into(), format!("--net=/run/netns/{}", self.space(number)).into(), "--".into()]
     }
@@ -109,7 +110,7 @@ impl Network {
         )
     }
 
-    /// Nothing is dropped any more.
+    /// Ends all partitions, so that no traffic is dropped.
     pub fn heal(&self) -> Result<()> {
         (0..self.nodes).try_for_each(|number| self.nft(number, "flush ruleset\n"))
     }
@@ -139,7 +140,7 @@ impl Network {
 
 impl Drop for Network {
     fn drop(&mut self) {
-        // Pairs go with their namespaces, once the last process in there has ended.
+        // A veth pair is removed with its namespace, once the last process in the namespace has exited.
         (0..self.nodes).for_each(|number| drop(ip(&["netns", "del", &self.space(number)])));
         let _ = ip(&["link", "del", &self.bridge()]);
     }
@@ -153,7 +154,7 @@ fn ip(words: &[&str]) -> Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Removes what killed tests left: their pid is in the names.
+/// Removes the networks that killed tests left behind. Their names contain the test's pid.
 fn sweep() {
     let gone = |name: &str| {
         let digits: String = name.strip_prefix(PREFIX)?.chars().take_while(char::is_ascii_digit).collect();
@@ -179,7 +180,8 @@ mod tests {
     use super::*;
     use std::time::Duration;
 
-    /// Nobody listens: who is reached says so at once, who is cut off says nothing.
+    /// Nothing listens on the port, so a reachable node refuses the connection at once, and an attempt to reach a
+    /// partitioned one times out.
     fn reaches(network: &Network, from: usize, to: usize) -> bool {
         let knock = format!("exec 3<>/dev/tcp/{}/9", network.ip(to));
         let mut command = Command::new("ip");

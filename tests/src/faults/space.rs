@@ -14,7 +14,7 @@ pub struct Namespace {
 }
 
 impl Namespace {
-    /// A memory disk of `bytes` at `at`.
+    /// Mounts an in-memory file system of `bytes` bytes at `at`.
     pub fn small_disk(at: &Path, bytes: u64) -> Result<Namespace> {
         Namespace::hold(&format!("mount -t tmpfs -o size={bytes} none \"$1\""), at)
     }

@@ -119,7 +119,7 @@ fn a_search_over_its_budget_is_reported_as_unproven() {
 /// This resembles a round of `chaos`, with several clients, a hundred operations and a few missing replies. It is
 /// decided well within the budget.
 #[test]
-fn a_long_history_of_a_real_object_is_proved() {
+fn a_long_valid_history_is_proved_linearizable() {
     let (mut held, mut lines): (Value, Vec<_>) = (None, vec![]);
     for n in 0..100_u64 {
         let (asked, at) = (

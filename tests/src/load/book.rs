@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn a_counters_gaps_are_made_of_unanswered_steps() {
+    fn gaps_in_a_counter_must_be_sums_of_unanswered_increments() {
         let increments = |fates: &[(i64, Fate)], value| {
             let records: Vec<Record> = fates.iter().map(|(by, fate)| record("i", *by, fate.clone())).collect();
             check_counter(&records.iter().collect::<Vec<_>>(), value)

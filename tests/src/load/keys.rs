@@ -31,7 +31,8 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Keys {
     name: Arc<str>,
     recorder: Recorder,
-    /// The number of operations started so far in each lane.
+    /// The number of operations started so far in each lane. A lane is a sequence of keys, of which one is in use at a
+    /// time.
     begun: Arc<[AtomicUsize; LANES]>,
     /// The next value to set, so that no two writes set the same one.
     next: Arc<AtomicI64>,

@@ -37,7 +37,7 @@ pub fn counter_key(era: u64, number: usize) -> String {
 }
 
 impl Listeners {
-    /// Listeners of a running node, for the first era.
+    /// Returns the listeners of a running node, with the era set to the first one.
     pub async fn of(node: &Node) -> Result<Listeners> {
         Ok(Listeners { client: node.client().await?, http: node.caller(), others: vec![], era: 0 })
     }

@@ -12,7 +12,7 @@ const HOLDS_WITHIN: Duration = Duration::from_secs(1);
 /// This call needs no quorum, so only the ingress can refuse it.
 const HELLO: &str = "/v1/helloworld/Call";
 
-/// Three nodes, and an account's caller at each.
+/// Starts three nodes, and returns a client of the same account for each of them.
 async fn start() -> Result<(Cluster, Vec<Http>)> {
     let cluster = Cluster::start(Size { nodes: 3, groups: 4 }, None).await?;
     cluster.settled(Duration::from_secs(60)).await?;
@@ -22,7 +22,7 @@ async fn start() -> Result<(Cluster, Vec<Http>)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_token_holds_at_once_and_ends_within_a_second_everywhere() -> Result<()> {
+async fn a_new_token_works_at_once_and_a_revoked_one_fails_everywhere_within_a_second() -> Result<()> {
     let (mut cluster, callers) = start().await?;
     let (root, none) = (cluster.http(0), json!({}));
     for caller in &callers {
@@ -47,7 +47,7 @@ async fn a_token_holds_at_once_and_ends_within_a_second_everywhere() -> Result<(
     );
     assert!(stream.next().await?.context("why it ends")?.to_string().contains("unauthorized"));
 
-    // Alone, a node cannot know what was revoked.
+    // A node without a quorum cannot know which tokens were revoked.
     let acme = root.new_token("acme", &["*"]).await?;
     acme.call(HELLO, &none).await?.done()?;
     cluster.nodes[1].kill()?;
@@ -60,7 +60,7 @@ async fn a_token_holds_at_once_and_ends_within_a_second_everywhere() -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_rate_is_the_whole_clusters() -> Result<()> {
+async fn a_rate_limit_applies_to_the_whole_cluster() -> Result<()> {
     const RATE: u32 = 5;
     let (cluster, callers) = start().await?;
     cluster.http(0).registry("Update", json!({"account": "acme", "quotas": [{"calls_per_second": RATE}]})).await?;

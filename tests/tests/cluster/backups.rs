@@ -47,7 +47,7 @@ async fn under_transfers_and_faults() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_restored_cluster_has_everything_and_calls_nobody_until_it_is_resumed() -> Result<()> {
+async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is_resumed() -> Result<()> {
     let (place, mut original) = (Place::new()?, setup()?.start().await?);
     let (store, receiver) = (place.path().join("backups"), TcpListener::bind("127.0.0.1:0").await?);
     let url = format!("http://{}/", receiver.local_addr()?);
@@ -95,7 +95,7 @@ async fn a_restored_cluster_has_everything_and_calls_nobody_until_it_is_resumed(
 
     ensure!(run(&joined, &["resume"])?.contains("resumed") && run(&joined, &["resume"])?.contains("not paused"));
     tokio::time::timeout(SOON, receiver.accept()).await??;
-    // The restored retention of two applies.
+    // The restored setting, which keeps two backups, still applies.
     let seen = std::sync::Mutex::new(std::collections::BTreeSet::new());
     wait::until("third scheduled backup", SOON, || async {
         let files = std::fs::read_dir(scheduled.join("manifests")).into_iter().flatten().flatten();

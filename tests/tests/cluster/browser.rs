@@ -8,7 +8,7 @@ use tests::cluster::{Cluster, Size};
 use tests::npm::Program;
 use tests::{Node, Setup, Verb};
 
-/// Runs `NAME.js ADDRESS TOKEN FOLDER MORE…`, with an empty folder for what it leaves.
+/// Runs `NAME.js ADDRESS TOKEN FOLDER MORE…`, where `FOLDER` is an empty directory for the script's output files.
 pub async fn drive(name: &'static str, node: &Node, more: &[String]) -> Result<()> {
     let scripts = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?).join("clients/browser");
     let cache = Path::new(env!("CARGO_TARGET_TMPDIR"));
@@ -28,7 +28,7 @@ pub async fn drive(name: &'static str, node: &Node, more: &[String]) -> Result<(
 }
 
 #[tokio::test]
-async fn a_stranger_finds_their_way_through_the_console() -> Result<()> {
+async fn a_new_user_can_navigate_the_console() -> Result<()> {
     let cluster = Cluster::start(Size { nodes: 3, groups: 6 }, None).await?;
     cluster.settled(Duration::from_secs(120)).await?;
     drive("console", &cluster.nodes[0], &[cluster.nodes[2].pid().to_string()]).await?;
@@ -43,7 +43,7 @@ async fn the_console_shows_and_changes_the_data_of_an_account() -> Result<()> {
 }
 
 #[tokio::test]
-async fn in_dev_mode_every_form_holds_its_examples() -> Result<()> {
+async fn in_dev_mode_the_console_has_a_form_with_examples_for_every_endpoint() -> Result<()> {
     let node = Setup::new(Verb::Dev)?.start().await?;
     drive("forms", &node, &[]).await?;
     node.check_no_panic()

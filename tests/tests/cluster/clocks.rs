@@ -8,7 +8,7 @@ use tests::faults::Clock;
 use tests::{Setup, Verb, wait};
 
 const SOON: Duration = Duration::from_secs(60);
-/// What the product promises.
+/// The documented time within which a wrong clock is reported.
 const NAMED_WITHIN: Duration = Duration::from_secs(5);
 
 async fn with_a_third_clock() -> Result<(Cluster, Clock)> {
@@ -25,7 +25,7 @@ async fn with_a_third_clock() -> Result<(Cluster, Clock)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_whose_clock_is_off_is_named_and_leads_nothing_until_it_is_back() -> Result<()> {
+async fn a_node_with_a_wrong_clock_is_reported_and_leads_no_group_until_it_is_corrected() -> Result<()> {
     let (mut cluster, clock) = with_a_third_clock().await?;
     clock.set(10_000)?;
     let third = cluster.http(2);
@@ -41,12 +41,12 @@ async fn a_node_whose_clock_is_off_is_named_and_leads_nothing_until_it_is_back()
     );
     wait::until("all is led by others", SOON, || async { Ok(cluster.led_by(2).await?.is_empty().then_some(())) })
         .await?;
-    // By way of it everything goes on, with the others' clocks.
+    // Calls through this node still work, because the leaders on the other nodes use their own clocks.
     for key in 0..10 {
         let body = json!({"key": format!("k{key}"), "value": 1});
         third.call("/v1/cache/Increment", &body).await?.done()?;
     }
-    // The others measure on their own, once a second.
+    // The other nodes measure the skew independently, once a second.
     let seen = wait::until("its clock in the others' status", NAMED_WITHIN, || async {
         let status = cluster.status(0).await?;
         let nodes = status["nodes"].as_array().context("nodes")?.iter();
@@ -57,7 +57,7 @@ async fn a_node_whose_clock_is_off_is_named_and_leads_nothing_until_it_is_back()
     ensure!(cluster.nodes[2].said().contains("peers' median: set it"), "its log says nothing");
     clock.set(0)?;
     wait::until("it is back", SOON, || async { Ok((third.get("/readyz").await?.code == 200).then_some(())) }).await?;
-    // And a start with a clock that is off is no better.
+    // A node that starts with a wrong clock does not become ready either.
     cluster.nodes[2].kill()?;
     clock.set(-10_000)?;
     cluster.nodes[2].spawn()?;
@@ -69,9 +69,10 @@ async fn a_node_whose_clock_is_off_is_named_and_leads_nothing_until_it_is_back()
     cluster.check_no_panic()
 }
 
-/// Found by the simulation (`storm`, seeds 80 and 132): its groups went on a day later, and calls ran twice.
+/// The simulation found this bug (`storm`, seeds 80 and 132): the time of the node's groups jumped a day ahead, and
+/// calls ran twice.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_start_two_days_ahead_ends_nothing_that_is_kept_for_an_hour() -> Result<()> {
+async fn starting_a_node_two_days_ahead_does_not_expire_keys_with_a_one_hour_ttl() -> Result<()> {
     let (mut cluster, clock) = with_a_third_clock().await?;
     for key in 0..20 {
         cluster

@@ -15,15 +15,15 @@ use tokio::net::{TcpListener, TcpStream};
 const SOON: Duration = Duration::from_secs(60);
 const THREE: Size = Size { nodes: 3, groups: 8 };
 const JOBS: usize = 6;
-/// Nodes killed meanwhile. Longer by hand: CRON_KILLS=20.
+/// The number of kills during the test. Set CRON_KILLS=20 for a longer manual run.
 const KILLS: usize = 3;
-/// What `@every 10s` means.
+/// The interval of `@every 10s`, in seconds.
 const BEAT_S: i64 = 10;
 
-/// Calls by job and by the time they were due, with their attempts.
+/// The attempts of each received call, by job and due time.
 type Calls = Arc<Mutex<BTreeMap<(String, String), Vec<u32>>>>;
 
-/// A server that is called.
+/// Starts the HTTP server that the scheduled jobs call.
 async fn listen() -> Result<(SocketAddr, Calls)> {
     let (listener, calls) = (TcpListener::bind("127.0.0.1:0").await?, Calls::default());
     let (at, seen) = (listener.local_addr()?, calls.clone());
@@ -35,7 +35,7 @@ async fn listen() -> Result<(SocketAddr, Calls)> {
     Ok((at, calls))
 }
 
-/// Answers one request; whoever hung up in the midst of it was killed.
+/// Answers one request. A caller that disconnects in the middle of it was a node that got killed.
 async fn answer(mut stream: TcpStream, calls: Calls) {
     let mut head = vec![];
     while !head.ends_with(b"\r\n\r\n") {
@@ -52,11 +52,11 @@ async fn answer(mut stream: TcpStream, calls: Calls) {
     let key = (header("x-commons-job"), header("x-commons-fire"));
     let attempt = header("x-commons-attempt").parse().unwrap_or_default();
     calls.lock().expect("no panic").entry(key).or_default().push(attempt);
-    // Its caller may be gone.
+    // The calling node may have been killed.
     let _ = stream.write_all(b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n").await;
 }
 
-/// A call, asked at one node after the other until it is answered.
+/// Tries a call on one node after another until it is answered.
 async fn ask(cluster: &Cluster, path: &str, body: &Value, id: &str) -> Result<Value> {
     let turn = std::sync::atomic::AtomicUsize::new(0);
     wait::until(path, SOON, || async {
@@ -68,14 +68,14 @@ async fn ask(cluster: &Cluster, path: &str, body: &Value, id: &str) -> Result<Va
     .with_context(|| format!("{body}"))
 }
 
-/// Of a run's time of firing, seconds since 1970.
+/// Converts the time at which a run fired to seconds since 1970.
 fn seconds(fire: &Value) -> Result<i64> {
     let moment: wire::Rfc3339 = serde_json::from_value(fire.clone())?;
     Ok(moment.0 / 1_000_000_000)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_run_is_called_for_while_nodes_die() -> Result<()> {
+async fn each_scheduled_run_makes_its_call_while_nodes_are_killed() -> Result<()> {
     let (at, calls) = listen().await?;
     let started = Cluster::start_with(THREE, None, |_, setup| Ok(setup.arg("--outbound").arg("private")));
     let mut cluster = started.await?;
@@ -87,7 +87,7 @@ async fn each_run_is_called_for_while_nodes_die() -> Result<()> {
     let kills = std::env::var("CRON_KILLS").ok().and_then(|said| said.parse().ok()).unwrap_or(KILLS);
     for n in 0..kills {
         cluster.nodes[n % 3].kill()?;
-        // Down while runs are due, and while what it had begun falls to others.
+        // Keep the node down while runs become due and other nodes take over the runs that it had begun.
         let before = calls.lock().expect("no panic").len();
         wait::until("calls while a node is down", SOON, || async {
             Ok((calls.lock().expect("no panic").len() >= before + JOBS).then_some(()))
@@ -110,7 +110,8 @@ async fn each_run_is_called_for_while_nodes_die() -> Result<()> {
     cluster.check_no_panic()
 }
 
-/// The newest run is the first. In front of each lie as many beats as it says were missed, and the one of the run before.
+/// Checks a job's runs, which are listed newest first. Each run must be `missed + 1` intervals after the previous one,
+/// and its status must match the received calls.
 fn check(id: &str, runs: &[Value], calls: &BTreeMap<(String, String), Vec<u32>>) -> Result<()> {
     ensure!(runs.len() >= 3, "{id}: {runs:?}");
     for pair in runs.windows(2) {

@@ -9,7 +9,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
 const SOON: Duration = Duration::from_secs(90);
-/// Timers of one entity, all due within a second.
+/// The number of timers of each entity. All of them are due within one second.
 const EACH: u64 = 1000;
 
 async fn start(nodes: usize) -> Result<Cluster> {
@@ -20,7 +20,7 @@ async fn start(nodes: usize) -> Result<Cluster> {
     Ok(cluster)
 }
 
-/// More by hand.
+/// Returns the number of entities. For a larger manual run, set `variable` to the total number of timers.
 fn entities(variable: &str) -> u64 {
     std::env::var(variable).ok().and_then(|said| said.parse().ok()).unwrap_or(10_000) / EACH
 }
@@ -35,7 +35,7 @@ async fn remind(cluster: &Cluster, entities: u64, ahead: Duration) -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_job_that_is_killed_after_each_step_makes_each_once() -> Result<()> {
+async fn a_job_runs_each_step_once_although_its_node_is_killed_after_every_step() -> Result<()> {
     let (mut cluster, server) = (start(1).await?, TcpListener::bind("127.0.0.1:0").await?);
     let release = json!({"id": "r", "server": format!("http://{}", server.local_addr()?), "stages": ["a", "b", "c"]});
     cluster.http(0).call("/v1/effects/Release", &release).await?.done()?;
@@ -58,7 +58,7 @@ async fn a_job_that_is_killed_after_each_step_makes_each_once() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn timers_of_one_second_ring_once_while_a_leader_is_killed() -> Result<()> {
+async fn timers_due_in_the_same_second_each_fire_once_while_a_leader_is_killed() -> Result<()> {
     let (mut cluster, entities) = (start(3).await?, entities("TIMERS"));
     remind(&cluster, entities, Duration::from_millis(1000 + 80 * entities)).await?;
     let client = cluster.client(1).await?;

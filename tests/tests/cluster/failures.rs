@@ -17,7 +17,8 @@ async fn three() -> Result<Cluster> {
     Ok(cluster)
 }
 
-/// Adds one to each key, by way of node `number`; under ids, so that a call survives the node that had it.
+/// Increments each key through node `number`. The calls have request ids, so they can be retried if the node that
+/// handles one dies.
 async fn count(cluster: &Cluster, number: usize) -> Result<()> {
     for key in 0..KEYS {
         let body = json!({"key": format!("k{key}"), "value": 1});
@@ -28,7 +29,7 @@ async fn count(cluster: &Cluster, number: usize) -> Result<()> {
     Ok(())
 }
 
-/// Every key, read by way of node `number`, has been counted so often.
+/// Reads every key through node `number`, and checks that it has the expected count.
 async fn counted(cluster: &Cluster, number: usize, times: usize) -> Result<()> {
     for key in 0..KEYS {
         let reply = cluster.http(number).call("/v1/cache/Get", &json!({"key": format!("k{key}")})).await?.done()?;
@@ -73,7 +74,7 @@ async fn any_node_may_die_and_any_node_answers() -> Result<()> {
         cluster.settled(SOON).await?;
         counted(&cluster, victim, victim + 2).await?;
     }
-    // The lights go out.
+    // Kill all nodes at once, as in a power failure.
     cluster.nodes.iter_mut().try_for_each(Node::kill)?;
     cluster.nodes.iter_mut().try_for_each(Node::spawn)?;
     for node in &mut cluster.nodes {
@@ -89,14 +90,15 @@ fn nodes(status: &Value, state: &str) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_a_quorum_nothing_is_done_and_old_rows_may_be_asked_for() -> Result<()> {
+async fn without_a_quorum_writes_fail_and_stale_reads_are_available_on_request() -> Result<()> {
     let mut cluster = three().await?;
     count(&cluster, 0).await?;
     cluster.nodes[1].kill()?;
     cluster.nodes[2].kill()?;
     let http = cluster.http(0);
     let refused = wait::until("the refusal", SOON, || async {
-        // Before it is noticed a write may be on its way already: `unknown`, and done once there is a quorum again.
+        // A write may be proposed before the node notices the lost quorum. Its outcome is `unknown`, and it takes
+        // effect once the quorum is back.
         let reply = http.call("/v1/cache/Increment", &json!({"key": "probe", "value": 1})).await?;
         ensure!(reply.code != 200, "a write was answered by one of three");
         Ok(reply.json()?["reason"].eq("no_quorum").then_some(reply))
@@ -112,7 +114,7 @@ async fn without_a_quorum_nothing_is_done_and_old_rows_may_be_asked_for() -> Res
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_flipped_bit_is_named_and_the_replicas_are_replaced() -> Result<()> {
+async fn a_flipped_bit_is_reported_and_the_replicas_are_replaced() -> Result<()> {
     let mut cluster = three().await?;
     count(&cluster, 0).await?;
     cluster.nodes[1].kill()?;
@@ -123,7 +125,7 @@ async fn a_flipped_bit_is_named_and_the_replicas_are_replaced() -> Result<()> {
     says(&cluster.nodes[1], &["the log is damaged at segment", "set aside"])?;
     cluster.settled(SOON).await?;
     counted(&cluster, 1, 1).await?;
-    // And it is a full member: without another one everything goes on.
+    // The repaired node is a full member again, so the cluster survives the loss of another node.
     cluster.nodes[0].kill()?;
     count(&cluster, 1).await?;
     counted(&cluster, 2, 2).await?;
@@ -131,9 +133,9 @@ async fn a_flipped_bit_is_named_and_the_replicas_are_replaced() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn strangers_and_copies_are_refused_by_name() -> Result<()> {
+async fn foreign_and_duplicate_nodes_are_rejected_with_a_reason() -> Result<()> {
     let mut cluster = three().await?;
-    // Another cluster's secret.
+    // A node with another cluster's secret.
     let other = Setup::new(Verb::Start)?.start().await?;
     let joins = |secret: &Node| -> Result<Setup> {
         let setup = Setup::new(Verb::Start)?.arg("--join").arg(cluster.nodes[0].listen().to_string());
@@ -142,11 +144,11 @@ async fn strangers_and_copies_are_refused_by_name() -> Result<()> {
     let mut stranger = joins(&other)?.spawn()?;
     let exit = stranger.ended(SOON).await?;
     ensure!(exit.code() == Some(1) && exit.said.contains("wrong secret"), "{}: {}", exit.status, exit.said);
-    // No secret at all.
+    // A node without a secret.
     let mut without = Setup::new(Verb::Start)?.arg("--join").arg(cluster.nodes[0].listen().to_string()).spawn()?;
     let exit = without.ended(SOON).await?;
     ensure!(exit.code() == Some(1) && exit.said.contains("there is no secret in"), "{}: {}", exit.status, exit.said);
-    // A copy of a folder, while its original lives.
+    // A copy of a data directory, started while the original node is running.
     let copy = Setup::new(Verb::Start)?;
     let data = copy.folder().join("copied");
     cluster.nodes[2].kill()?;
@@ -155,11 +157,11 @@ async fn strangers_and_copies_are_refused_by_name() -> Result<()> {
     let mut copy = copy.data(&data).spawn()?;
     let exit = copy.ended(SOON).await?;
     ensure!(exit.code() == Some(1) && exit.said.contains("is a copy"), "{}: {}", exit.status, exit.said);
-    // Two processes in one folder.
+    // Two processes on one data directory.
     let mut second = Setup::new(Verb::Start)?.data(cluster.nodes[2].data()).spawn()?;
     let exit = second.ended(SOON).await?;
     ensure!(exit.code() == Some(1), "{}: {}", exit.status, exit.said);
-    // A folder that has forgotten its cluster does not begin another one.
+    // A node whose data directory has lost its cluster metadata must not create a new cluster.
     cluster.nodes[1].kill()?;
     let (meta, aside) = (cluster.nodes[1].path("meta"), cluster.nodes[1].path("meta.aside"));
     std::fs::rename(&meta, &aside)?;
@@ -173,9 +175,9 @@ async fn strangers_and_copies_are_refused_by_name() -> Result<()> {
     cluster.check_no_panic()
 }
 
-/// On one thread, so that the client has not heard of the kill when it sends them.
+/// This test runs on one thread, so that the client has not yet noticed the kill when it sends the calls.
 #[tokio::test]
-async fn more_calls_than_the_retry_budget_holds_outlive_their_node() -> Result<()> {
+async fn calls_to_a_killed_node_fail_over_even_if_they_exceed_the_retry_budget() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 4 }, None).await?;
     cluster.settled(Duration::from_secs(60)).await?;
     let client = cluster.client(0).await?;

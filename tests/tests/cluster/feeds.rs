@@ -18,10 +18,10 @@ use wire::{JsonObject, Rfc3339};
 
 const SOON: Duration = Duration::from_secs(60);
 const THREE: Size = Size { nodes: 3, groups: 8 };
-/// Events with the same key are dealt with in order.
+/// The number of ordering keys. Events with the same key are processed in order.
 const KEYS: u64 = 5;
 
-/// More by hand.
+/// Returns a size that an environment variable can raise for a manual run.
 fn by_hand(name: &str, usual: usize) -> usize {
     std::env::var(name).ok().and_then(|said| said.parse().ok()).unwrap_or(usual)
 }
@@ -34,7 +34,7 @@ fn number(event: &JsonObject) -> Result<u64> {
     event.0["n"].as_u64().context("a number")
 }
 
-/// Publishes 0, 1, 2 … until it is told to end; how many.
+/// Publishes 0, 1, 2 … until it is told to stop, and returns the number of events.
 async fn publish(client: Client, topic: &str, ends: Arc<AtomicBool>) -> Result<u64> {
     let mut n = 0;
     while !ends.load(Ordering::Relaxed) {
@@ -45,7 +45,7 @@ async fn publish(client: Client, topic: &str, ends: Arc<AtomicBool>) -> Result<u
     Ok(n)
 }
 
-/// What the consumers of a group have got, in the order in which they had it in hand.
+/// The events that the consumers of a group have received, in the order of their arrival.
 #[derive(Clone, Default)]
 struct Got(Arc<Mutex<Vec<u64>>>);
 
@@ -58,7 +58,7 @@ impl Got {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).iter().copied().collect()
     }
 
-    /// Nobody had an event in hand before all earlier ones of its key had been in somebody's.
+    /// Checks that no event was delivered before all earlier events with the same key had been delivered.
     fn check_order(&self) -> Result<usize> {
         let got = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut next = BTreeMap::new();
@@ -73,7 +73,7 @@ impl Got {
     }
 }
 
-/// One consumer of the group, which begins again wherever it breaks off.
+/// Runs one consumer of the group, which reconnects whenever its stream breaks.
 async fn consume(client: Client, got: Got) -> Result<()> {
     let request = ConsumeRequest { topic: "work".into(), group: "g".into(), offset: Rfc3339(1), ..Default::default() };
     loop {
@@ -84,7 +84,7 @@ async fn consume(client: Client, got: Got) -> Result<()> {
     }
 }
 
-/// Waits until the group has got so many; else the error says how it stands.
+/// Waits until the group has received this many events. On a timeout, the error describes the group's state.
 async fn gets(cluster: &Cluster, got: &Got, events: usize, when: &str) -> Result<()> {
     let there = || async { Ok((got.distinct().len() >= events).then_some(())) };
     let Err(late) = wait::until("more events", SOON, there).await else { return Ok(()) };
@@ -116,7 +116,7 @@ async fn a_group_gets_every_event_in_order_while_its_nodes_are_killed_and_moved(
             cluster.nodes[number].restart().await?;
             cluster.settled(SOON).await?;
         }
-        // And one leaves for another, with all it holds.
+        // A new node joins, and an old one leaves and hands over all its replicas.
         let new = cluster.join()?;
         cluster.nodes[new].ready().await?;
         let leaver = cluster.members()[0];
@@ -140,7 +140,7 @@ async fn next(items: &mut Items<ConsumeResponse>) -> Option<ConsumeResponse> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_feed_that_is_resumed_again_and_again_has_no_gap_and_no_double() -> Result<()> {
+async fn a_repeatedly_resumed_feed_has_no_gaps_or_duplicates() -> Result<()> {
     let mut cluster = Cluster::start(THREE, None).await?;
     cluster.settled(SOON).await?;
     let ends = Arc::new(AtomicBool::new(false));
@@ -177,7 +177,7 @@ async fn a_feed_that_is_resumed_again_and_again_has_no_gap_and_no_double() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn everybody_on_three_nodes_hears_everything_in_order() -> Result<()> {
+async fn every_subscriber_on_three_nodes_receives_all_events_in_order() -> Result<()> {
     const MESSAGES: u64 = 20;
     let cluster = Cluster::start(THREE, None).await?;
     cluster.settled(SOON).await?;

@@ -34,7 +34,7 @@ async fn fill(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Every row, by way of node `number`.
+/// Checks every row by reading it through node `number`.
 async fn all_there(cluster: &Cluster, number: usize) -> Result<()> {
     for n in 0..ROWS {
         let held = cluster.http(number).call("/v1/cache/Get", &json!({"key": format!("k{n}")})).await?.done()?;
@@ -44,13 +44,14 @@ async fn all_there(cluster: &Cluster, number: usize) -> Result<()> {
     Ok(())
 }
 
-/// Files of a node's folder that differ in what they are for, as paths below it: the largest of each kind.
+/// Returns the largest file of each kind in a node's data directory, as relative paths.
 fn kinds(data: &Path) -> Result<Vec<PathBuf>> {
     let mut all = vec![];
     for folder in ["", "log", "state"] {
         for entry in fs::read_dir(data.join(folder))? {
             let entry = entry?;
-            // Nothing is read from these; the token is the operator's own word, without a checksum.
+            // Skip the files from which the node reads nothing. Also skip the token, which the operator may supply and
+            // which has no checksum.
             let is_read = !["address", "ballast", "lock", "LOCK", "pid", "LOG", "token"]
                 .iter()
                 .any(|name| entry.file_name() == *name);
@@ -77,7 +78,7 @@ fn is_set_aside(data: &Path) -> Result<bool> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bit_in_any_file_of_a_node_that_is_down() -> Result<()> {
+async fn a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data() -> Result<()> {
     let mut cluster = three().await?;
     cluster.nodes[VICTIM].stop().await?;
     let data = cluster.nodes[VICTIM].data();
@@ -88,9 +89,9 @@ async fn a_bit_in_any_file_of_a_node_that_is_down() -> Result<()> {
     cluster.nodes[VICTIM].restart().await?;
     for file in files {
         let name = file.display().to_string();
-        // Clean: what it holds is in files, and nothing is replayed.
+        // Stop the node cleanly, so that all its data is in files and nothing is replayed.
         cluster.nodes[VICTIM].stop().await?;
-        // As it is called by now: engines that were replaced began anew.
+        // Find the file's current name, because a state engine that was replaced has created new files.
         let now = kinds(&data)?.into_iter();
         let same = |path: &PathBuf| path.parent() == file.parent() && path.extension() == file.extension();
         let begins = |path: &PathBuf| path.to_string_lossy()[..4] == name[..4];
@@ -116,7 +117,8 @@ async fn a_bit_in_any_file_of_a_node_that_is_down() -> Result<()> {
         println!("{name}, bit {bit}: {how}");
         cluster.settled(SOON).await.with_context(|| name.clone())?;
         all_there(&cluster, 0).await.with_context(|| name.clone())?;
-        // What opens may still hold it: a read meets it, or nobody ever will.
+        // A node that starts may still have the damage. Either a read finds it now, or it is in data that is never
+        // read.
         let met = |cluster: &Cluster| cluster.nodes[VICTIM].said().contains("a read met damage");
         all_there(&cluster, VICTIM).await.or_else(|why| if met(&cluster) { Ok(()) } else { Err(why) })?;
         if met(&cluster) {
@@ -138,12 +140,12 @@ async fn a_bit_in_any_file_of_a_node_that_is_down() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bit_in_rows_that_a_running_node_reads() -> Result<()> {
+async fn a_running_node_detects_a_flipped_bit_when_it_reads_rows() -> Result<()> {
     a_running_node_reads_a_damaged("sst").await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bit_in_large_values_that_a_running_node_reads() -> Result<()> {
+async fn a_running_node_detects_a_flipped_bit_when_it_reads_large_values() -> Result<()> {
     a_running_node_reads_a_damaged("blob").await
 }
 
@@ -159,7 +161,7 @@ async fn a_running_node_reads_a_damaged(extension: &str) -> Result<()> {
     for eighths in [3, 5] {
         flip(&rows, fs::metadata(&rows)?.len() * eighths / 8 * 8 + 1)?;
     }
-    // Every one is answered, also the one that meets it; which ends the node.
+    // Every read is answered, including the one that finds the damage. That read makes the node exit.
     let met = wait::until("a read to meet the damage", SOON, || async {
         let said = cluster.nodes[VICTIM].said();
         if !said.contains("a read met damage") {
@@ -183,7 +185,7 @@ async fn a_running_node_reads_a_damaged(extension: &str) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_with_the_only_copy_keeps_its_files() -> Result<()> {
+async fn a_damaged_node_with_the_only_replica_keeps_its_files() -> Result<()> {
     let size = Size { nodes: 2, groups: 2 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication=1"))).await?;
     fill(&cluster).await?;
@@ -201,18 +203,20 @@ async fn a_node_with_the_only_copy_keeps_its_files() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_old_copy_of_a_folder_is_found_out_and_replaced() -> Result<()> {
+async fn an_old_copy_of_a_data_directory_is_detected_and_replaced() -> Result<()> {
     let mut cluster = three().await?;
     let data = cluster.nodes[VICTIM].data();
     let old = data.with_extension("old");
-    // Of its latest life, as a snapshot of a running machine is: the count of starts gives nothing away.
+    // Copy the directory during the node's current run, like a VM snapshot, so that the count of starts does not reveal
+    // the copy.
     cluster.nodes[VICTIM].signal("STOP")?;
     place::copy(&data, &old)?;
     cluster.nodes[VICTIM].signal("CONT")?;
     cluster.settled(SOON).await?;
     for n in 0..40 {
         cluster.http(0).call("/v1/cache/Set", &json!({"key": format!("later{n}"), "value": "v"})).await?.done()?;
-        // The other two are a quorum, and only what it has acknowledged can be missed: a read waits until it has the entry.
+        // The other two nodes form a quorum, and only the loss of entries that the victim acknowledged can be detected.
+        // This read waits until the victim has the entry.
         cluster.http(VICTIM).call("/v1/cache/Get", &json!({"key": format!("later{n}")})).await?.done()?;
     }
     cluster.nodes[VICTIM].stop().await?;

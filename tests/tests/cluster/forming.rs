@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 const SOON: Duration = Duration::from_secs(60);
 
-/// N nodes that are yet to be started; lowest of their list first.
+/// The setups of N nodes that have not been started yet, in the order of their join list, lowest address first.
 struct Plan {
     setups: Vec<Setup>,
     list: Vec<String>,
@@ -26,7 +26,7 @@ fn plan(nodes: usize) -> Result<Plan> {
 }
 
 impl Plan {
-    /// The node at a place of the list, told this list.
+    /// Removes the setup at position `nth`, and gives it `list` as its join list.
     fn take(&mut self, nth: usize, list: &[String]) -> Result<Setup> {
         let setup = self.setups.remove(nth);
         let secret = setup.folder().join("secret");
@@ -36,7 +36,7 @@ impl Plan {
         Ok(list.iter().fold(setup, |setup, address| setup.arg("--join").arg(address)))
     }
 
-    /// All, in the order of the list.
+    /// Returns all setups, in the order of the list.
     fn all(mut self) -> Result<Vec<Setup>> {
         let list = self.list.clone();
         (0..list.len()).map(|_| self.take(0, &list)).collect()
@@ -51,7 +51,8 @@ async fn one_cluster(nodes: &mut [Node]) -> Result<String> {
         clusters.push(status["cluster_id"].as_str().context("a cluster id")?.to_string());
     }
     ensure!(clusters.iter().all(|cluster| *cluster == clusters[0]), "{clusters:?}");
-    // What a node shows of the topology it has kept on disk: from now on any two of three find each other.
+    // Wait until each node shows the full topology, which it has then stored on disk. After that, any two of the three
+    // nodes can find each other.
     let (nodes, all) = (&*nodes, nodes.len());
     let whole = || async {
         for node in nodes {
@@ -77,9 +78,9 @@ async fn says(node: &Node, words: &str) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn started_in_any_order_they_are_one_cluster_and_their_flags_do_no_harm_later() -> Result<()> {
+async fn nodes_started_in_any_order_form_one_cluster_and_can_keep_their_bootstrap_flags() -> Result<()> {
     let mut setups = plan(3)?.all()?;
-    // The last of the list first, the one that founds in the middle.
+    // Start the last node of the list first, and the node that creates the cluster second.
     setups.swap(0, 1);
     setups.reverse();
     let began = Instant::now();
@@ -96,7 +97,7 @@ async fn started_in_any_order_they_are_one_cluster_and_their_flags_do_no_harm_la
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_founds_while_one_is_missing_and_whoever_lost_its_disk_joins() -> Result<()> {
+async fn bootstrap_waits_for_all_nodes_and_a_node_that_lost_its_disk_rejoins() -> Result<()> {
     let plan = plan(3)?;
     let list = plan.list.clone();
     let mut setups = plan.all()?;
@@ -109,7 +110,8 @@ async fn nobody_founds_while_one_is_missing_and_whoever_lost_its_disk_joins() ->
     }
     nodes.push(late.spawn()?);
     let cluster = one_cluster(&mut nodes).await?;
-    // The one that founded loses its disk, while the others are down: it waits for them, whatever takes how long.
+    // The node that created the cluster loses its disk while the others are down. It must wait for them, however long
+    // that takes.
     nodes[0].kill()?;
     std::fs::remove_dir_all(nodes[0].data())?;
     for node in &mut nodes[1..] {
@@ -126,12 +128,12 @@ async fn nobody_founds_while_one_is_missing_and_whoever_lost_its_disk_joins() ->
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn another_list_is_refused_with_both() -> Result<()> {
+async fn different_join_lists_are_rejected_with_an_error_that_shows_both() -> Result<()> {
     let mut plan = plan(3)?;
     let (ours, theirs) = (plan.list.clone(), vec![plan.list[0].clone(), plan.list[2].clone()]);
     let mut wrong = plan.take(2, &theirs)?.spawn()?;
     let mut first = plan.take(0, &ours)?.spawn()?;
-    // Whoever asks first is refused and ends; the other has refused it, and says so.
+    // The node that connects first is rejected and exits. The other node logs the rejection.
     let either = wait::until("a refusal", SOON, || {
         let ended = !wrong.is_running() || !first.is_running();
         async move { Ok(ended.then_some(())) }
@@ -151,7 +153,7 @@ async fn another_list_is_refused_with_both() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_makes_no_list_is_wrong_usage() -> Result<()> {
+async fn an_invalid_join_list_is_a_usage_error() -> Result<()> {
     for (expect, join, told) in [
         ("3", vec!["127.0.0.1:7071"], "given are 1: 127.0.0.1:7071"),
         ("2", vec!["127.0.0.1:7071", "127.0.0.1:7072"], "not in --join 127.0.0.1:7071, 127.0.0.1:7072"),
@@ -162,6 +164,6 @@ async fn what_makes_no_list_is_wrong_usage() -> Result<()> {
         let exit = node.ended(SOON).await?;
         ensure!(exit.code() == Some(2) && exit.said.contains(told), "{}: {}", exit.status, exit.said);
     }
-    // One node is a whole cluster at once.
+    // With `--expect 1`, a single node forms a cluster immediately.
     Setup::new(Verb::Start)?.arg("--expect").arg("1").start().await?.check_no_panic()
 }

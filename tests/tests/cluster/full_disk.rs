@@ -19,7 +19,7 @@ const BLOB: usize = 60 << 10;
 const NAMED_WITHIN: Duration = Duration::from_secs(5);
 const SOON: Duration = Duration::from_secs(120);
 
-/// A disk of its own, and what of it a node is told.
+/// A small disk for one node, with the paths of the node's data directory and of a filler file on it.
 struct Small {
     disk: Namespace,
     data: PathBuf,
@@ -36,7 +36,7 @@ impl Small {
         Ok((small, setup))
     }
 
-    /// Another program takes all of the disk but so many bytes.
+    /// Fills the disk until only `left` bytes are free, as another program might.
     fn fill(&self, left: u64) -> Result<()> {
         self.disk.fill(&self.foreign, left)
     }
@@ -73,9 +73,10 @@ fn is_named(reply: &Reply) -> Result<()> {
     Ok(())
 }
 
-/// Writes until one is refused by name; how many were done.
+/// Writes until a write is rejected because the disk is full, and returns the number of successful writes.
 ///
-/// A compaction may take the rest of so small a disk between two looks: then a write fails, the node ends, and starts again.
+/// On so small a disk, a compaction may use up the remaining space between two checks of the free space. A write then
+/// fails, and the node exits and is restarted.
 async fn fill_by_writes(node: &mut Node) -> Result<usize> {
     for n in 0..20_000 {
         let reply = set(&node.caller(), &format!("b{n}"), &blob(n)).await?;
@@ -94,14 +95,14 @@ async fn fill_by_writes(node: &mut Node) -> Result<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_node_alone_refuses_growth_by_name_and_deletes_make_room() -> Result<()> {
+async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some_space() -> Result<()> {
     let setup = Setup::new(Verb::Start)?.arg("--groups").arg("2");
     let (small, setup) = Small::under(setup)?;
     let mut node = setup.start().await?;
     let done = fill_by_writes(&mut node).await?;
     ensure!(done > 500, "only {done} of 60 KiB were kept");
-    // The brim: another program takes what is left, but for the ballast, which is given back by the next start. A compaction
-    // on the way may have needed it already: then as much is left.
+    // Fill the disk completely, as another program might. The next start frees space by deleting the ballast. If a
+    // compaction has already used up the ballast, leave that much space free instead.
     node.kill()?;
     let is_kept = small.disk.path(&small.data).join("ballast").exists();
     small.fill(if is_kept { 0 } else { DISK / 16 })?;
@@ -112,7 +113,8 @@ async fn a_full_node_alone_refuses_growth_by_name_and_deletes_make_room() -> Res
     delete(&node.caller(), 0).await?;
     delete(&node.caller(), 1).await?;
     node.kill()?;
-    // As a compaction does that runs out of room, which sometimes happens here by itself: its tables are no part of the state.
+    // Imitate a compaction that runs out of space, which sometimes happens in this test anyway. Its unfinished tables
+    // are not part of the state.
     small.disk.fill(&small.data.join("state/999999.sst"), 0)?;
     node.restart().await.context("and once more")?;
     node.kill()?;
@@ -141,7 +143,7 @@ async fn a_full_node_alone_refuses_growth_by_name_and_deletes_make_room() -> Res
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_full_node_of_three_is_named_and_nobody_else_notices() -> Result<()> {
+async fn a_full_disk_on_one_of_three_nodes_is_reported_and_callers_are_unaffected() -> Result<()> {
     let mut held = None;
     let small = |number: usize, setup: Setup| match number {
         1 => Small::under(setup).map(|(small, setup)| {
@@ -165,7 +167,7 @@ async fn one_full_node_of_three_is_named_and_nobody_else_notices() -> Result<()>
     });
     let status = named.await?;
     ensure!(status["advice"].as_str().is_some_and(|advice| advice.contains("n2")), "{status}");
-    // More than would fit there; not one fails, whatever node is asked.
+    // Write more than fits on the small disk. No write may fail, whichever node receives it.
     for n in 100..600 {
         set(&cluster.http(n % 3), &format!("b{n}"), &blob(n)).await?.done().with_context(|| format!("b{n}"))?;
     }

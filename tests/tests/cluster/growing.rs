@@ -8,10 +8,10 @@ use tests::load::steady::{self, Steady, Up};
 use tests::wait;
 
 const SOON: Duration = Duration::from_secs(60);
-/// Clients of each kind.
+/// The number of clients of each kind.
 const CLIENTS: usize = 2;
 
-/// Nodes come, and share the work.
+/// Adds nodes, which take over their share of the replicas.
 async fn grow(cluster: &mut Cluster, up: &Up, to: usize) -> Result<()> {
     while cluster.members().len() < to {
         let number = cluster.join()?;
@@ -22,11 +22,12 @@ async fn grow(cluster: &mut Cluster, up: &Up, to: usize) -> Result<()> {
     Ok(())
 }
 
-/// Those that have been there longest leave, the founder first.
+/// Removes the oldest nodes, starting with the one that created the cluster.
 async fn shrink(cluster: &mut Cluster, up: &Up, to: usize) -> Result<()> {
     while cluster.members().len() > to {
         let leaver = cluster.members()[0];
-        // It works until it is gone, but not at its HTTP listener: whoever balances HTTP has been told.
+        // The node keeps working until it is removed, but gets no more HTTP calls, as if it had been taken out of the
+        // load balancer.
         up.close(leaver).await;
         let Asked::Done(node) = cluster.shown(leaver).await? else { anyhow::bail!("nobody lists the nodes") };
         let body = json!({"node": node["node"], "force": true});
@@ -52,7 +53,7 @@ async fn a_cluster_grows_and_shrinks_and_no_call_fails() -> Result<()> {
         clients.push(cluster.client(0).await?);
     }
     let mut load = Steady::start(clients, &up, true);
-    // Longer by hand: GROWING_ROUNDS=10.
+    // Set GROWING_ROUNDS=10 for a longer manual run.
     let rounds = std::env::var("GROWING_ROUNDS").ok().and_then(|said| said.parse().ok()).unwrap_or(1);
     for round in 0..rounds {
         for to in [3, 5, 3, 1] {
@@ -63,7 +64,7 @@ async fn a_cluster_grows_and_shrinks_and_no_call_fails() -> Result<()> {
             };
             println!("round {round}: {to} nodes after {:?}", began.elapsed());
             if load.failed() {
-                // The clients' own words say more.
+                // Report the clients' own errors, which are more informative.
                 load.end().await?;
                 return Ok(());
             }

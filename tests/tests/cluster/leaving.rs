@@ -20,7 +20,7 @@ async fn call(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
     http.call(&format!("/v1/{endpoint}"), &body).await?.done().with_context(|| endpoint.to_string())
 }
 
-/// `commons LINE DIR`; an error has its words.
+/// Runs `commons LINE DIR`. If the command fails, the error contains its output.
 fn cli(node: &Node, line: &str, dir: &Path) -> Result<Ran> {
     let line = format!("--node {} --token {} {line}", node.listen(), node.token().unwrap_or_default());
     let ran = commons(line.split(' ').chain(dir.to_str()))?;
@@ -44,7 +44,7 @@ async fn neighbour(cluster: &Cluster) -> Result<Steady> {
     Ok(Steady::start(vec![cluster.client(0).await?], &up, true))
 }
 
-/// More than a page.
+/// Returns file content that is too large for one page of an export.
 fn film() -> Vec<u8> {
     (0..2_500_000_u32).map(|n| (n % 251) as u8).collect()
 }
@@ -67,7 +67,7 @@ async fn fill(http: &Http) -> Result<()> {
     http.call_once("/v1/wallet/Transfer", &transfer, "rent").await?.done().map(drop)
 }
 
-/// What its owner sees of an account.
+/// Returns an account's data as its owner sees it.
 async fn seen(http: &Http) -> Result<Vec<Value>> {
     let mut seen = vec![];
     for list in ["wallet/List", "cache/ListKeys", "chat/List", "url/List"] {
@@ -86,14 +86,14 @@ async fn seen(http: &Http) -> Result<Vec<Value>> {
 }
 
 async fn cluster(nodes: usize, groups: u16) -> Result<Cluster> {
-    // With one replica of each group, steps must travel to other nodes.
+    // Each group has only one replica, so the steps of an export or import must be forwarded to other nodes.
     let flags = ["--public-url", "https://short.example", "--replication", "1"];
     let size = Size { nodes, groups };
     Cluster::start_with(size, None, |_, setup| Ok(flags.into_iter().fold(setup, |setup, flag| setup.arg(flag)))).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_account_moves_whole_and_leaves_nothing_behind() -> Result<()> {
+async fn an_account_is_moved_completely_and_erased_from_the_old_cluster() -> Result<()> {
     let (old, new, place) = (cluster(2, 4).await?, cluster(2, 3).await?, Place::new()?);
     for cluster in [&old, &new] {
         wait::until("group on the second node", SOON, || async {
@@ -132,7 +132,7 @@ async fn an_account_moves_whole_and_leaves_nothing_behind() -> Result<()> {
         steady::check(&load.end().await?, &node.caller()).await?;
     }
 
-    // And back, with the keys that it had brought along.
+    // Move the account back, with the same keys that it had when it was imported.
     let back = &place.path().join("back");
     cli(to, "export --account moved", back)?;
     cli(from, "import --account acme", back)?;
@@ -159,7 +159,7 @@ async fn an_export_imports_only_where_its_format_is_active() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_would_lose_or_mix_data_is_refused_before_anything_is_written() -> Result<()> {
+async fn operations_that_would_lose_or_mix_data_are_rejected_before_any_write() -> Result<()> {
     let (cluster, place) = (cluster(1, 2).await?, Place::new()?);
     let (node, dir) = (&cluster.nodes[0], &place.path().join("export"));
     let acme = node.caller().new_account("acme").await?;
@@ -207,9 +207,10 @@ async fn what_would_lose_or_mix_data_is_refused_before_anything_is_written() -> 
     cluster.check_no_panic()
 }
 
-/// Whether an account that goes on working holds still for long enough is chance; what is exported of it is not.
+/// An export of a busy account may fail, depending on whether its data stops changing for long enough. An export that
+/// succeeds must always be consistent.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_export_begun_amid_transfers_holds_all_the_money() -> Result<()> {
+async fn an_export_started_during_transfers_has_the_correct_total_balance() -> Result<()> {
     let (cluster, place) = (cluster(1, 8).await?, Place::new()?);
     let (node, dir) = (&cluster.nodes[0], &place.path().join("export"));
     let http = node.caller();
@@ -240,7 +241,7 @@ async fn an_export_begun_amid_transfers_holds_all_the_money() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_account_that_keeps_writing_leaves_with_all_that_was_answered() -> Result<()> {
+async fn an_export_with_suspend_contains_every_acknowledged_write() -> Result<()> {
     let (cluster, place) = (cluster(1, 2).await?, Place::new()?);
     let (node, dir) = (&cluster.nodes[0], &place.path().join("export"));
     let (acme, copy) = (node.caller().new_account("acme").await?, node.caller().new_account("copy").await?);
@@ -259,14 +260,14 @@ async fn an_account_that_keeps_writing_leaves_with_all_that_was_answered() -> Re
     cluster.check_no_panic()
 }
 
-/// Made from the catalogue, so that a new service is covered without being named.
+/// This test iterates over the catalogue, so a new service is covered automatically.
 #[tokio::test]
-async fn what_the_examples_of_every_service_write_comes_back() -> Result<()> {
+async fn the_example_data_of_every_service_survives_export_and_import() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups=2").arg("--outbound=off").start().await?;
     for service in services::all() {
         let keeps = |name| service.endpoints().any(|it| it.name == name && !it.frees && it.kind != wire::Kind::Stream);
         for example in service.examples().iter().filter(|example| keeps(example.endpoint)) {
-            // Those that name the Sandbox's ids are refused.
+            // Examples that refer to ids generated by the Sandbox are rejected, so the reply is not checked.
             node.caller().call(&format!("/v1/{}/{}", service.name(), example.endpoint), &example.request).await?;
         }
     }
@@ -279,7 +280,7 @@ async fn what_the_examples_of_every_service_write_comes_back() -> Result<()> {
     for service in services.iter().filter_map(|of| of["service"].as_str()) {
         let rows = |dir: &Path| std::fs::read_to_string(dir.join(service).join("rows.jsonl"));
         let (before, after) = (rows(&first)?, rows(&second).unwrap_or_default());
-        // Time goes on meanwhile: rows expire, and timers change others.
+        // Time passes between the two exports, so some rows expire and timers change others.
         let lasts = |line: &&str| !line.contains("\"due_ns\"");
         let is_same = before.lines().filter(lasts).eq(after.lines().filter(lasts));
         assert!(is_same || before.contains("~timers"), "{service}:\n{before}\n{after}");

@@ -9,7 +9,7 @@ use tests::{visitor::content, wait};
 const SOON: Duration = Duration::from_secs(120);
 
 #[tokio::test]
-async fn any_node_honours_a_link_also_when_its_maker_is_dead() -> Result<()> {
+async fn a_link_works_on_any_node_even_after_the_node_that_made_it_is_killed() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 2 }, None).await?;
     cluster.settled(SOON).await?;
     let (maker, whole) = (cluster.http(0), content(700_000));

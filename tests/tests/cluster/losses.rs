@@ -1,4 +1,5 @@
-//! What an operator sees when a forced removal or a recovery loses one half of some transfers.
+//! Tests what an operator sees when a forced removal or a recovery loses one side (the debit or the credit) of some
+//! transfers.
 
 use crate::recover::is_spread;
 use anyhow::{Context, Result, ensure};
@@ -17,8 +18,9 @@ fn operate(node: &Node, line: &str) -> Result<Ran> {
     commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
 }
 
-/// Whether all nodes keep one version of meta for six of their reports. Meta records the voters of moved groups in two
-/// further versions, and until then it refuses to evict a node that could have been part of a smaller cluster.
+/// Returns `Some` if all nodes keep the same version of the cluster metadata for 3 s, which spans six of their reports
+/// to the meta group. The meta group takes two further versions to record the voters of moved groups. Until then it
+/// refuses to evict a node that could have been part of a smaller cluster.
 async fn meta_is_stable(cluster: &Cluster) -> Result<Option<()>> {
     let mut versions = BTreeSet::new();
     for pause in [Duration::ZERO, Duration::from_secs(3)] {
@@ -32,8 +34,8 @@ async fn meta_is_stable(cluster: &Cluster) -> Result<Option<()>> {
 
 /// Each group has one replica, so the removed node and the rest each lack the other's wallets, whatever the timing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn lost_halves_are_reported_until_they_are_acknowledged() -> Result<()> {
-    // Fewer nodes use no leases, so a node with a group of its own could not be removed safely.
+async fn half_lost_transfers_are_reported_until_they_are_acknowledged() -> Result<()> {
+    // Smaller clusters use no leases, so a node that has the only replica of a group could not be removed safely.
     let size = Size { nodes: 4, groups: 7 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication").arg("1"))).await?;
     wait::until("each node to have its groups", SOON, || is_spread(&cluster)).await?;

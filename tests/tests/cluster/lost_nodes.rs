@@ -81,7 +81,7 @@ async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
     let ran = operate(&cluster.nodes[survivor], &remedy)?;
     ensure!(ran.code == Some(0) && ran.err.contains("may lose their last writes") != stuck.is_empty(), "{ran:?}");
 
-    // Both return at once. They learn of their removal, and remember it.
+    // Both lost nodes come back at the same time. They learn that they were removed, and remember it.
     lost.iter().try_for_each(|number| cluster.nodes[*number].spawn())?;
     for number in lost {
         let node = &mut cluster.nodes[number];
@@ -135,7 +135,7 @@ async fn all_three_disks_are_replaced_one_after_another() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_of_two_continues_without_a_restart() -> Result<()> {
+async fn the_survivor_of_two_nodes_continues_without_a_restart() -> Result<()> {
     let mut cluster = filled(2).await?;
     cluster.nodes[0].kill()?;
     let ran = operate(&cluster.nodes[1], "remove n1 --force")?;

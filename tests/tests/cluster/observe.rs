@@ -17,7 +17,7 @@ fn path(spans: &[Value], span: &Value) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_call_is_followed_from_any_listener_to_three_disks() -> Result<()> {
+async fn a_call_is_traced_from_any_listener_to_the_disks_of_three_nodes() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 2 }, None).await?;
     cluster.settled(SOON).await?;
     cluster.at_rest(SOON).await?;

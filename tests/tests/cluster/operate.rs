@@ -13,7 +13,7 @@ use tests::{Node, wait};
 const SOON: Duration = Duration::from_secs(60);
 const FOUR: Size = Size { nodes: 4, groups: 4 };
 
-/// `commons …` against a node of the cluster.
+/// Runs `commons …` against a node of the cluster.
 fn operate(node: &Node, line: &str) -> Result<Ran> {
     let (at, token) = (node.listen().to_string(), node.token().context("a token")?);
     let args = ["--node", &at, "--token", &token].into_iter().chain(line.split(' '));
@@ -25,14 +25,14 @@ fn done(ran: &Ran) -> Result<()> {
     Ok(())
 }
 
-/// What the operator is shown, as a program reads it.
+/// Runs an operator command and returns its output as JSON.
 fn shown(node: &Node, line: &str) -> Result<Value> {
     let ran = operate(node, &format!("--output json {line}"))?;
     done(&ran)?;
     ran.json()
 }
 
-/// Nothing is on its way, as whoever leads meta has heard by now.
+/// Waits until the meta leader knows of no replica moves in progress.
 async fn at_rest(cluster: &Cluster) -> Result<()> {
     let rest = wait::until("a cluster at rest", SOON, || async {
         Ok((shown(&cluster.nodes[0], "moves")? == json!({"moves": []})).then_some(()))
@@ -40,7 +40,7 @@ async fn at_rest(cluster: &Cluster) -> Result<()> {
     rest.await
 }
 
-/// Counts one key up through these listeners, in turn, until told to stop; any call that fails ends it.
+/// Increments one key through each listener in turn, until it is told to stop. Any failed call ends it with an error.
 async fn count(listeners: Vec<Http>, told: Arc<AtomicBool>) -> Result<i64> {
     let mut count = 0;
     while !told.load(Ordering::Relaxed) {
@@ -55,14 +55,14 @@ async fn count(listeners: Vec<Http>, told: Arc<AtomicBool>) -> Result<i64> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_is_drained_works_again_and_leaves_for_good() -> Result<()> {
+async fn a_node_is_drained_undrained_and_then_removed() -> Result<()> {
     let mut cluster = Cluster::start(FOUR, None).await?;
     cluster.settled(SOON).await?;
     at_rest(&cluster).await?;
     let (told, listeners) = (Arc::<AtomicBool>::default(), vec![cluster.http(0), cluster.http(2), cluster.http(3)]);
     let counting = tokio::spawn(count(listeners, told.clone()));
 
-    // Drained: it holds nothing, and the command ends only then.
+    // Drain the node. The command returns only once the node holds no replicas.
     let planned = shown(&cluster.nodes[3], "plan --without n2")?;
     ensure!(planned["moves"].as_array().is_some_and(|moves| !moves.is_empty()), "{planned}");
     let ran = operate(&cluster.nodes[3], "drain n2")?;
@@ -71,26 +71,26 @@ async fn a_node_is_drained_works_again_and_leaves_for_good() -> Result<()> {
     let nodes = shown(&cluster.nodes[0], "nodes")?;
     let second = &nodes["nodes"][1];
     ensure!(second["state"] == "drained" && second["replicas"] == 0 && second["leaving"] == 0, "{nodes}");
-    // Said again nothing changes.
+    // Repeating the command changes nothing.
     done(&operate(&cluster.nodes[0], "drain 2")?)?;
     ensure!(cluster.nodes[1].stop().await?.code() == Some(0), "it stops");
     cluster.nodes[1].restart().await?;
     ensure!(shown(&cluster.nodes[0], "nodes")?["nodes"][1]["replicas"] == 0, "a restart changes no duty");
 
-    // It works again.
+    // Return the node to service.
     done(&operate(&cluster.nodes[0], "undrain n2")?)?;
     cluster.settled(SOON).await?;
     let nodes = shown(&cluster.nodes[0], "nodes")?;
     ensure!(nodes["nodes"][1]["state"] == "working" && nodes["nodes"][1]["replicas"] != 0, "{nodes}");
 
-    // It leaves for good, and ends by itself.
+    // Remove the node permanently. It then exits by itself.
     let ran = operate(&cluster.nodes[0], "remove n2")?;
     done(&ran)?;
     ensure!(ran.out.contains("was removed from the cluster"), "{ran:?}");
     let exit = cluster.nodes[1].ended(SOON).await?;
     ensure!(exit.code() == Some(0) && cluster.nodes[1].said().contains("was removed"), "{exit:?}");
     ensure!(shown(&cluster.nodes[0], "nodes")?["nodes"].as_array().map(Vec::len) == Some(3));
-    // Started again it is refused, by name.
+    // If the removed node is started again, it is rejected with a reason.
     cluster.nodes[1].spawn()?;
     let exit = cluster.nodes[1].ended(SOON).await?;
     ensure!(exit.code() == Some(1) || exit.code() == Some(0), "{exit:?}");
@@ -109,7 +109,7 @@ async fn a_node_is_drained_works_again_and_leaves_for_good() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_cannot_be_is_refused_by_name_and_the_doctor_knows_who_is_down() -> Result<()> {
+async fn impossible_operations_are_rejected_with_a_reason_and_doctor_reports_a_down_node() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 2 }, None).await?;
     cluster.settled(SOON).await?;
     let refused = operate(&cluster.nodes[0], "remove n3")?;
@@ -117,7 +117,7 @@ async fn what_cannot_be_is_refused_by_name_and_the_doctor_knows_who_is_down() ->
     let unknown = operate(&cluster.nodes[0], "drain n9")?;
     ensure!(unknown.code == Some(1) && unknown.err.contains("its nodes are n1, n2, n3"), "{unknown:?}");
     ensure!(operate(&cluster.nodes[0], "drain none")?.code == Some(2));
-    // The same over HTTP.
+    // The HTTP API rejects the removal too.
     let reply = cluster.http(1).call("/v1/_/Remove", &json!({"node": 3})).await?;
     ensure!(reply.code == 400 && reply.json()?["reason"] == "refused", "{}", reply.text());
     let none = cluster.http(1).call("/v1/_/Drain", &json!({})).await?;
@@ -133,7 +133,7 @@ async fn what_cannot_be_is_refused_by_name_and_the_doctor_knows_who_is_down() ->
     });
     let named = named.await?;
     ensure!(named.out.contains("commons remove n3") && named.out.contains("tolerates 0 failures"), "{named:?}");
-    // A dead one is removed by those that are left, if somebody insists.
+    // The remaining nodes remove a dead node if the operator forces the removal.
     let ran = operate(&cluster.nodes[1], "remove n3 --force")?;
     done(&ran)?;
     let groups = shown(&cluster.nodes[0], "groups")?;

@@ -20,7 +20,7 @@ fn args<'a>(data: &'a str, more: &[&'a str]) -> Vec<&'a str> {
     [&["recover", "--lost-quorum", "--data", data][..], more].concat()
 }
 
-/// `commons recover --lost-quorum --data … `
+/// Runs `commons recover --lost-quorum --data …`.
 fn recover(data: &Path, more: &[&str]) -> Result<Ran> {
     commons(args(&data.display().to_string(), more))
 }
@@ -39,7 +39,7 @@ fn done(data: &Path) -> Result<Ran> {
     Ok(ran)
 }
 
-/// Each key counted and each wallet filled once, under an id of its own; what was answered.
+/// Increments each key and credits each wallet once, each call with its own request id. Returns the replies.
 async fn fill(http: &Http) -> Result<Vec<(Value, Value)>> {
     let mut answers = vec![];
     for n in 0..KEYS {
@@ -48,7 +48,7 @@ async fn fill(http: &Http) -> Result<Vec<(Value, Value)>> {
     Ok(answers)
 }
 
-/// The same calls under the same ids, whether they were done before or not.
+/// Makes the calls for key and wallet `n`. They always use the same request ids, so repeating them is safe.
 async fn again(http: &Http, n: usize) -> Result<(Value, Value)> {
     let body = json!({"key": format!("k{n}"), "value": n + 1});
     let counted = http.call_once("/v1/cache/Increment", &body, &format!("count-{n}")).await?.done()?;
@@ -62,7 +62,7 @@ async fn counted(http: &Http, n: usize) -> Result<Value> {
     Ok(http.call("/v1/cache/Get", &json!({"key": format!("k{n}")})).await?.done()?["value"].clone())
 }
 
-/// Everything that [`fill`] did, done once.
+/// Checks that every call of [`fill`] has taken effect exactly once.
 async fn all_there(http: &Http, answers: &[(Value, Value)]) -> Result<()> {
     for (n, answer) in answers.iter().enumerate() {
         ensure!(again(http, n).await? == *answer, "the same id got another answer: {answer:?}");
@@ -75,13 +75,13 @@ async fn all_there(http: &Http, answers: &[(Value, Value)]) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_one_node_holds_is_a_cluster_again() -> Result<()> {
+async fn one_surviving_node_is_recovered_as_a_working_cluster() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 4 }, None).await?;
     cluster.settled(SOON).await?;
     let answers = fill(&cluster.http(1)).await?;
     let code = json!({"id": "somebody"});
     let sealed = cluster.http(2).call_once("/v1/otp/Generate", &code, "code").await?.done()?;
-    // Read from the replicas of the one that is to stay: by then it has all that was answered.
+    // Read through the node that will survive, so that its replicas have applied every acknowledged write.
     all_there(&cluster.http(0), &answers).await?;
     ensure!(cluster.http(0).call_once("/v1/otp/Generate", &code, "code").await?.done()? == sealed);
 
@@ -90,7 +90,8 @@ async fn what_one_node_holds_is_a_cluster_again() -> Result<()> {
     cluster.nodes[2].kill()?;
     fs::remove_dir_all(cluster.nodes[2].data())?;
     refused(&data, "is in use by another Commons process")?;
-    // Two of three are a quorum, whatever they do just now.
+    // Recovery is refused while a second node answers, because two of three nodes are a quorum whatever state they are
+    // in.
     cluster.nodes[0].kill()?;
     cluster.nodes[1].spawn()?;
     let listens = || async { Ok(cluster.http(1).get("/healthz").await.is_ok().then_some(())) };
@@ -120,7 +121,7 @@ async fn what_one_node_holds_is_a_cluster_again() -> Result<()> {
     all_there(&cluster.http(0), &answers).await?;
     let kept = cluster.http(0).call_once("/v1/otp/Generate", &code, "code").await?.done()?;
     ensure!(kept == sealed, "{kept}, sealed was {sealed}");
-    // An old node that turns up is refused by name, and nothing comes of it.
+    // An old node that comes back is rejected with a reason, and has no effect on the cluster.
     cluster.nodes[1].spawn()?;
     let told = wait::until("the old node's refusal", SOON, || async {
         let said = cluster.nodes[1].said();
@@ -133,7 +134,7 @@ async fn what_one_node_holds_is_a_cluster_again() -> Result<()> {
     grows(&mut cluster, &answers).await
 }
 
-/// Two new nodes join the one, hold everything, and go on without it.
+/// Checks that two new nodes can join the survivor, receive all the data, and continue without it.
 async fn grows(cluster: &mut Cluster, answers: &[(Value, Value)]) -> Result<()> {
     let (first, token) = (&cluster.nodes[0], cluster.http(0).token.context("a token")?);
     let mut news = vec![];
@@ -173,9 +174,10 @@ pub async fn is_spread(cluster: &Cluster) -> Result<Option<()>> {
     Ok(Some(()))
 }
 
-/// Two nodes, one replica of each group: each of them, alone, has its own rows and an empty group for each of the other's.
+/// There are two nodes and one replica of each group. Each node, when recovered alone, keeps its own rows and gets an
+/// empty group in place of each group of the other node.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn groups_without_a_replica_begin_empty_and_are_named() -> Result<()> {
+async fn groups_without_a_surviving_replica_start_empty_and_are_reported() -> Result<()> {
     let size = Size { nodes: 2, groups: 6 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication").arg("1"))).await?;
     wait::until("each node to have half of the groups", SOON, || is_spread(&cluster)).await?;
@@ -185,7 +187,7 @@ async fn groups_without_a_replica_begin_empty_and_are_named() -> Result<()> {
     for number in 0..2 {
         let told = done(&cluster.nodes[number].data())?;
         ensure!(told.out.contains("of 6 groups, which have no replica on this node"), "{told:?}");
-        // Alone: the other's recovery is a stranger to it.
+        // The node runs alone, because the other recovered node belongs to a separate cluster.
         cluster.nodes[number].restart().await?;
         let mut keys = BTreeSet::new();
         for (n, answer) in answers.iter().enumerate() {
@@ -196,7 +198,7 @@ async fn groups_without_a_replica_begin_empty_and_are_named() -> Result<()> {
                 keys.insert(n);
             }
         }
-        // Whether it was there or not, it can be written.
+        // Every key can be written, whether or not it survived.
         for n in 0..KEYS {
             again(&cluster.http(number), n).await?;
             ensure!(counted(&cluster.http(number), n).await? == *(n + 1).to_string(), "k{n}");
@@ -210,9 +212,10 @@ async fn groups_without_a_replica_begin_empty_and_are_named() -> Result<()> {
     cluster.check_no_panic()
 }
 
-/// Killed at any of its renames, and at more and more of its syncs: the old node is there as it was, or the new one comes.
+/// Kills the recovery at each of its renames, and at a sample of its syncs. Afterwards either the old node is
+/// unchanged, or the recovery is completed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn killed_anywhere_it_is_undone_or_done() -> Result<()> {
+async fn a_recovery_killed_at_any_point_is_rolled_back_or_completed() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 2 }, None).await?;
     cluster.settled(SOON).await?;
     let answers = fill(&cluster.http(0)).await?;
@@ -234,7 +237,8 @@ async fn killed_anywhere_it_is_undone_or_done() -> Result<()> {
             ensure!(!was_killed || ran.code.is_none_or(|code| code > 100), "{call:?} {nth}: {ran:?}");
             if was_killed {
                 let then = recover(&data, &["--yes"])?;
-                // At its very last sync all is in place. Which one that is varies with RocksDB's files.
+                // At the last sync the recovery is already complete. The number of that sync varies with RocksDB's
+                // files.
                 let was_over = matches!(call, Call::Sync) && then.err.contains("is a cluster of one");
                 let is_done = then.code == Some(0) && then.out.contains("a cluster of one");
                 ensure!(was_over || is_done, "killed at {call:?} {nth}: {then:?}");
@@ -261,7 +265,7 @@ async fn killed_anywhere_it_is_undone_or_done() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn there_must_be_something_to_recover() -> Result<()> {
+async fn recover_rejects_a_missing_directory_a_single_node_cluster_and_a_missing_flag() -> Result<()> {
     let mut alone = Setup::new(Verb::Start)?.start().await?;
     let nowhere = alone.setup.folder().join("nowhere");
     refused(&nowhere, "is not a node's data directory")?;

@@ -10,12 +10,12 @@ use tests::{Setup, Verb, wait};
 
 const SOON: Duration = Duration::from_secs(60);
 const THREE: Size = Size { nodes: 3, groups: 16 };
-/// Clients of each kind.
+/// The number of clients of each kind.
 const CLIENTS: usize = 4;
-/// How often all nodes are restarted, one after the other.
+/// The number of rolling restarts of the whole cluster.
 const ROUNDS: usize = 2;
 
-/// Stops a node by SIGTERM and starts it again; nobody asks its HTTP listener meanwhile.
+/// Stops a node with SIGTERM and starts it again. No client calls its HTTP listener in the meantime.
 async fn restart(cluster: &mut Cluster, number: usize, up: &Up) -> Result<Duration> {
     let _down = up.take_down(number).await;
     let began = Instant::now();
@@ -40,7 +40,7 @@ async fn all_nodes_are_restarted_and_no_call_fails() -> Result<()> {
         clients.push(cluster.client(number).await?);
     }
     let mut load = Steady::start(clients, &up, false);
-    // Longer by hand: ROLLING_ROUNDS=10.
+    // Set ROLLING_ROUNDS=10 for a longer manual run.
     let rounds = std::env::var("ROLLING_ROUNDS").ok().and_then(|said| said.parse().ok()).unwrap_or(ROUNDS);
     for round in 0..rounds {
         for number in 0..3 {
@@ -58,12 +58,12 @@ async fn all_nodes_are_restarted_and_no_call_fails() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lone_node_stops_at_once_and_keeps_what_it_answered() -> Result<()> {
+async fn a_single_node_stops_promptly_and_keeps_its_acknowledged_writes() -> Result<()> {
     let mut node = Setup::new(Verb::Start)?.arg("--groups").arg("4").start().await?;
     let http = node.caller();
     let counting = tokio::spawn(async move {
         let mut count = 0;
-        // Until the node is gone.
+        // Keep writing until the node has stopped.
         while let Ok(reply) = http.call("/v1/cache/Increment", &json!({"key": "n", "value": 1})).await {
             count += i64::from(reply.code == 200);
         }
@@ -81,23 +81,23 @@ async fn a_lone_node_stops_at_once_and_keeps_what_it_answered() -> Result<()> {
     node.restart().await?;
     let held = node.caller().call("/v1/cache/Get", &json!({"key": "n"})).await?.done()?;
     let held: i64 = held["value"].as_str().unwrap_or_default().parse()?;
-    // The last one may have been done, and its answer cut off.
+    // The last increment may have taken effect although its reply was lost.
     ensure!(held == counted || held == counted + 1, "{counted} were answered, and it holds {held}");
     node.check_no_panic()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn it_stops_while_it_starts_and_at_once_when_told_twice() -> Result<()> {
+async fn a_node_can_be_stopped_during_startup_and_a_second_sigterm_stops_it_at_once() -> Result<()> {
     let mut cluster = Cluster::start(THREE, None).await?;
     cluster.settled(SOON).await?;
-    // While it starts.
+    // Send SIGTERM while the node is starting.
     cluster.nodes[1].kill()?;
     cluster.nodes[1].spawn()?;
     let node = &cluster.nodes[1];
     wait::until("first word of the node", SOON, || async { Ok((!node.said().is_empty()).then_some(())) }).await?;
     let exit = cluster.nodes[1].stop().await?;
     ensure!(exit.code() == Some(0), "{}: {}", exit.status, exit.said);
-    // Twice, while nobody can take what it leads: the others stand still.
+    // Send SIGTERM twice while the other nodes are paused, so that none of them can take over the node's leaderships.
     cluster.nodes[1].restart().await?;
     cluster.settled(SOON).await?;
     let leads = || async { Ok((!cluster.led_by(1).await?.is_empty()).then_some(())) };

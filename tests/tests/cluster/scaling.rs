@@ -10,7 +10,7 @@ const SOON: Duration = Duration::from_secs(60);
 const MINUTE: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_service_runs_where_it_is_told_to_and_is_answered_everywhere() -> Result<()> {
+async fn a_service_runs_only_on_its_configured_nodes_and_can_be_called_through_any_node() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 1, groups: 4 }, None).await?;
     for services in ["none", "cache"] {
         let setup = Setup::new(Verb::Start)?.token(&cluster.nodes[0].token().context("its token")?)?;
@@ -40,9 +40,9 @@ async fn a_service_runs_where_it_is_told_to_and_is_answered_everywhere() -> Resu
     let status = cluster.status(1).await?;
     let services = |node: usize| status["nodes"][node]["services"].clone();
     ensure!((services(0), services(1), services(2)) == (json!("all"), json!([]), json!(["cache"])), "{status}");
-    // Replicas are everywhere all the same.
+    // All nodes still hold replicas, whichever services they run.
     ensure!(status["nodes"].as_array().context("nodes")?.iter().all(|node| node["replicas"] == 5), "{status}");
-    // The only node that runs it goes.
+    // Kill the only node that runs the service.
     cluster.nodes[0].kill()?;
     let setup = Setup::new(Verb::Start)?.arg("--services").arg("cahce").spawn();
     let exit = setup?.ended(MINUTE).await?;
@@ -55,7 +55,7 @@ async fn a_node_of_weight_two_gets_twice_the_replicas() -> Result<()> {
     let first = Setup::new(Verb::Start)?.arg("--groups").arg("12").arg("--replication").arg("1").start().await?;
     let second = Setup::new(Verb::Start)?.arg("--join").arg(first.listen().to_string());
     let second = second.arg("--secret-file").arg(first.path("secret")).arg("--weight").arg("2").start().await?;
-    // Of 13 replicas, meta's with them, its share is 8.7.
+    // The heavier node's share of the 13 replicas, including the meta group's, is 8.7.
     tests::wait::until("the weights to show", SOON, || async {
         let status = first.status().await?;
         let replicas = |node: usize| status["nodes"][node]["replicas"].as_u64().unwrap_or_default();

@@ -1,5 +1,5 @@
-//! A search index survives the loss of its leader. The first reply of every other node has all records, and so has that
-//! of the former leader after its restart.
+//! A search index survives the loss of its leader. The first reply from every other node contains all records, and so
+//! does the first reply from the former leader after its restart.
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
@@ -9,10 +9,10 @@ use tests::http::Http;
 use tests::wait;
 
 const SOON: Duration = Duration::from_secs(60);
-/// One group, so that its leader is the index's.
+/// With one group, its leader also leads the index.
 const THREE: Size = Size { nodes: 3, groups: 1 };
 
-/// Asked again only while the cluster says "not now": a wrong answer is final.
+/// Makes a call, and retries it only while the cluster is unavailable. A wrong answer is never retried.
 async fn answer(listener: &Http, path: &str, body: Value, id: &str) -> Result<Value> {
     let ask = || async {
         let reply = listener.call_once(path, &body, id).await?;
@@ -21,7 +21,7 @@ async fn answer(listener: &Http, path: &str, body: Value, id: &str) -> Result<Va
     wait::until(path, SOON, ask).await
 }
 
-/// All records up to `last` are found, and that one first by its rare word.
+/// Checks that a search finds all records up to `last`, and that record `last` ranks first for its rare word.
 async fn finds(listener: &Http, last: usize) -> Result<()> {
     let body = json!({"index": "i", "query": format!("text == 'common rare{last}'")});
     let found = answer(listener, "/v1/search/Search", body, "search").await?;
@@ -29,7 +29,7 @@ async fn finds(listener: &Http, last: usize) -> Result<()> {
     Ok(())
 }
 
-/// Ten more, each looked for at once at another node.
+/// Writes ten more records, and immediately searches for each one through another node.
 async fn write(listeners: &[Http], written: &mut usize) -> Result<()> {
     for n in *written + 1..=*written + 10 {
         let body = json!({"index": "i", "data": {"text": format!("Common and rare{n}"), "n": n}});
@@ -50,7 +50,7 @@ async fn leader(cluster: &Cluster) -> Result<Option<usize>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn records_are_found_at_once_though_their_leader_is_killed() -> Result<()> {
+async fn records_are_searchable_immediately_even_after_the_leader_is_killed() -> Result<()> {
     let (mut cluster, mut written) = (Cluster::start(THREE, None).await?, 0);
     cluster.settled(SOON).await?;
     write(&cluster.https(0), &mut written).await?;

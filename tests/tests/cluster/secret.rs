@@ -13,7 +13,7 @@ use tests::{Node, Setup, Verb, wait};
 const SOON: Duration = Duration::from_secs(60);
 const TOKEN: &str = "cmn_0123456789abcdef0123456789abcdef";
 
-/// Three nodes, each with a file of its own that holds the secret.
+/// Starts three nodes, each with its own secret file.
 async fn three() -> Result<Vec<Node>> {
     let mut nodes: Vec<Node> = vec![];
     for _ in 0..3 {
@@ -50,7 +50,7 @@ async fn trusting(node: &Node, ca: &str) -> Result<Client, client::Error> {
     client.ca(ca).connect().await
 }
 
-/// Adds one until told to stop; every answer counts.
+/// Increments a key until it is told to stop, and counts the acknowledged calls.
 async fn count(client: Client, stop: Arc<AtomicBool>) -> Result<u64> {
     let mut done = 0;
     while !stop.load(Ordering::Relaxed) {
@@ -61,7 +61,7 @@ async fn count(client: Client, stop: Arc<AtomicBool>) -> Result<u64> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn it_changes_under_load_and_every_answer_holds() -> Result<()> {
+async fn the_secret_is_rotated_under_load_without_losing_acknowledged_writes() -> Result<()> {
     let mut nodes = three().await?;
     let before = secret("show", &nodes[0], &[]).await?.out;
     let ca = secret("ca", &nodes[0], &[]).await?.out;
@@ -84,16 +84,17 @@ async fn it_changes_under_load_and_every_answer_holds() -> Result<()> {
     for node in &nodes[1..] {
         ensure!(secret("show", node, &[]).await?.out == after, "{} has another secret", node.listen());
     }
-    // In the window a client with the old certificate still comes in; the command prints both for it.
+    // During the rotation window, a client with the old CA certificate can still connect, and the command prints both
+    // certificates.
     ensure!(secret("ca", &nodes[2], &[]).await?.out.matches("BEGIN").count() == 2);
     let late = trusting(&nodes[2], &ca).await?;
     let read = late.call_json("cache", "Get", &json!({"key": "n"})).await?;
     let counted = counted.to_string();
     ensure!(counted != "0" && read["value"] == *counted, "{read}, and {counted} were answered");
-    // Only the wrap around the key to it is another one (P19).
+    // The stored value is still readable, because rotation only rewraps the key that encrypts it (P19).
     let read = late.call_json("secret", "Get", &json!({"key": "k"})).await?;
     ensure!(read["value"] == kept["value"], "{read}");
-    // All of it is there after a restart of everything.
+    // All data survives a restart of every node.
     for node in &mut nodes {
         node.kill()?;
     }
@@ -113,7 +114,7 @@ async fn it_changes_under_load_and_every_answer_holds() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_missed_it_says_so_and_comes_back_with_the_command() -> Result<()> {
+async fn a_node_that_missed_the_rotation_logs_the_command_that_recovers_it() -> Result<()> {
     let mut nodes = three().await?;
     let ca = secret("ca", &nodes[0], &[]).await?.out;
     let (old_secret, old_meta) = (fs::read(nodes[2].path("secret"))?, fs::read(nodes[2].path("meta"))?);
@@ -123,7 +124,7 @@ async fn a_node_that_missed_it_says_so_and_comes_back_with_the_command() -> Resu
     ensure!(nodes.iter().map(held_by).all(|held| held.lines().count() == 1 && held == held_by(&nodes[0])));
     let refused = trusting(&nodes[0], &ca).await.err().context("the old certificate is still good")?;
     ensure!(matches!(refused, client::Error::Untrusted { .. }), "{refused:?}");
-    // As if the third node had been down all the while: it has what it had.
+    // Restore the third node's old files, as if it had been down during the rotation.
     nodes[2].stop().await?;
     fs::write(nodes[2].path("secret"), old_secret)?;
     fs::write(nodes[2].path("meta"), old_meta)?;

@@ -47,7 +47,8 @@ async fn each_order_is_paid_once() -> Result<()> {
             run(&cluster.nodes[1], &format!("buy {session} order-{order} tea")).await?;
         }
         match order {
-            // It is at work before its node dies, and goes on at another one before it dies itself.
+            // Wait for a receipt to confirm that the shop works before its node is killed, and that it has failed over
+            // before the shop itself is killed.
             0 | 6 => drop(receipt(order).await?),
             3 => cluster.nodes[0].kill()?,
             8 => {

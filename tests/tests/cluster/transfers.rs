@@ -19,14 +19,15 @@ const SOON: Duration = Duration::from_secs(60);
 const THREE: Size = Size { nodes: 3, groups: 8 };
 const START: i64 = 1_000;
 
-/// How much is done. More by hand: TRANSFER_WALLETS=1000 TRANSFER_CLIENTS=64 TRANSFER_FAULTS=30 TRANSFER_CUTS=1.
+/// The size of the test. For a larger manual run, set TRANSFER_WALLETS=1000 TRANSFER_CLIENTS=64 TRANSFER_FAULTS=30
+/// TRANSFER_CUTS=1.
 #[derive(Clone, Copy)]
 struct Plan {
     wallets: usize,
     clients: usize,
-    /// Nodes killed or cut off meanwhile, one after the other.
+    /// The number of times that a node is killed or partitioned, one at a time.
     faults: usize,
-    /// Cut some off instead of killing them: takes root, iproute2 and nftables.
+    /// Whether some nodes are partitioned instead of killed. This needs root, iproute2 and nftables.
     cuts: bool,
 }
 
@@ -44,12 +45,13 @@ fn wallet(number: usize) -> String {
     format!("w{number}")
 }
 
-/// A call under an id, asked again until somebody knows how it ended: its JSON, or the reason of its refusal.
+/// Retries a call under one request id until its outcome is known. Returns its JSON reply, or the reason why it was
+/// rejected.
 async fn asked(listeners: &[Http], first: usize, path: &str, body: &Value, id: &str) -> Result<Result<Value, String>> {
     let turn = AtomicUsize::new(first);
     let answer = wait::until(path, SOON, || async {
         let listener = &listeners[turn.fetch_add(1, Ordering::Relaxed) % listeners.len()];
-        // A node that is down answers nothing; the next one is asked.
+        // If the node is down, try the next one.
         let Ok(reply) = listener.call_once(path, body, id).await else { return Ok(None) };
         let said = reply.json()?;
         Ok(match reply.code {
@@ -61,7 +63,7 @@ async fn asked(listeners: &[Http], first: usize, path: &str, body: &Value, id: &
     answer.await.with_context(|| format!("{body} under {id}"))
 }
 
-/// Random transfers until told to stop; those that were said to be done: from, to, amount.
+/// Makes random transfers until it is told to stop. Returns the acknowledged ones as (from, to, amount).
 async fn transfer(
     listeners: Vec<Http>,
     seed: u64,
@@ -75,7 +77,7 @@ async fn transfer(
         }
         let (from, to) = (random.random_range(0..wallets), random.random_range(0..wallets + 1));
         let amount = random.random_range(1..400);
-        // The last of them was never made.
+        // `to` may be one past the last wallet, and then names a wallet that does not exist.
         let body = json!({"from_id": wallet(from), "to_id": wallet(to), "amount": amount, "reference": format!("{seed}/{n}"), "visible": true});
         match asked(&listeners, n, "/v1/wallet/Transfer", &body, &format!("t{seed}-{n}")).await? {
             Ok(_) => done.push((from, to, amount)),
@@ -89,7 +91,8 @@ async fn transfer(
     Ok(done)
 }
 
-/// Every transaction of every wallet, each of another moment. Many at once, or faults would be minutes apart.
+/// Reads all transactions of every wallet, each wallet at a different time. The reads are concurrent, because otherwise
+/// the faults would be minutes apart.
 async fn read(cluster: &Cluster, first: usize, wallets: usize) -> Result<BTreeMap<String, Vec<Transaction>>> {
     let client = cluster.client(first).await?;
     let one = async |number| {

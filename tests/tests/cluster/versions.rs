@@ -20,7 +20,7 @@ fn newest() -> Result<u32> {
     Ok(u32::try_from(newest)?)
 }
 
-/// A release that knows a format and the one before.
+/// Returns the format range of a release that supports `newest` and the format before it.
 fn release(newest: u32) -> String {
     format!("{}-{newest}", newest - 1)
 }
@@ -37,7 +37,7 @@ async fn upgrade(node: &mut Node, played: &str) -> Result<()> {
     node.restart().await
 }
 
-/// Every node works in this format, and says so in its folder.
+/// Checks that every node uses this format and has recorded it in its data directory.
 async fn works_in(cluster: &Cluster, format: u32) -> Result<()> {
     wait::until("one format on all nodes", SOON, || async {
         for number in 0..cluster.nodes.len() {
@@ -60,7 +60,7 @@ async fn count(cluster: &Cluster, number: usize, expect: u32) -> Result<()> {
     Ok(())
 }
 
-/// Waits until the node says this of itself, or of another.
+/// Waits until the node's log contains all of `words`.
 async fn says(node: &Node, words: &[&str]) -> Result<()> {
     let began = Instant::now();
     let said = || async { Ok(words.iter().all(|word| node.said().contains(word)).then_some(())) };
@@ -71,13 +71,13 @@ async fn says(node: &Node, words: &[&str]) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_of_two_releases_work_together_and_the_last_one_raises_the_format() -> Result<()> {
+async fn nodes_of_two_releases_work_together_and_the_last_upgrade_raises_the_format() -> Result<()> {
     let now = newest()?;
     let (old, new) = (now.to_string(), release(now + 1));
     let mut cluster = cluster(&old).await?;
     works_in(&cluster, now).await?;
     count(&cluster, 0, 1).await?;
-    // The second one is taken back in between: while the cluster works in the older format that is nothing special.
+    // The second node is downgraded in between, which is allowed while the cluster still uses the older format.
     for (n, (node, played)) in [(0, &new), (1, &new), (1, &old), (1, &new)].into_iter().enumerate() {
         upgrade(&mut cluster.nodes[node], played).await?;
         cluster.settled(SOON).await?;
@@ -90,7 +90,7 @@ async fn nodes_of_two_releases_work_together_and_the_last_one_raises_the_format(
     works_in(&cluster, now + 1).await?;
     cluster.settled(SOON).await?;
     count(&cluster, 2, 14).await?;
-    // There is no way back, nor a node that skips a release.
+    // Now a node can neither be downgraded nor skip a release.
     for (played, told) in
         [(old, "start the newer program again"), (release(now + 3), "start it once with a program that knows both")]
     {
@@ -109,7 +109,7 @@ async fn nodes_of_two_releases_work_together_and_the_last_one_raises_the_format(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn releases_too_far_apart_are_refused_by_name_on_both_sides() -> Result<()> {
+async fn incompatible_releases_are_rejected_and_both_nodes_log_the_reason() -> Result<()> {
     let now = newest()?;
     let mut cluster = cluster(&release(now + 1)).await?;
     works_in(&cluster, now + 1).await?;
@@ -131,11 +131,11 @@ async fn releases_too_far_apart_are_refused_by_name_on_both_sides() -> Result<()
         let named = exit.said.contains("its program is of another release") && exit.said.contains(&helps);
         ensure!(exit.code() == Some(1) && named, "{played}: {}: {}", exit.status, exit.said);
     }
-    // Once an address and reason: the first of them.
+    // A rejection is logged only once per address and reason, so the log shows the first attempt.
     let told = format!("its program is of another release: it knows formats {} to {now}", now - 1);
     says(&cluster.nodes[0], &[&told]).await?;
     ensure!(listed().await? == 3, "somebody was let in");
-    // The next release is let in.
+    // A node of the next release may join.
     let mut next = joins(&release(now + 2))?;
     next.ready().await?;
     wait::until("the fourth node", SOON, || async { Ok((listed().await? == 4).then_some(())) }).await?;
@@ -146,11 +146,12 @@ async fn releases_too_far_apart_are_refused_by_name_on_both_sides() -> Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_slept_through_an_upgrade_wakes_with_the_older_program() -> Result<()> {
+async fn a_node_that_was_down_during_an_upgrade_is_rejected_with_the_older_binary() -> Result<()> {
     let now = newest()?;
     let (old, new) = (now.to_string(), release(now + 1));
     let mut cluster = cluster(&old).await?;
-    // It knew the newer format, so nobody waits for it; and its folder is of the older one still.
+    // Node 2 supports the newer format before it is killed, so the upgrade does not wait for it. Its data directory
+    // stays in the older format.
     for number in [2, 1] {
         upgrade(&mut cluster.nodes[number], &new).await?;
     }

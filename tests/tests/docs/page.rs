@@ -67,7 +67,7 @@ fn is_complete(command: &str) -> Result<bool> {
     Ok(!command.ends_with('\\') && check_syntax.status().context("cannot start bash")?.success())
 }
 
-/// Whether `actual` is what `shown` shows. White space is ignored, and `…` matches any text.
+/// Returns whether `actual` matches the output in `shown`. White space is ignored, and `…` matches any text.
 pub fn matches(shown: &str, actual: &str) -> bool {
     let normalize = |text: &str| text.split_whitespace().collect::<String>().replace("localhost", "127.0.0.1");
     let (shown, actual) = (normalize(shown), normalize(actual));

@@ -1,4 +1,4 @@
-//! What `cargo xtask dist` makes, as somebody gets it who compiles nothing.
+//! Tests the packages that `cargo xtask dist` builds, as a user who installs them without compiling would use them.
 
 use anyhow::{Result, ensure};
 use std::process::Command;
@@ -13,7 +13,7 @@ fn run(command: &mut Command) -> Result<String> {
 
 #[test]
 fn the_package_installs_serves_upgrades_and_leaves_only_the_data() -> Result<()> {
-    // Where a node is installed, the test would start a duplicate of it.
+    // On a machine that already has a node installed, the test would start a duplicate of it.
     let can_install = binary::is_root() && binary::on_path("dpkg") && !std::fs::exists("/var/lib/commons")?;
     ensure!(can_install, "this test needs root on a Debian where Commons is not installed");
     let setup = Setup::new(Verb::Start)?;
@@ -25,7 +25,7 @@ fn the_package_installs_serves_upgrades_and_leaves_only_the_data() -> Result<()>
     let unpack = "sha256sum --check SHA256SUMS && tar xf *.tar && cd commons-*/ && ./commons version \
                   && test -f Dockerfile && grep -q GeoNames NOTICE && grep -q 'Tokio Contributors' NOTICE";
     run(Command::new("sh").args(["-c", unpack]).current_dir(setup.folder()))?;
-    // Its mounts and processes go with it.
+    // Run the installation in its own namespaces, so that its mounts and processes are removed when it ends.
     let mut apart = Command::new("timeout");
     apart.args([
         "--signal=KILL",

@@ -8,7 +8,8 @@ use tests::faults::FastForward;
 use tests::http::Http;
 use tests::{Setup, Verb};
 
-/// How far before and after a limit the tests look. Real time passes too, so this is longer than their calls take.
+/// How long before and after a time limit the tests check. Real time passes too, so this is longer than their calls
+/// take.
 const MARGIN: Duration = Duration::from_secs(15);
 
 #[tokio::test]

@@ -12,7 +12,7 @@ use tests::wait;
 const SOON: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damage_is_replaced_only_when_the_cluster_can_spare_the_node() -> Result<()> {
+async fn a_damaged_node_is_rebuilt_only_when_the_cluster_can_spare_it() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 1 }, None).await?;
     cluster.settled(SOON).await?;
     let value = Alphanumeric.sample_string(&mut StdRng::seed_from_u64(1), 600 << 10);

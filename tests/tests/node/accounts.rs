@@ -59,7 +59,7 @@ async fn an_account_can_be_managed_from_the_command_line() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_tenant_reaches_neither_others_nor_the_cluster() -> Result<()> {
+async fn a_tenant_cannot_access_other_accounts_or_cluster_operations() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let root = node.caller();
     root.new_account("acme").await?;

@@ -295,7 +295,7 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
                 ["not_configured", "no_data_set", "outbound_off"].iter().any(|reason| error["reason"] == *reason);
             ensure!(known || is_absent || lacks_provider, "{path} {body:?}: {error}");
             ensure!(error["reason"].as_str().is_some_and(|reason| !reason.is_empty()), "{path} {body:?}: {error}");
-            // The original gave these services' own errors other ids, which clients may match.
+            // The original catalogue used other ids for these services' own errors, and clients may match on those ids.
             let has_own_ids =
                 error["source"] == "service" && ["dns", "geocoding", "routing"].contains(&&*endpoint.service);
             ensure!(has_own_ids || error["id"] == endpoint.id(), "{path} {body:?}: {error}");

@@ -54,7 +54,7 @@ async fn time_moves_on_after_a_start_two_hours_ahead_and_doctor_names_a_remedy_t
     ensure!(new.caller().call("/v1/wallet/Balance", &json!({})).await?.done()?["balance"] == "100");
     ensure!(!run(&new, &["doctor"])?.out.contains("system clock"));
 
-    // The other is to stay stopped until the wall clock has caught up.
+    // The other remedy is to keep the node stopped until the wall clock has caught up.
     node.kill()?;
     clock.set(2 * 3_600_000)?;
     node.restart().await?;

@@ -46,7 +46,7 @@ async fn the_pid_and_token_are_written_to_files_and_the_token_is_required() -> R
 }
 
 #[tokio::test]
-async fn status_has_the_contracts_shape() -> Result<()> {
+async fn status_has_the_documented_shape() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("3").start().await?;
     let status = node.status().await?;
     assert_eq!(status["cluster_id"].as_str().map(str::len), Some(32), "{status}");

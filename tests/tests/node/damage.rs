@@ -361,9 +361,10 @@ async fn reads(node: &Node) -> Result<u32> {
     Ok(errors)
 }
 
-/// A note of damage applies to one start only. Otherwise a healthy node would lose its replicas once it had peers.
+/// The marker file that records damage applies to one start only. Otherwise a healthy node would lose its replicas once
+/// it had peers.
 #[tokio::test]
-async fn a_note_of_damage_is_removed_once_the_node_starts() -> Result<()> {
+async fn the_damage_marker_is_removed_once_the_node_starts() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
     let note = node.path("damaged");

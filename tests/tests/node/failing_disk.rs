@@ -19,7 +19,8 @@ use tests::{Exit, Setup, Verb};
 
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
-/// Under load the log meets a fault at once, and the state engine meets it at its next flush (30 s).
+/// The time limit for the node to stop. Under load the log hits a fault at once, and the state engine hits it at its
+/// next flush (30 s).
 const STOPS_WITHIN: Duration = Duration::from_secs(60);
 
 fn setup() -> Result<Setup> {

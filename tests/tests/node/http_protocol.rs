@@ -150,7 +150,7 @@ async fn read_until_close(socket: &mut WebSocketStream<TcpStream>) -> Result<(Ve
 }
 
 #[tokio::test]
-async fn a_web_socket_takes_one_call_and_ends_with_it() -> Result<()> {
+async fn a_web_socket_carries_one_call_and_closes_when_the_call_ends() -> Result<()> {
     let node = node().await?;
     let mut socket = open(&node, "/v1/helloworld/Stream?name=Ann").await?;
     socket.send(Message::text(r#"{"messages": "10000"}"#)).await?;

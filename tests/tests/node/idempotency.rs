@@ -22,7 +22,7 @@ async fn balance(node: &Node) -> Result<i64> {
 }
 
 #[tokio::test]
-async fn the_same_id_gets_the_same_reply_over_every_listener_and_a_kill() -> Result<()> {
+async fn the_same_id_gets_the_same_reply_over_every_listener_and_after_a_kill() -> Result<()> {
     let mut node = node().await?;
     let first = node.caller().call_once(CREDIT, &amount(5), "k1").await?;
     assert_eq!(first.header("commons-idempotency-kept-seconds"), Some("86400"));

@@ -69,7 +69,7 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
     node.check_no_panic()
 }
 
-/// Answers one request with this status, and returns it.
+/// Answers one request with this status, and returns the request.
 async fn provider(listener: &TcpListener, status: u16) -> Result<String> {
     let (mut stream, mut heard) = (listener.accept().await?.0, vec![]);
     while !heard.ends_with(b"}}}") && stream.read_buf(&mut heard).await? > 0 {}

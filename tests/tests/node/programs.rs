@@ -32,7 +32,8 @@ fn chaos_finds_no_violation_on_a_correct_node() -> Result<()> {
     Ok(())
 }
 
-/// A harness that misses a data directory's lost writes would never find anything.
+/// Checks the harness itself. If it could not detect lost writes in a data directory, its passing runs would prove
+/// nothing.
 #[test]
 fn chaos_detects_lost_writes() -> Result<()> {
     let (code, out) = chaos(&["--nodes", "1", "--rounds", "5", "--seed", "12", "--sabotage"])?;

@@ -16,7 +16,7 @@ async fn publish(http: &Http, path: &str, content: &str) -> Result<String> {
 }
 
 #[tokio::test]
-async fn a_short_link_redirects_and_counts_visits_only() -> Result<()> {
+async fn a_short_link_redirects_and_counts_only_get_requests() -> Result<()> {
     let node = node().await?;
     let (http, to) = (node.caller(), "https://example.org/a?b=c#d");
     http.call("/v1/url/Create", &json!({"id": "go", "destinationURL": to, "maxHits": 2})).await?.done()?;
@@ -62,7 +62,7 @@ async fn a_public_file_supports_full_range_and_conditional_requests() -> Result<
 }
 
 #[tokio::test]
-async fn a_private_file_looks_missing_by_any_path() -> Result<()> {
+async fn a_private_file_is_reported_as_missing_on_every_public_path() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     let link = publish(&http, "open.txt", "for all").await?;
@@ -80,7 +80,7 @@ async fn a_private_file_looks_missing_by_any_path() -> Result<()> {
 }
 
 #[tokio::test]
-async fn no_content_is_a_page_or_a_script_of_the_nodes_origin() -> Result<()> {
+async fn uploaded_content_cannot_run_as_a_page_or_script_in_the_nodes_origin() -> Result<()> {
     let node = node().await?;
     let (http, apart) = (node.caller(), [("Host", "files.example.com")]);
     let rows = [

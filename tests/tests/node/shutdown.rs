@@ -8,7 +8,7 @@ use tests::{Setup, Verb, wait};
 const SOON: Duration = Duration::from_secs(60);
 
 #[tokio::test]
-async fn a_polled_node_fails_its_health_check_and_goes_on_serving() -> Result<()> {
+async fn a_stopping_node_fails_its_polled_health_check_but_keeps_serving() -> Result<()> {
     // An empty variable counts as unset, which undoes the harness's delay of zero.
     let mut node = Setup::new(Verb::Start)?.env("COMMONS_SHUTDOWN_DELAY", "").start().await?;
     let http = node.caller();

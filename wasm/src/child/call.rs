@@ -19,7 +19,8 @@ const FAILURE_CHARS_MAX: usize = 4000;
 /// The most instances, memories and tables of a component.
 const PARTS_MAX: usize = 64;
 
-/// One guest's use of the machine. It stays on the thread that created it, whose CPU time it counts.
+/// Tracks the resources that one guest uses. It must stay on the thread that created it, because it counts that
+/// thread's CPU time.
 pub struct Call {
     pub link: Arc<Link>,
     pub limits: Limits,

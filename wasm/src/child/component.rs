@@ -62,7 +62,8 @@ impl HttpComponent {
         state.table.set_max_capacity(RESOURCES_MAX);
         state.http.set_field_size_limit(FIELD_BYTES_MAX);
         let serving = self.serve(call::store(self.0.engine(), state), invocation.request.unwrap_or_default());
-        // A guest that waits gets no ticks.
+        // A waiting guest is not interrupted by epoch ticks, so this future watches for its deadline and for
+        // cancellation.
         let timing = async {
             loop {
                 match call::time_left(&link, started, limits) {

@@ -4,10 +4,10 @@ use rustix::process::{Resource, Rlimit, setrlimit};
 use std::path::Path;
 use wasmtime::Result;
 
-/// The node's consensus comes first when the cores are busy.
+/// Child processes run at a lower priority, so that the node's consensus work comes first when the cores are busy.
 const NICENESS: i32 = 5;
 
-/// Leaves this process no files but those in `readable`. Call it before starting any thread.
+/// Denies this process access to all files except those in `readable`. Call it before starting any thread.
 pub fn this_process(readable: Option<&Path>) -> Result<()> {
     // None of these is essential, and a container may refuse them.
     let _ = rustix::process::nice(NICENESS);

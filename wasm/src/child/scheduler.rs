@@ -21,7 +21,7 @@ pub struct Scheduler {
 struct Usage {
     guests: usize,
     memory_bytes: u64,
-    /// When the account's share will have covered the CPU time that it has used.
+    /// The time at which the account's share of the cores will have paid off the CPU time that it has used.
     covered_at: Instant,
 }
 
@@ -58,7 +58,8 @@ impl Scheduler {
 }
 
 impl Running {
-    /// Counts more memory, unless all guests would then have more than `max`, or the account's more than half of it.
+    /// Reserves more memory, unless all guests together would then exceed `max`, or this account's guests would exceed
+    /// half of it.
     pub fn reserve(&mut self, bytes: u64, max: u64) -> bool {
         let mut accounts = lock(&self.scheduler.accounts);
         let total: u64 = accounts.values().map(|usage| usage.memory_bytes).sum();
@@ -98,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_account_gets_half_of_the_memory() {
+    fn an_account_can_use_at_most_half_of_the_memory() {
         let scheduler = Scheduler::new(1);
         let [mut a, mut again, mut b, mut c] = ["a", "a", "b", "c"].map(|account| scheduler.enter(account.into()));
         assert!(a.reserve(50, 100) && !again.reserve(1, 100));

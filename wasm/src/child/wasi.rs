@@ -50,7 +50,7 @@ impl<T> Core<T> {
     fn now(&self, clock: u32) -> Duration {
         match clock {
             REALTIME_CLOCK => UNIX_EPOCH.elapsed().unwrap_or_default(),
-            // Go takes a monotonic time of 0 for a broken clock.
+            // Go treats a monotonic time of 0 as a broken clock.
             _ => self.call.started.elapsed() + Duration::from_secs(1),
         }
     }

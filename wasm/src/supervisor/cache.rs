@@ -19,7 +19,7 @@ use std::time::{Duration, SystemTime};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::Semaphore;
 
-/// The most compilers that run at once. An account has at most one of them.
+/// The most compilers that run at once. Each account can use only one of them at a time.
 const COMPILERS_MAX: usize = 2;
 const BYTES_MAX: u64 = 2 << 30;
 /// A file that was not loaded for this long is deleted when another is added.

@@ -117,7 +117,7 @@ impl Supervisor {
             (Source::Compiled(file.clone()), file, bytes)
         } else {
             let text = script(code.await?)?;
-            // No account has the empty name, so QuickJS waits behind nobody's modules.
+            // No account has the empty name, so compiling QuickJS does not queue behind any account's modules.
             let quickjs =
                 self.cache.compiled("", include_str!("../../data/SHA256SUMS"), async { Ok(QUICKJS.to_vec()) });
             let (quickjs, bytes) = (quickjs.await?, text.len());

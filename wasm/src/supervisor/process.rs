@@ -17,7 +17,7 @@ use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-/// The worker is killed if a request is this much overdue, because it enforces the time limits itself.
+/// The worker enforces the time limits itself, so it is killed only if a request is overdue by this much.
 const OVERDUE: Duration = Duration::from_secs(10);
 const OVERDUE_CHECKED_EVERY: Duration = Duration::from_secs(1);
 

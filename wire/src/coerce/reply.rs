@@ -4,7 +4,7 @@ use super::Coercer;
 use super::shape::{Int, Shape};
 use serde_json::{Map, Value};
 
-/// 64-bit integers become decimal strings, fields left out come back as zero values.
+/// Converts 64-bit integers to decimal strings, and fills in omitted fields with their zero values.
 pub fn render(coercer: &Coercer, shape: &Shape, value: &mut Value) {
     match (coercer.resolve(shape), value) {
         (Shape::Int(Int { bits: 64, .. }), value @ Value::Number(_)) => *value = Value::String(value.to_string()),
@@ -27,7 +27,7 @@ pub fn render(coercer: &Coercer, shape: &Shape, value: &mut Value) {
     }
 }
 
-/// A type's zero value, strict.
+/// Returns the zero value of a type, as strict JSON.
 pub fn zero(coercer: &Coercer, shape: &Shape) -> Value {
     match coercer.resolve(shape) {
         Shape::Any | Shape::Null | Shape::Maybe(_) | Shape::Ref(_) => Value::Null,
@@ -39,7 +39,7 @@ pub fn zero(coercer: &Coercer, shape: &Shape) -> Value {
         Shape::Choice(words) => words[0].clone().into(),
         Shape::List(_) => Value::Array(vec![]),
         Shape::Map(_) => Value::Object(Map::new()),
-        // Only required fields: a type cannot require itself, so this ends.
+        // Include only the required fields. A type cannot require itself, so the recursion ends.
         Shape::Message(message) => {
             let required = message.fields.iter().filter(|field| field.required);
             Value::Object(required.map(|field| (field.name.clone(), zero(coercer, &field.shape))).collect())

@@ -12,7 +12,7 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 #[derive(Clone, Copy)]
 pub struct How {
     pub origin: Origin,
-    /// Put zero values where required fields are missing.
+    /// Whether missing required fields are filled with their zero values.
     pub fill: bool,
 }
 
@@ -158,7 +158,7 @@ fn integer(int: Int, value: Value) -> Coerced {
             if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
                 return wrong_type(&value, &what);
             }
-            // Too long for 128 bits is too long for 64.
+            // A number that overflows 128 bits is also out of range for 64 bits.
             match text.parse::<i128>() {
                 Ok(number) => number,
                 Err(_) => return out_of_range(int, &value),
@@ -202,7 +202,7 @@ fn float(max: f64, value: Value) -> Coerced {
     }
 }
 
-/// Standard and URL alphabets, padded or not; handed on in the standard one.
+/// Accepts base64 in the standard or the URL alphabet, with or without padding, and converts it to the standard form.
 fn bytes(text: String) -> Coerced {
     const EITHER: GeneralPurposeConfig =
         GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent);
@@ -217,7 +217,7 @@ fn wrong_type(value: &Value, wanted: &str) -> Coerced {
     Err(CoercionError::new(format!("{} is not {wanted}", shown(value))))
 }
 
-/// Words that begin with a number are spoken: "an 8-bit", "a 64-bit".
+/// Prefixes "a" or "an" according to how the word is pronounced: "an 8-bit", "a 64-bit".
 fn with_article(word: &str) -> String {
     let vowel = word.starts_with(['a', 'e', 'i', 'o', '8', 'R']);
     match word.starts_with("one of ") {

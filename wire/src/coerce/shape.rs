@@ -5,10 +5,10 @@ use crate::limits;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
-/// What values of a type look like.
+/// The form that the values of a type have in JSON.
 #[derive(Debug)]
 pub enum Shape {
-    /// Free JSON, or a schema we do not look into (an enum that carries data).
+    /// Free-form JSON, or a schema that coercion does not inspect, such as an enum that carries data.
     Any,
     Null,
     Bool,
@@ -17,16 +17,16 @@ pub enum Shape {
         max: f64,
     },
     Text,
-    /// base64
+    /// Bytes, written as base64.
     Bytes,
-    /// RFC 3339
+    /// A timestamp in RFC 3339 format.
     Time,
-    /// One of these words; the first is the zero value.
+    /// One of these strings. The first is the zero value.
     Choice(Vec<String>),
     List(Box<Shape>),
     Map(Box<Shape>),
     Message(Message),
-    /// `null` is a value of its own.
+    /// An optional value, for which `null` is valid and distinct from the zero value.
     Maybe(Box<Shape>),
     /// An index into the coercer's list of shapes, which lets a type contain itself.
     Ref(usize),
@@ -44,9 +44,9 @@ pub struct Int {
 #[derive(Debug, Default)]
 pub struct Message {
     pub fields: Vec<Field>,
-    /// Names as declared.
+    /// The index of each field by its declared name.
     pub exact: BTreeMap<String, usize>,
-    /// Their snake_case and camelCase spellings, where those differ.
+    /// The index of each field by its snake_case and camelCase spellings, where those differ from the declared name.
     pub aliases: BTreeMap<String, usize>,
 }
 
@@ -62,7 +62,7 @@ impl Message {
 pub struct Field {
     pub name: String,
     pub shape: Shape,
-    /// The type's own derive cannot fill it in.
+    /// Whether the field must be present, because the type's derived `Deserialize` has no default for it.
     pub required: bool,
     pub doc: String,
     pub limits: Vec<String>,
@@ -111,7 +111,8 @@ impl Compiler<'_> {
         }
     }
 
-    /// `T or null`, an enum of words with docs, or something we leave alone.
+    /// Compiles a list of alternatives: either `T or null`, or an enum of documented strings. Anything else becomes
+    /// `Shape::Any`.
     fn one_of(&self, parts: &[Value]) -> Shape {
         let is_null = |part: &&Value| part.get("type").and_then(Value::as_str) == Some("null");
         let solid: Vec<&Value> = parts.iter().filter(|part| !is_null(part)).collect();
@@ -142,7 +143,8 @@ impl Compiler<'_> {
                 "date-time" => Shape::Time,
                 _ => Shape::Text,
             },
-            // A tuple (`prefixItems`) has one type a place: its parts are free.
+            // A tuple (`prefixItems`) has a different type at each position, so its items are treated as free-form
+            // JSON.
             "array" => Shape::List(Box::new(schema.get("items").map_or(Shape::Any, |items| self.shape(items)))),
             "object" => self.object(schema),
             _ => Shape::Any,
@@ -181,7 +183,7 @@ impl Compiler<'_> {
     }
 }
 
-/// Range by schemars' format words; an integer of unknown width is taken as 64-bit.
+/// Returns the range for a `format` name of schemars. An integer of unknown width is treated as 64-bit.
 fn int(format: &str) -> Int {
     let digits = format.trim_start_matches("uint").trim_start_matches("int");
     let bits = digits.parse::<u8>().ok().filter(|bits| matches!(bits, 8 | 16 | 32 | 64)).unwrap_or(64);
@@ -225,7 +227,7 @@ fn snake_case(name: &str) -> String {
 impl Coercer {
     /// Follows references.
     pub(super) fn resolve<'a>(&'a self, mut shape: &'a Shape) -> &'a Shape {
-        // A type that is nothing but a reference to itself cannot exist; the bound is for a damaged schema.
+        // A real type cannot be just a reference to itself. The loop is bounded in case the schema is malformed.
         for _ in 0..self.shapes.len() {
             match shape {
                 Shape::Ref(at) => shape = &self.shapes[*at],
@@ -235,7 +237,7 @@ impl Coercer {
         shape
     }
 
-    /// Without its `or null`.
+    /// Returns the shape without its `or null` wrapper.
     pub(crate) fn bare<'a>(&'a self, shape: &'a Shape) -> &'a Shape {
         match self.resolve(shape) {
             Shape::Maybe(inner) => self.resolve(inner),
@@ -243,7 +245,7 @@ impl Coercer {
         }
     }
 
-    /// Returns the name of the type for people.
+    /// Returns a human-readable name for the type.
     pub(super) fn word(&self, shape: &Shape, depth: u8) -> String {
         match self.bare(shape) {
             Shape::Any | Shape::Ref(_) | Shape::Maybe(_) => "JSON".into(),

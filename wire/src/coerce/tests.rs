@@ -68,14 +68,14 @@ fn take(value: Value) -> Result<Everything, String> {
 }
 
 #[test]
-fn nothing_given_is_all_zeroes() {
+fn an_empty_request_gives_every_field_its_zero_value() {
     let zero = Everything { free: Json(Value::Null), ..Everything::default() };
     assert_eq!(take(json!({})).unwrap(), zero);
     assert_eq!(take(json!({"amount": null, "tags": null, "part": null, "nonsense": [1]})).unwrap(), zero);
 }
 
 #[test]
-fn each_spelling_that_fits() {
+fn every_accepted_spelling_is_coerced() {
     let amount = |value: Value| take(json!({ "amount": value })).unwrap().amount;
     assert_eq!(amount(json!(5)), 5);
     assert_eq!(amount(json!("-9223372036854775808")), i64::MIN);
@@ -97,7 +97,7 @@ fn each_spelling_that_fits() {
 }
 
 #[test]
-fn each_misfit_names_field_and_rule() {
+fn each_coercion_error_names_the_field_and_the_rule() {
     let rows = [
         (json!({"amount": "abc"}), r#"amount: "abc" is not a 64-bit integer"#),
         (json!({"amount": 1.5}), "amount: 1.5 is not a 64-bit integer"),
@@ -144,7 +144,7 @@ fn each_misfit_names_field_and_rule() {
 }
 
 #[test]
-fn text_is_read_as_its_fields_type() {
+fn text_values_are_parsed_as_the_type_of_their_field() {
     let text = json!({"amount": "5", "visible": "1", "session_id": "123", "tags": "a,b", "part": {"n": "7"}, "free": "{\"x\":1}",
         "small": "", "maybe": "{\"n\":\"8\"}", "counts": {"k": "2"}});
     let strict = coercer().coerce(text, Origin::Text).unwrap();
@@ -159,14 +159,14 @@ fn text_is_read_as_its_fields_type() {
 }
 
 #[test]
-fn parts_merge_and_the_later_wins() {
+fn request_parts_are_merged_and_the_later_one_wins() {
     let under = coercer().coerce_partial(json!({"amount": "1", "part": {"n": "2"}}), Origin::Text).unwrap();
     let over = coercer().coerce_partial(json!({"amount": 3, "sessionId": "s"}), Origin::Json).unwrap();
     assert_eq!(merge(under, over), json!({"part": {"n": 2}, "amount": 3, "session_id": "s"}));
 }
 
 #[test]
-fn replies_show_wide_numbers_as_strings_and_every_zero() {
+fn replies_render_64_bit_integers_as_strings_and_include_zero_values() {
     let mut value = serde_json::to_value(Everything {
         amount: i64::MIN,
         counts: [("a".to_string(), 1)].into(),
@@ -186,14 +186,14 @@ fn replies_show_wide_numbers_as_strings_and_every_zero() {
 }
 
 #[test]
-fn what_is_shown_is_taken_back() {
+fn a_rendered_value_is_coerced_back_to_the_same_value() {
     let value =
         Everything { amount: 1 << 60, huge: u64::MAX, later: Some(-1), color: Color::Blue, ..Everything::default() };
     assert_eq!(take(coercer().render(serde_json::to_value(&value).unwrap())).unwrap(), value);
 }
 
 #[test]
-fn fields_are_told_with_type_and_doc() {
+fn fields_are_listed_with_their_type_and_documentation() {
     let fields = coercer().fields();
     assert_eq!(
         (fields[0].name.as_str(), fields[0].kind.as_str(), fields[0].doc.as_str()),

@@ -378,7 +378,8 @@ fn hash_of(schemas: [fn() -> Value; 2]) -> u64 {
 fn strip_prose(schema: &mut Value) {
     match schema {
         Value::Object(map) => {
-            // `properties` holds field names: a field called "title" is no prose.
+            // The keys of `properties` are field names, so a field called "title" must not be stripped as
+            // documentation.
             let prose = |map: &mut serde_json::Map<String, Value>| {
                 let words = ["description", "title", "$schema", "default", "examples"];
                 words.iter().chain(limits::KEYWORDS).for_each(|k| {

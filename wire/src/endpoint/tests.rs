@@ -81,7 +81,7 @@ struct AddRequest {}
 struct Empty {}
 
 #[test]
-fn the_table_names_kind_key_and_who_may_call() {
+fn the_table_declares_each_endpoints_kind_key_and_permitted_callers() {
     let table: Vec<_> = endpoints().into_iter().map(|e| (e.id(), e.kind, e.key, e.internal)).collect();
     assert_eq!(
         table,

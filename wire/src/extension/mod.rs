@@ -79,8 +79,8 @@ impl Versions {
         self.select_for(request, active, false)
     }
 
-    /// Works like [`Versions::select`], for a caller that may accept a stale read. A handler cannot serve one, so with
-    /// `stale_ok` a query gives way to a handler only if it cannot carry the request.
+    /// Works like [`Versions::select`], for a caller that may accept a stale read. Only a query can serve one, so with
+    /// `stale_ok` a handler is chosen instead of a query only if the query cannot represent the request.
     pub fn select_for(
         &self,
         mut request: Value,

@@ -19,7 +19,7 @@ pub struct Bound {
     names: Option<&'static Bound>,
 }
 
-/// What is counted.
+/// The quantity that a bound limits.
 #[derive(Clone, Copy, Debug)]
 enum Of {
     Bytes,
@@ -108,7 +108,7 @@ impl Bound {
 
     fn put(&self, schema: &mut serde_json::Map<String, Value>) {
         let (low, high) = match self.of {
-            // A string has at least one byte exactly if it has at least one character.
+            // A string has at least one byte if and only if it has at least one character.
             Of::Bytes if self.min <= 1 => ("minLength", keyword::MAX_BYTES),
             Of::Bytes => (keyword::MIN_BYTES, keyword::MAX_BYTES),
             Of::Chars => ("minLength", "maxLength"),

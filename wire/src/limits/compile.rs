@@ -11,23 +11,24 @@ pub struct Node {
     pub inside: Inside,
 }
 
-/// What may be limited further in.
+/// The nested parts of a type that may have limits.
 #[derive(Debug)]
 pub enum Inside {
     Nothing,
-    /// Fields in the order of the type; those without a limit are there to keep the order.
+    /// The fields in declaration order. Fields without limits are included to preserve the positions.
     Fields(Vec<(String, Node)>),
     Items(Box<Node>),
     Entries {
         names: Option<Box<Constraints>>,
         values: Box<Node>,
     },
-    /// Position in the list of nodes: types may contain themselves.
+    /// An index into the list of nodes, which lets a type contain itself.
     Ref(usize),
 }
 
 impl Node {
-    /// Nothing here or further in is limited. A reference counts as limited: it may lead back here.
+    /// Returns whether neither this part nor any nested part has a limit. A reference counts as limited, because it may
+    /// be recursive.
     pub fn is_free(&self) -> bool {
         self.own.is_none() && matches!(self.inside, Inside::Nothing)
     }
@@ -55,7 +56,7 @@ impl Compiler<'_> {
             let name = target.rsplit('/').next().unwrap_or(target);
             return self.names.get(name).map_or(Inside::Nothing, |at| Inside::Ref(*at));
         }
-        // `T or null`; what offers more of a choice has no limits that we know of.
+        // Handle `T or null`. A union with more alternatives is treated as having no limits.
         for several in ["anyOf", "oneOf", "allOf"] {
             if let Some(parts) = schema.get(several).and_then(Value::as_array) {
                 let mut solid = parts.iter().filter(|part| part.get("type").and_then(Value::as_str) != Some("null"));

@@ -35,7 +35,7 @@ struct Refusal {
 type Checked = Result<(), Box<CoercionError>>;
 
 impl Constraints {
-    /// `None`: nothing is limited here.
+    /// Reads the constraints from a schema. Returns `None` if it has none.
     pub fn of(schema: &Value) -> Option<Constraints> {
         let map = schema.as_object()?;
         if !super::KEYWORDS.iter().any(|word| map.contains_key(*word)) {
@@ -80,7 +80,7 @@ impl Constraints {
             return Ok(());
         }
         self.bytes(text.len())?;
-        // As many characters as bytes at most: mostly there is nothing to count.
+        // A character takes 1 to 4 bytes, so the byte length usually makes it unnecessary to count the characters.
         if let Some((min, max)) = self.chars
             && (text.len() > max || text.len() < 4 * min)
         {
@@ -115,7 +115,7 @@ impl Constraints {
 
     pub fn real(&self, n: f64) -> Checked {
         let Some((min, max)) = self.real else { return Ok(()) };
-        // No number at all is in no range.
+        // NaN is outside every range.
         match (min..=max).contains(&n) || (n == 0.0 && self.zero_is_fine) {
             true => Ok(()),
             false => Err(self.out_of_range(n == 0.0, n.to_string())),

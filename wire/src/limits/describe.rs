@@ -78,7 +78,7 @@ fn standard(map: &mut Map<String, Value>) {
     for (name, part) in map.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten() {
         if is_required(part) {
             given.push(Value::from(name.as_str()));
-            // What its type is when nothing is given is no value that it may have.
+            // Remove the default, because the field's zero value is not a valid value for it.
             part.as_object_mut().and_then(|part| part.shift_remove("default"));
         }
     }
@@ -94,7 +94,7 @@ fn standard(map: &mut Map<String, Value>) {
         let chars = map.get("maxLength").and_then(Value::as_u64).unwrap_or(max);
         map.insert("maxLength".into(), chars.min(max).into());
     }
-    // So many bytes are a quarter as many characters at least.
+    // A character takes at most 4 bytes, so the minimum in characters is a quarter of the minimum in bytes.
     if let Some(min) = map.shift_remove(keyword::MIN_BYTES).and_then(|min| min.as_u64()) {
         map.entry("minLength").or_insert(min.div_ceil(4).into());
     }
@@ -137,7 +137,7 @@ fn sized(min: Option<u64>, max: Option<u64>, unit: &str) -> Option<String> {
     }
 }
 
-/// The ends of an integer's type are no limits.
+/// Describes a numeric range. The minimum and maximum of the integer type itself do not count as limits.
 fn ranged(schema: &Value) -> Option<String> {
     let format = schema["format"].as_str().unwrap_or_default();
     let of_type = |bits: u32| match format.starts_with('u') {
@@ -160,7 +160,7 @@ fn ranged(schema: &Value) -> Option<String> {
     }
 }
 
-/// `1,000,000`
+/// Adds thousands separators, as in `1,000,000`.
 pub(super) fn digits(text: &str) -> String {
     let (sign, digits) = text.strip_prefix('-').map_or(("", text), |digits| ("-", digits));
     if digits.len() < 4 || !digits.bytes().all(|byte| byte.is_ascii_digit()) {

@@ -13,13 +13,13 @@ pub fn check<T: Serialize + ?Sized>(nodes: &[Node], value: &T) -> Result<(), Coe
     }
 }
 
-/// A field out of its limits.
+/// The error for a field that is outside its limits.
 #[derive(Debug)]
 struct Broken(Box<CoercionError>);
 
 type Walked = Result<(), Broken>;
 
-/// At one place of the type.
+/// The serializer that checks one part of the type.
 #[derive(Clone, Copy)]
 struct Walker<'a> {
     nodes: &'a [Node],
@@ -27,9 +27,10 @@ struct Walker<'a> {
 }
 
 impl<'a> Walker<'a> {
-    /// Checks here, and where a reference leads from here; the walker it returns stands at no reference.
+    /// Runs `check` on this node and on each node that it refers to. Returns a walker at the first node that is not a
+    /// reference.
     fn each(mut self, check: impl Fn(&Constraints) -> Result<(), Box<CoercionError>>) -> Result<Walker<'a>, Broken> {
-        // A type that is nothing but a reference to itself cannot exist; the bound is for a damaged schema.
+        // A real type cannot be just a reference to itself. The loop is bounded in case the schema is malformed.
         for _ in 0..=self.nodes.len() {
             if let Some(own) = &self.node.own {
                 check(own).map_err(Broken)?;
@@ -50,7 +51,7 @@ impl<'a> Walker<'a> {
         self.each(|own| own.real(n)).map(drop)
     }
 
-    /// One step further in.
+    /// Checks a nested value against `node`, unless that node has no limits.
     fn into<T: Serialize + ?Sized>(self, node: &'a Node, value: &T) -> Walked {
         if node.is_free() { Ok(()) } else { value.serialize(Walker { node, ..self }) }
     }
@@ -67,7 +68,7 @@ impl<'a> Serializer for Walker<'a> {
     type SerializeStruct = Parts<'a>;
     type SerializeStructVariant = Unlimited;
 
-    /// Bytes and moments as they are, not as text.
+    /// This makes bytes and timestamps arrive in their binary form and not as text.
     fn is_human_readable(&self) -> bool {
         false
     }
@@ -154,7 +155,7 @@ impl<'a> Serializer for Walker<'a> {
         Parts::begin(self, len, Constraints::entries)
     }
     fn serialize_struct(self, _: &'static str, _: usize) -> Result<Parts<'a>, Broken> {
-        // Fields are no entries to be counted.
+        // Limits on the number of entries do not apply to the fields of a struct.
         Parts::begin(self, None, |_, _| Ok(()))
     }
     fn serialize_tuple(self, _: usize) -> Result<Unlimited, Broken> {
@@ -173,14 +174,14 @@ impl<'a> Serializer for Walker<'a> {
 
 type Count = fn(&Constraints, usize) -> Result<(), Box<CoercionError>>;
 
-/// Inside of a list, map or message.
+/// The state for checking the elements of a list, map or struct.
 struct Parts<'a> {
     walker: Walker<'a>,
-    /// Where it begins, to count at the end what was not counted at the start.
+    /// If the length was unknown at the start, the collection's walker and the length check to run at the end.
     uncounted: Option<(Walker<'a>, Count)>,
-    /// Parts so far.
+    /// The number of elements seen so far.
     n: usize,
-    /// The name of the map's entry whose value comes next.
+    /// The key of the map entry whose value comes next.
     name: String,
 }
 
@@ -225,7 +226,7 @@ impl ser::SerializeMap for Parts<'_> {
         if let Inside::Entries { names, .. } = &self.walker.node.inside {
             self.name = match key.serialize(serde_json::value::Serializer) {
                 Ok(serde_json::Value::String(name)) => name,
-                // No JSON object has such names: types that have are not on the wire.
+                // JSON objects have only string keys, so no API type has a map with other keys.
                 other => return Err(ser::Error::custom(format!("{other:?} is not a valid entry name"))),
             };
             if let Some(names) = names {
@@ -253,7 +254,8 @@ impl ser::SerializeStruct for Parts<'_> {
 
     fn serialize_field<T: Serialize + ?Sized>(&mut self, key: &'static str, value: &T) -> Walked {
         let Inside::Fields(fields) = &self.walker.node.inside else { return Ok(()) };
-        // The schema has them in the order of the type; were it otherwise, looking for the name is all it costs.
+        // The schema lists the fields in declaration order, so try the next position first. If that fails, search by
+        // name.
         let expected = fields.get(self.n).filter(|(name, _)| name == key);
         self.n += 1;
         match expected.or_else(|| fields.iter().find(|(name, _)| name == key)) {
@@ -266,7 +268,7 @@ impl ser::SerializeStruct for Parts<'_> {
     }
 }
 
-/// Tuples and enums that carry data: their schemas limit nothing we know of.
+/// Skips tuples and enums that carry data, whose schemas are treated as having no limits.
 struct Unlimited;
 
 macro_rules! unlimited {
@@ -300,7 +302,7 @@ impl ser::SerializeStructVariant for Unlimited {
     }
 }
 
-/// A name as an error shows it: it may be as long as a request.
+/// Shortens a name for an error message, because the name may be as long as the whole request.
 fn shown(name: &str) -> String {
     match name.char_indices().nth(60) {
         Some((cut, _)) => format!("{}…", &name[..cut]),

@@ -35,10 +35,10 @@ const NAME_BYTES_MAX: usize = 64;
 /// Which unknown fields are refused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Strictness {
-    /// Only those that could change what the call acts on.
+    /// Only unknown fields that could change what the call acts on are refused.
     #[default]
     Lenient,
-    /// All of them.
+    /// All unknown fields are refused.
     Strict,
 }
 

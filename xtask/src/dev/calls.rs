@@ -25,7 +25,7 @@ const CALLS: &[Call] = &[
         says: r#"{"balance":"5"}"#,
     },
     Call { line: CREDIT_ONCE, exit: 0, says: r#"{"balance":"10"}"# },
-    // The same key again: the same reply, and the money came once.
+    // Repeating the call with the same idempotency key gives the same reply, and credits the money only once.
     Call { line: CREDIT_ONCE, exit: 0, says: r#"{"balance":"10"}"# },
     Call {
         line: r#"curl localhost:8080/v1/wallet/Debit -d '{"amount":50,"reference":"too much"}'"#,
@@ -36,14 +36,16 @@ const CALLS: &[Call] = &[
     Call { line: EXAMPLE, exit: 0, says: "balance" },
 ];
 
-/// What a fresh folder must answer is checked; a folder from before only has to answer.
+/// Whether the data directory is new. With a new one the output of each call is checked, and with a used one only its
+/// exit code.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Folder {
     Fresh,
     Used,
 }
 
-/// Makes each call and prints it and its output. All are made, then the first that went wrong is the error.
+/// Makes each call and prints it with its output. All calls are made even if one fails, and the error lists every
+/// failure.
 pub fn make(profile: Profile, http: SocketAddr, listen: SocketAddr, folder: Folder) -> Result<()> {
     let mut wrong = Vec::new();
     for call in CALLS {
@@ -53,7 +55,7 @@ pub fn make(profile: Profile, http: SocketAddr, listen: SocketAddr, folder: Fold
         }
         let line = call.line.replace("localhost:8080", &shown(http));
         println!("$ {line}");
-        // Captured, curl would draw its progress; a reader's terminal shows none.
+        // curl shows a progress meter when its output is captured, but not on a reader's terminal, so turn it off.
         let output =
             shell(&line.replacen("curl ", "curl -sS ", 1), profile, listen).output().context("cannot start sh")?;
         let said = [output.stdout, output.stderr].concat();

@@ -53,7 +53,7 @@ impl Nodes {
         wait_until_ready(self.http, self.count, Some(&mut self.dev.borrow_mut()))
     }
 
-    /// SIGTERM to `commons dev`; a node that outlives it is an error, and is ended too.
+    /// Sends SIGTERM to `commons dev`. If a node outlives its parent, it is killed and an error is returned.
     pub fn stop(self) -> Result<()> {
         let mut dev = self.dev.into_inner();
         if dev.try_wait()?.is_none() {
@@ -78,14 +78,15 @@ impl Nodes {
     }
 }
 
-/// The pid in the folder's pid file, if it is a `commons` that runs. Pids are reused, so the executable is checked.
+/// Returns the pid in the directory's pid file, if it belongs to a running `commons`. Pids are reused, so the
+/// executable is checked.
 fn running_node(dir: &Path) -> Option<u32> {
     let pid = fs::read_to_string(dir.join("pid")).ok()?.trim().parse().ok()?;
     let program = fs::read_link(format!("/proc/{pid}/exe")).ok()?;
     program.file_name()?.to_str()?.starts_with("commons").then_some(pid)
 }
 
-/// std sends no signal but KILL, and the shell's own `kill` needs no package.
+/// Sends a signal with the shell's built-in `kill`, which needs no package. The standard library can send only SIGKILL.
 fn signal(name: &str, pid: u32) -> Result<()> {
     let status = Command::new("sh").arg("-c").arg(format!("kill -{name} {pid}")).status().context("cannot start sh")?;
     if !status.success() {

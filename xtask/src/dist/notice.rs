@@ -7,10 +7,10 @@ use std::fmt::Write;
 use std::fs;
 use std::path::Path;
 
-/// Deep enough for the C libraries that crates carry, and for our services' data.
+/// The search depth for licence files. It reaches the C libraries that crates bundle, and our services' data.
 const DEPTH: usize = 3;
 
-/// Our own notice, then every crate with its licence, then each distinct licence text once.
+/// Returns the text: our own notice, then every crate with its licence, then each distinct licence text once.
 pub fn text() -> Result<String> {
     let tree = ["tree", "--quiet", "-p", "node", "--edges", "normal", "--prefix", "none", "--format", "|{p} "];
     let (linked, metadata) = (process::output(&mut cargo::command(&tree))? + " ", cargo::metadata()?);

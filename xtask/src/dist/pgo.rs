@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_function_is_kept_for_its_counts_and_not_for_other_numbers() {
+    fn only_counter_values_decide_whether_a_function_stays_in_the_profile() {
         let function = |name: &str, count: u64| {
             format!(
                 "{name}\n# Func Hash:\n99999\n# Num Counters:\n2\n# Counter Values:\n0\n{count}\n# ValueKind:\n5000\n\n"

@@ -3,7 +3,7 @@
 use super::pages::{entries, escape, items, prose, text};
 use serde_json::Value;
 
-/// A type may contain itself.
+/// The maximum nesting depth. It is needed because a type may contain itself.
 const DEPTH_MAX: usize = 4;
 const LIMITS: [(&str, &str); 7] = [
     ("minimum", "≥"),
@@ -22,7 +22,7 @@ pub fn table(document: &Value, schema: &Value) -> String {
     }
 }
 
-/// `outer`: the path to these fields, such as `accounts.`.
+/// Renders the table rows for a schema's fields. `outer` is the path to these fields, such as `accounts.`.
 fn rows(document: &Value, schema: &Value, outer: &str) -> String {
     let mut out = String::new();
     for (name, field) in entries(&resolve(document, schema)["properties"]) {
@@ -37,7 +37,7 @@ fn rows(document: &Value, schema: &Value, outer: &str) -> String {
     out
 }
 
-/// Past references and "or null".
+/// Returns the underlying schema, following references and removing "or null".
 fn resolve<'a>(document: &'a Value, schema: &'a Value) -> &'a Value {
     let schema = schema["anyOf"].get(0).unwrap_or(schema);
     schema["$ref"].as_str().and_then(|path| document.pointer(path.strip_prefix('#')?)).unwrap_or(schema)
@@ -56,7 +56,7 @@ fn kind(document: &Value, schema: &Value) -> String {
 }
 
 fn limits(field: &Value) -> String {
-    // The ends of a type's own range tell nobody anything.
+    // The minimum and maximum of the integer type itself are not worth showing as limits.
     let tells =
         |limit: &&Value| ![i64::MIN, i64::MAX, i32::MIN.into(), i32::MAX.into()].iter().any(|end| *limit == end);
     let told =

@@ -31,7 +31,7 @@ fn openapi() -> Result<String> {
     fs::read_to_string(paths::root().join("services/openapi.json")).context("cannot read services/openapi.json")
 }
 
-/// Each file's name and text.
+/// Generates the site, and returns the name and content of each file.
 fn site(openapi: &str) -> Result<Vec<(String, String)>> {
     let mut files = pages::all(&serde_json::from_str(openapi).context("services/openapi.json")?);
     files.push(("style.css".into(), include_str!("style.css").into()));

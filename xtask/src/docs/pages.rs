@@ -1,4 +1,4 @@
-//! The pages as HTML. Whatever comes from the document goes through [`escape`].
+//! Renders the pages as HTML. All text from the OpenAPI document goes through [`escape`].
 
 use super::fields;
 use serde_json::Value;
@@ -76,7 +76,7 @@ fn endpoint(document: &Value, service: &str, name: &str, operation: &Value) -> S
     out + &example(operation, request, reply)
 }
 
-/// The first one: the document has code for no other.
+/// Renders an endpoint's first example, the only one for which the OpenAPI document has code samples.
 fn example(operation: &Value, request: &Value, reply: &Value) -> String {
     let Some((key, example)) = entries(&request["examples"]).next() else { return String::new() };
     let mut out = format!("<h3>Example: {}</h3>\n", prose(&example["summary"]));
@@ -103,13 +103,13 @@ fn paragraphs(value: &Value) -> String {
     format!("<p>{}</p>\n", prose(value).replace("\n\n", "</p>\n<p>"))
 }
 
-/// Words in backticks are code.
+/// Renders a description as HTML, with text in backticks formatted as code.
 pub fn prose(value: &Value) -> String {
     let part = |(at, part): (usize, &str)| if at % 2 == 1 { format!("<code>{part}</code>") } else { part.into() };
     text(value).split('`').enumerate().map(part).collect()
 }
 
-/// A string without its quotes, anything else as JSON.
+/// Returns a string without its quotes, and any other value as JSON.
 pub fn text(value: &Value) -> String {
     match value {
         Value::Null => String::new(),

@@ -6,7 +6,7 @@ fn files(openapi: &str) -> BTreeMap<String, String> {
 }
 
 #[test]
-fn every_endpoint_is_there_and_every_link_leads_somewhere() {
+fn every_endpoint_is_documented_and_no_link_is_broken() {
     let openapi = openapi().unwrap();
     let files = files(&openapi);
     let pages: String =
@@ -29,7 +29,7 @@ fn every_endpoint_is_there_and_every_link_leads_somewhere() {
 }
 
 #[test]
-fn descriptions_are_never_markup() {
+fn html_in_descriptions_is_escaped() {
     let files = files(&openapi().unwrap().replace("\"description\": \"", "\"description\": \"<script>"));
     assert!(files["wallet.html"].contains("&lt;script&gt;"));
     assert!(files.iter().all(|(name, page)| !name.ends_with(".html") || !page.contains("<script")));

@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn the_real_lists_take_one_more() {
+    fn a_new_service_can_be_added_to_the_real_registration_files() {
         for (file, patterns) in REGISTRATION {
             let text = fs::read_to_string(paths::root().join(file)).unwrap();
             for pattern in *patterns {
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_could_not_be_one() {
+    fn invalid_service_names_are_rejected() {
         for wrong in
             ["", "a", "Tally", "my-tally", "my_tally", "1st", "type", "support", "default", "../x", &"x".repeat(31)]
         {

@@ -9,7 +9,7 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
 
-/// Compiles into `<dir>.partial` and renames it when it is whole. Objects of a killed run are kept and not made again.
+/// Compiles into `<dir>.partial` and renames it when it is complete. Object files from an interrupted run are reused.
 pub fn archive(plan: &Plan, archives: &Path, dir: &Path) -> Result<()> {
     let lock = File::create(archives.join("lock")).context("cannot make the lock file")?;
     if lock.try_lock().is_err() {
@@ -54,7 +54,7 @@ fn compile(plan: &Plan, work: &Path, started: Instant) -> Result<Vec<PathBuf>> {
     let objects: Vec<PathBuf> = (0..units.len()).map(|n| work.join(format!("unit{n}.o"))).collect();
     let todo = Mutex::new(units.iter().zip(&objects).enumerate());
     let failed = Mutex::new(None);
-    // A compiler takes up to 1 GiB here, so a wide machine does not start one for each core.
+    // Each compiler uses up to 1 GiB, so a machine with many cores does not start one for each core.
     let compilers = thread::available_parallelism().map_or(2, |cores| cores.get().min(6));
     thread::scope(|scope| {
         for _ in 0..compilers {

@@ -11,10 +11,12 @@ use std::process::Command;
 /// cargo's `static=rocksdb` looks for this name.
 pub const ARCHIVE: &str = "librocksdb.a";
 
-/// More files parse the headers more often, fewer keep one core idle at the end.
+/// The number of unity files. More files would parse the headers more often, and fewer would leave a core idle at the
+/// end.
 const UNITS: usize = 12;
 
-/// `build_rocksdb` of librocksdb-sys 0.19 with the feature lz4; `cc` adds the first line.
+/// The flags that `build_rocksdb` in librocksdb-sys 0.19 uses with the feature lz4. The first line has those that the
+/// `cc` crate adds.
 const FLAGS: &str = "-ffunction-sections -fdata-sections -fPIC -w \
     -std=c++20 -include cstdint -DNDEBUG=1 -DLZ4=1 -DHAVE_ALIGNED_NEW -DHAVE_UINT128_EXTENSION \
     -DOS_LINUX -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT \
@@ -22,7 +24,7 @@ const FLAGS: &str = "-ffunction-sections -fdata-sections -fPIC -w \
 
 pub struct Plan {
     version: String,
-    /// The crate's folder: sources are named from here.
+    /// The directory of the librocksdb-sys crate. Source paths are relative to it.
     pub sources: PathBuf,
     lz4: PathBuf,
     compiler: String,
@@ -30,7 +32,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// From `cargo metadata`, so that Cargo.lock decides which RocksDB it is.
+    /// Creates the plan from `cargo metadata`, so that Cargo.lock decides the version of RocksDB.
     pub fn new(metadata: &Value, profile: Profile) -> Result<Plan> {
         let (version, sources) = locate(metadata, "librocksdb-sys")?;
         let (_, lz4) = locate(metadata, "lz4-sys")?;
@@ -52,12 +54,13 @@ impl Plan {
         format!("{}-{:016x}", self.version, fnv1a(inputs.as_bytes()))
     }
 
-    /// The text of each unity file: every twelfth source, an order known to compile without a clash of file-local names.
+    /// Returns the text of each unity file. Each includes every twelfth source file, a grouping that is known to
+    /// compile without clashes of file-local names.
     pub fn units(&self) -> Result<Vec<String>> {
         let list = self.sources.join("rocksdb_lib_sources.txt");
         let list = fs::read_to_string(&list).with_context(|| format!("cannot read {}", list.display()))?;
         let mut units = vec![String::new(); UNITS];
-        // The crate has its own build_version.cc, made in advance; RocksDB's is a template.
+        // Use the crate's pregenerated build_version.cc, because RocksDB's own is only a template.
         let sources = list.lines().map(str::trim).filter(|line| !line.is_empty() && *line != "util/build_version.cc");
         for (at, source) in sources.enumerate() {
             units[at % UNITS] += &format!("#include \"rocksdb/{source}\"\n");
@@ -66,7 +69,8 @@ impl Plan {
         Ok(units)
     }
 
-    /// The compiler's command for one unity file. lz4 itself is lz4-sys's, compiled by cargo; here only its header is needed.
+    /// Returns the compiler command for one unity file. Cargo compiles lz4 as part of lz4-sys, so only its header is
+    /// needed here.
     pub fn compile(&self, unit: &Path, object: &Path) -> Command {
         let mut command = Command::new(&self.compiler);
         command.current_dir(&self.sources).arg(self.optimisation).args(FLAGS.split_whitespace()).args(cpu_flags());
@@ -78,7 +82,8 @@ impl Plan {
     }
 }
 
-/// What the build script adds for rustc's default CPU, so that the archive runs where our binary runs.
+/// Returns the flags that the build script adds for rustc's default CPU, so that the archive runs on the same CPUs as
+/// our binary.
 fn cpu_flags() -> &'static [&'static str] {
     if cfg!(target_arch = "x86_64") { &["-m64", "-msse2"] } else { &[] }
 }
@@ -104,12 +109,12 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn hash_is_the_published_one() {
+    fn fnv1a_matches_the_published_test_vectors() {
         assert_eq!(fnv1a(b"a"), 0xaf63_dc4c_8601_ec8c);
     }
 
     #[test]
-    fn each_source_is_in_one_unit_and_the_template_in_none() {
+    fn each_source_is_in_exactly_one_unity_file_and_the_version_template_is_left_out() {
         let temporary = tempfile::tempdir().unwrap();
         let dir = temporary.path();
         let names: Vec<String> = (0..30).map(|n| format!("db/f{n}.cc")).collect();

@@ -55,7 +55,7 @@ pub fn forty_days() -> Result<()> {
     nextest::run(&cargo::build(Profile::Dev, "commons")?, &["--test", "full", "--no-capture"], &[FORTY_DAYS])
 }
 
-/// Runs the black-box tests against the release binary, with those that only it can pass.
+/// Runs the black-box tests against the release binary, including those that only the release binary can pass.
 pub fn release_tests() -> Result<()> {
     let targets = ["node", "cluster", "docs", "full"].map(|target| ["--test", target]);
     nextest::run(&cargo::build(Profile::Release, "commons")?, targets.as_flattened(), &["--skip", FORTY_DAYS])

@@ -44,7 +44,8 @@ fn remove_stale(profile: &Path, current: &[PathBuf]) -> Result<()> {
     Ok(())
 }
 
-/// Runs a step, and then deletes the incremental caches that it has added and the first service's target directory.
+/// Runs a step, and then deletes the incremental caches that it has added and the target directory of the
+/// `first_service` test.
 pub fn after(step: fn() -> Result<()>) -> Result<()> {
     let caches = || entries(&Profile::Dev.dir().join("incremental")).into_iter().map(|(path, _)| path);
     let before: BTreeSet<PathBuf> = caches().collect();

@@ -16,9 +16,9 @@ const REQUIREMENTS: &[Requirement] = &[
         || can_unshare(&["--mount", "mount", "-t", "tmpfs", "none", "/tmp"]),
         &[
             "a_full_disk_loses_no_acknowledged_write",
-            "a_full_node_alone_refuses_growth_by_name_and_deletes_make_room",
+            "a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some_space",
             "a_read_only_data_directory_is_reported",
-            "one_full_node_of_three_is_named_and_nobody_else_notices",
+            "a_full_disk_on_one_of_three_nodes_is_reported_and_callers_are_unaffected",
         ],
     ),
     (

@@ -16,10 +16,10 @@ const IMPLEMENTATION_ONLY: &[&str] = &["image", "argon2", "bcrypt", "places", "t
 const SLOW_TESTS: &[&str] = &[
     "bad_input::wrong_fields_over_rpc",
     "contract::services_and_describe_answer_from_the_binary",
-    "flipped_bits::a_bit_in_any_file_of_a_node_that_is_down",
-    "full_disk::a_full_node_alone_refuses_growth_by_name_and_deletes_make_room",
+    "flipped_bits::a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data",
+    "full_disk::a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some_space",
     "lost_nodes::every_pair_of_five_is_lost",
-    "recover::killed_anywhere_it_is_undone_or_done",
+    "recover::a_recovery_killed_at_any_point_is_rolled_back_or_completed",
 ];
 
 pub fn fmt() -> Result<()> {
@@ -35,7 +35,7 @@ pub fn clippy() -> Result<()> {
     check(&["--all-targets"]).and(check(&["--test", "*"]))
 }
 
-/// Checks what users depend on, as far as that shows without compiling.
+/// Checks the crates that users depend on, as far as that is possible without compiling them.
 pub fn packages() -> Result<()> {
     for package in LIGHT {
         let heavy = cargo::dependencies(&["-p", package])?.contains(&"librocksdb-sys".into());
@@ -50,13 +50,13 @@ pub fn packages() -> Result<()> {
     for line in process::output(&mut cargo::command(&shipped))?.lines() {
         ensure!(!line.contains("test-util") && !line.contains("mutants"), "the release has a test feature: {line}");
     }
-    // The public crates can be packaged, together with the crates of ours that they depend on.
+    // Check that the public crates can be packaged, together with the workspace crates that they depend on.
     let mut package = cargo::command(&["package", "--quiet", "--no-verify", "--allow-dirty", "--exclude-lockfile"]);
     for name in ["wire", "sdk", "places", "services", "service-*", "client"] {
         package.args(["-p", name]);
     }
     run_within(5, &mut package)?;
-    // The example's own manifest resolves.
+    // Check that the dependencies in the example's own manifest resolve.
     std::fs::copy(paths::root().join("Cargo.lock"), paths::root().join("examples/poll/Cargo.lock"))?;
     let args = ["tree", "--offline", "--depth", "0", "--manifest-path", "examples/poll/Cargo.toml"];
     run_within(1, &mut cargo::command(&args))
@@ -94,7 +94,7 @@ pub fn released() -> Result<()> {
     run_within(20, Command::new("python3").arg("tests/released/check.py").arg(node).current_dir(paths::root()))
 }
 
-/// Runs seeds of the consensus world. The tests of `simulations` run seeds of the others.
+/// Runs seeds of the consensus simulation. The tests of `simulations` run seeds of the other simulations.
 pub fn simulate() -> Result<()> {
     run_within(10, programs::simulator(Profile::Dev)?.args(["--world", "consensus", "--seeds", "200"]))
 }

@@ -75,7 +75,7 @@ fn graph<'a>(sources: &'a [Source]) -> Graph<'a> {
     graph
 }
 
-/// The top-level module behind each name in the crate root.
+/// Maps each name in the crate root to the top-level module that it comes from.
 fn owners<'a>(sources: &'a [Source]) -> BTreeMap<&'a str, &'a str> {
     let all_paths = || sources.iter().flat_map(|source| &source.paths);
     let modules = sources.iter().map(|source| &source.module).chain(all_paths().map(|path| &path.within));
@@ -95,7 +95,7 @@ fn owners<'a>(sources: &'a [Source]) -> BTreeMap<&'a str, &'a str> {
     owners
 }
 
-/// The shortest way from `start` back to it, which names `start` at both ends.
+/// Returns the shortest cycle through `start`, as a path that has `start` at both ends.
 fn shortest_cycle<'a>(graph: &Graph<'a>, start: &'a str) -> Option<Vec<&'a str>> {
     let (mut ways, mut seen) = (VecDeque::from([vec![start]]), BTreeSet::new());
     while let Some(way) = ways.pop_front() {
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn an_exception_covers_its_line_or_from_the_root_the_crate() {
+    fn an_exception_covers_its_line_or_the_whole_crate_if_it_is_in_the_root() {
         let excused = "// tidy: cycle because both are released\nuse crate::b;\n";
         assert!(!closes_cycle("", "a.rs", excused));
         assert!(closes_cycle("", "a.rs", &format!("{excused}use crate::b::B;")));

@@ -117,12 +117,12 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_layer_must_be_placed() {
+    fn a_layer_that_is_missing_from_the_table_is_reported() {
         assert_eq!(found(direction, "helpers/Cargo.toml", ""), [1]);
     }
 
     #[test]
-    fn an_owned_crate_stays_in_its_layer() {
+    fn a_crate_reserved_for_one_layer_is_rejected_in_others() {
         let text = "[dev-dependencies]\nbincode.workspace = true\n";
         assert_eq!(found(owners, "storage/Cargo.toml", text), [2]);
         clean(owners, "wire/Cargo.toml", text);

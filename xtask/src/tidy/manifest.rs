@@ -18,9 +18,9 @@ pub struct Dependency {
     pub name: String,
     pub line: usize,
     pub kind: Kind,
-    /// It takes its version from the root manifest.
+    /// Whether the dependency takes its version from the root manifest.
     inherited: bool,
-    /// It is one of our own crates, named by its path.
+    /// Whether the dependency is one of our own crates, given by its path.
     has_path: bool,
 }
 
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dependency_says_why() {
+    fn a_dependency_needs_a_comment_with_its_reason() {
         let text = "[workspace.dependencies]\nwire = { path = \"wire\" }\na = \"1\"\nb = \"1\" # the HTTP server\nc = \"1\" # !\n[profile.release]\nd = 1\n";
         assert_eq!(found(reasons, "Cargo.toml", text), [3, 5]);
     }

@@ -10,7 +10,7 @@ pub struct Source<'a> {
     pub module: Vec<String>,
     /// The paths that start with `crate` or `super`, and all imports.
     pub paths: Vec<Path>,
-    /// The modules that it declares under `#[cfg(test)]`, from the crate root.
+    /// The modules that the file declares under `#[cfg(test)]`, as paths from the crate root.
     pub test_modules: Vec<Vec<String>>,
     pub public_items: Vec<String>,
 }
@@ -18,7 +18,8 @@ pub struct Source<'a> {
 pub struct Path {
     /// The module in which the path is written.
     pub within: Vec<String>,
-    /// The path from the crate root, without the `*` of a glob. Another crate looks like a child of `within`.
+    /// The path from the crate root, without the `*` of a glob. A path into another crate is recorded as if it were a
+    /// child of `within`.
     pub segments: Vec<String>,
     /// The name that a `use` gives it, or `*`.
     pub imported_as: Option<String>,
@@ -111,7 +112,7 @@ impl<'w> Reader<'_, 'w> {
         self.at += 1;
     }
 
-    /// Skips an item with its attributes. A field or a variant takes the rest of its block with it.
+    /// Skips an item with its attributes. For a field or a variant, the rest of the enclosing block is skipped too.
     fn skip_test_item(&mut self, within: &[String]) {
         let mut depth = 0;
         while let Some(word) = self.next() {

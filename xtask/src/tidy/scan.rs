@@ -1,12 +1,12 @@
 //! Splits Rust source into lines with comments and string contents blanked out, so that rules do not mistake prose for code.
 
 pub struct Line<'a> {
-    /// From 1, as editors count.
+    /// The line number, starting at 1.
     pub number: usize,
     pub code: String,
     /// The line as written, comments included.
     pub raw: &'a str,
-    /// Under `#[cfg(test)]`, or in a file of tests.
+    /// Whether the line is under `#[cfg(test)]` or in a test file.
     pub test: bool,
     above: &'a str,
 }
@@ -17,7 +17,7 @@ impl Line<'_> {
         [self.raw, self.above].iter().any(|line| excuse(line, rule))
     }
 
-    /// Does the code have this word or path, not as a part of a longer one?
+    /// Returns whether the code contains this word or path, other than as part of a longer name.
     pub fn says(&self, word: &str) -> bool {
         let part_of_a_name = |c: char| c.is_alphanumeric() || c == '_';
         self.code.match_indices(word).any(|(at, _)| {
@@ -29,7 +29,7 @@ impl Line<'_> {
     }
 }
 
-/// `tidy: RULE because WHY`, where WHY has more than ten characters.
+/// Returns whether the line contains `tidy: RULE because WHY`, where WHY has more than ten characters.
 pub fn excuse(line: &str, rule: &str) -> bool {
     let Some((_, rest)) = line.split_once("tidy: ") else { return false };
     rest.strip_prefix(rule).and_then(|rest| rest.strip_prefix(" because ")).is_some_and(|why| why.trim().len() > 10)
@@ -51,7 +51,7 @@ pub fn lines(text: &str, test_file: bool) -> Vec<Line<'_>> {
     lines
 }
 
-/// Spaces instead of comments and the insides of literals; line breaks stay.
+/// Replaces comments and the contents of literals with spaces. Line breaks are kept.
 fn blank(text: &str) -> String {
     let chars: Vec<char> = text.chars().collect();
     let mut out = String::with_capacity(text.len());
@@ -64,7 +64,7 @@ fn blank(text: &str) -> String {
             'r' | 'b' if at == 0 || !(chars[at - 1].is_alphanumeric() || chars[at - 1] == '_') => {
                 raw_string(&chars, at)
             }
-            // 'x' and '\n' are characters, 'a alone is a lifetime.
+            // 'x' and '\n' are character literals, but 'a without a closing quote is a lifetime.
             '\'' if chars.get(at + 1) == Some(&'\\') || chars.get(at + 2) == Some(&'\'') => {
                 quoted(&chars, at + 1, '\'')
             }
@@ -108,7 +108,8 @@ fn quoted(chars: &[char], mut at: usize, quote: char) -> usize {
     (at + 1).min(chars.len())
 }
 
-/// `r"…"`, `r#"…"#`, `br"…"`; anything else that starts so is a name, and `start` comes back.
+/// Returns the end of the raw string (`r"…"`, `r#"…"#` or `br"…"`) at `start`. If the text there is an identifier
+/// instead, it returns `start`.
 fn raw_string(chars: &[char], start: usize) -> usize {
     let r = if chars[start] == 'b' { start + 1 } else { start };
     if chars.get(r) != Some(&'r') {
@@ -128,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn comments_and_strings_are_blank_and_lines_stay() {
+    fn comments_and_strings_are_blanked_and_line_breaks_are_kept() {
         let text = "a(\"x \\\" y\"); // no\nlet r = r#\"q\"q\"#; /* a\n/* b */ c */ fn f<'a>(c: char) { c == '\"' }\n";
         let code = blank(text);
         assert_eq!(code.lines().count(), text.lines().count());
@@ -137,13 +138,13 @@ mod tests {
     }
 
     #[test]
-    fn a_word_is_not_a_part_of_a_name() {
+    fn a_word_does_not_match_inside_a_longer_name() {
         let line = &lines("let a = MyHashMap::new(); sleepy(); std::fs::read(x)", false)[0];
         assert!(!line.says("HashMap") && !line.says("sleep") && line.says("std::fs"));
     }
 
     #[test]
-    fn an_excuse_needs_its_rule_and_a_reason() {
+    fn an_exception_must_name_its_rule_and_give_a_reason() {
         assert!(excuse("// tidy: sleep because the kernel tells nobody", "sleep"));
         assert!(!excuse("// tidy: sleep because x", "sleep"));
         assert!(!excuse("// tidy: order because it is only looked up", "sleep"));

@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_left_unfinished() {
+    fn markers_of_unfinished_code_are_reported() {
         let text = "fn a() { todo!() }\n// todo! in a comment\nlet a = \"dbg!\";\n#[ignore = \"slow\"]\nfn b() { unimplemented!() }\n";
         assert_eq!(found(unfinished, "wire/src/a.rs", text), [1, 4, 5]);
     }
@@ -159,14 +159,14 @@ mod tests {
     }
 
     #[test]
-    fn hash_order_stays_out_of_the_core() {
+    fn hash_collections_are_rejected_in_deterministic_layers() {
         let text = "use std::collections::HashMap;\n#[cfg(test)]\nmod tests {\n    use std::collections::HashSet;\n}\n";
         assert_eq!(found(hash_order, "actors/src/shard.rs", text), [1]);
         clean(hash_order, "node/src/http.rs", text);
     }
 
     #[test]
-    fn the_core_does_not_ask_the_clock() {
+    fn deterministic_code_may_not_read_the_system_clock() {
         let text = "let now = std::time::Instant::now();\nlet t = clock.now();\nuse std::fs;\n";
         assert_eq!(found(outside_world, "cluster/src/consensus/core.rs", text), [1, 3]);
         clean(outside_world, "cluster/src/transport.rs", text);
@@ -174,13 +174,13 @@ mod tests {
     }
 
     #[test]
-    fn select_is_biased() {
+    fn select_must_be_biased() {
         let text = "tokio::select! {\n    biased;\n}\nselect! {\n    a = b => {}\n    c = d => {}\n}\n";
         assert_eq!(found(biased_select, "node/src/a.rs", text), [4]);
     }
 
     #[test]
-    fn a_library_is_named_in_one_module() {
+    fn a_wrapped_library_may_be_used_in_only_one_module() {
         let text = "use raft::RawNode;\nlet a = crate::raft::b();\nlet c = raft::Config::default();\n";
         assert_eq!(found(named_only_at_home, "cluster/src/meta.rs", text), [1, 3]);
         clean(named_only_at_home, "cluster/src/consensus/core.rs", text);

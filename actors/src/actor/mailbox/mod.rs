@@ -20,7 +20,7 @@ pub const COMMANDS_MAX: usize = 4096;
 pub const ENTITY_MAX: usize = COMMANDS_MAX / 2;
 /// The most bytes of all waiting commands.
 pub const BYTES_MAX: usize = 16 << 20;
-/// A batch of this many bytes gains nothing by waiting for more commands.
+/// Once this many bytes of commands are waiting, a larger batch would be no more efficient.
 const BATCH_BYTES: usize = 64 << 10;
 
 /// One shard's queue of user work. Control messages, such as events and ticks, go straight to the actor and never wait
@@ -36,7 +36,7 @@ struct Inner {
     bytes: usize,
     /// The number of commands for each entity, by hash. Entities whose hashes collide share one limit.
     entities: BTreeMap<u64, usize>,
-    /// These need no limit here, because each channel has at most one batch in flight.
+    /// The incoming message batches. They need no limit here, because each channel has at most one batch in flight.
     batches: Vec<IncomingBatch>,
     actor: Option<ActorRef<ActorMessage>>,
     /// Set while a wake-up is in flight or an actor is starting, so that no second one is sent.

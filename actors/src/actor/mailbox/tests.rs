@@ -28,7 +28,7 @@ fn command_of(account: &str, entity: &str, bytes: usize) -> Command {
     }
 }
 
-/// Counts how often it is woken.
+/// A test actor that counts how often it is woken.
 struct Woken;
 
 impl Actor for Woken {
@@ -62,7 +62,7 @@ async fn actor() -> (ActorRef<ActorMessage>, Arc<AtomicUsize>, tokio::task::Join
 }
 
 #[test]
-fn it_is_bounded_by_count_and_by_bytes() {
+fn the_mailbox_is_bounded_by_count_and_by_bytes() {
     let mailbox = Mailbox::default();
     let others = (0..COMMANDS_MAX).map(|n| command_of("alice", &n.to_string(), 0));
     others.for_each(|one| assert_ne!(mailbox.push(one), Pushed::Full));
@@ -75,7 +75,7 @@ fn it_is_bounded_by_count_and_by_bytes() {
 }
 
 #[test]
-fn a_busy_entity_leaves_room_for_others_and_accounts_take_turns() {
+fn a_busy_entity_leaves_capacity_for_others_and_accounts_take_turns() {
     let mailbox = Mailbox::default();
     (0..ENTITY_MAX).for_each(|_| assert_ne!(mailbox.push(command(0)), Pushed::Full));
     assert_eq!(mailbox.push(command(0)), Pushed::Full);
@@ -91,7 +91,7 @@ fn a_busy_entity_leaves_room_for_others_and_accounts_take_turns() {
 }
 
 #[test]
-fn the_first_command_asks_for_an_actor_and_the_others_do_not() {
+fn only_the_first_command_requests_an_actor() {
     let mailbox = Mailbox::default();
     assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
     assert_eq!(mailbox.push(command(0)), Pushed::Queued);

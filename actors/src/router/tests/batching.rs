@@ -23,7 +23,7 @@ async fn sixty_four_writers_share_their_fsyncs() {
             tokio::spawn(async move { test_node.call(bump(&format!("e{writer}"), 1)).await.unwrap().count })
         };
         let writers: Vec<_> = (0..WRITERS).map(write).collect();
-        // Each actor answers this once it has proposed what was in its mailbox.
+        // Each actor answers this request only after it has proposed the commands in its mailbox.
         let behind = test_node.clone();
         tokio::spawn(async move { behind.call(TreeRequest {}).await.unwrap() }).await.unwrap();
         test_node.syncs.open();
@@ -37,7 +37,7 @@ async fn sixty_four_writers_share_their_fsyncs() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_after_another_each_has_its_fsync() {
+async fn sequential_writes_each_get_their_own_fsync() {
     let test_node = TestNode::start().await;
     let before = test_node.log();
     for _ in 0..200 {

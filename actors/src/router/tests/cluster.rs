@@ -57,9 +57,9 @@ pub struct ClusterState {
     pub behind: BTreeMap<NodeId, Vec<ReadDone>>,
     /// Nodes whose clocks are off.
     off: BTreeSet<NodeId>,
-    /// The fates of the next messages to a node; when there are none left they arrive.
+    /// What happens to the next requests to each node. Once a node's queue is empty, requests arrive normally.
     fates: BTreeMap<NodeId, VecDeque<Fate>>,
-    /// From and to of every message.
+    /// The sending and the receiving node of every request.
     pub sent: Vec<(u64, u64)>,
 }
 
@@ -72,7 +72,7 @@ pub struct Cluster {
     pub raft: Option<RaftNode>,
 }
 
-/// A replica's id, as the topology of the tests has it.
+/// Returns the id that a replica has in the test topology.
 fn replica(group: GroupId, node: u64) -> ReplicaId {
     ReplicaId(group.0 * 10 + node)
 }
@@ -123,7 +123,7 @@ impl Group for GroupView {
     }
 }
 
-/// The network, as one node has it.
+/// One node's connection to the test network.
 struct TestPeers {
     me: NodeId,
     state: Shared,
@@ -182,7 +182,7 @@ impl Peers for TestPeers {
 }
 
 impl Cluster {
-    /// Three nodes with replicas of everything; the first leads it all.
+    /// Starts three nodes that each have a replica of every group. The first node leads all groups.
     pub async fn start() -> Cluster {
         Cluster::of(|_, _| true, |_| test_service::service()).await
     }
@@ -192,7 +192,7 @@ impl Cluster {
         Cluster::build(holds, service, None).await
     }
 
-    /// The replicas of `node` wait for their first snapshots.
+    /// Starts a cluster in which the replicas of `node` are still waiting for their first snapshots.
     pub async fn with_newcomer(node: u64) -> Cluster {
         Cluster::build(|_, _| true, |_| test_service::service(), Some(node)).await
     }
@@ -271,7 +271,7 @@ impl Cluster {
         }
     }
 
-    /// The replicas of `node` know no leader.
+    /// Makes the replicas of `node` unaware of any leader.
     pub fn blind(&self, node: u64) {
         self.state.lock().unwrap().blind.insert(NodeId(node));
     }
@@ -284,7 +284,7 @@ impl Cluster {
         self.state.lock().unwrap().off.insert(NodeId(node));
     }
 
-    /// What becomes of the next messages to `node`.
+    /// Sets what happens to the next requests to `node`.
     pub fn next(&self, node: u64, fates: impl IntoIterator<Item = Fate>) {
         self.state.lock().unwrap().fates.insert(NodeId(node), fates.into_iter().collect());
     }
@@ -318,8 +318,8 @@ impl Cluster {
         }
     }
 
-    /// The error that a call gets shortly before its deadline. If the last attempt wakes too late, the error names only
-    /// the deadline, and the call is made again with more time.
+    /// Returns the error that a call gets shortly before its deadline. If the last attempt starts too late, the error
+    /// reports only the missed deadline, and the call is then repeated with more time.
     pub async fn refusal_at<R: Request>(&self, node: u64, request: R) -> Error {
         for ms in [100, 200, 400, 800, 1600, 3200, 6400] {
             let deadline = Instant::now() + Duration::from_millis(ms);

@@ -13,7 +13,7 @@ use wire::ids::GroupId;
 use wire::rpc::RequestId;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_starts_though_a_replica_leaves_it_meanwhile() {
+async fn a_node_starts_even_if_a_replica_is_removed_during_startup() {
     let raft = RaftNode::new().await;
     raft.running.slots[&GroupId(1)].get().unwrap().destroy().unwrap();
     let test_node = TestNode::on(raft, IdleConfig::default()).await;
@@ -21,7 +21,7 @@ async fn a_node_starts_though_a_replica_leaves_it_meanwhile() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p2_a_panic_is_answered_with_500_and_harms_nobody_else() {
+async fn p2_a_panic_is_answered_with_500_and_affects_no_other_call() {
     let test_node = TestNode::start().await;
     test_node.call(bump("e", 1)).await.unwrap();
     let (boom, same, other) = tokio::join!(
@@ -38,7 +38,7 @@ async fn p2_a_panic_is_answered_with_500_and_harms_nobody_else() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p2_an_actor_that_fails_is_replaced_and_what_it_answered_is_there() {
+async fn p2_a_failed_actor_is_replaced_and_its_acknowledged_writes_survive() {
     let test_node = TestNode::start().await;
     test_node.call(bump("e", 1)).await.unwrap();
     for round in 0..5 {
@@ -54,7 +54,7 @@ async fn p2_an_actor_that_fails_is_replaced_and_what_it_answered_is_there() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn overload_is_refused_at_once_and_the_rest_is_done() {
+async fn calls_over_the_limit_are_rejected_at_once_and_the_rest_complete() {
     let test_node = TestNode::start().await;
     // A new shard cannot open while the disk is blocked, so everything waits in its mailbox.
     test_node.syncs.close();
@@ -84,7 +84,7 @@ async fn overload_is_refused_at_once_and_the_rest_is_done() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p14_a_call_whose_time_is_over_does_not_run() {
+async fn p14_a_call_whose_deadline_has_passed_does_not_run() {
     let test_node = TestNode::start().await;
     let mut call = TestNode::call_of("alice", &bump("e", 1), RequestId::None);
     call.deadline = Instant::now();
@@ -101,7 +101,7 @@ async fn p14_a_call_whose_time_is_over_does_not_run() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_idle_shard_goes_and_comes_back() {
+async fn an_idle_shard_stops_and_is_restarted_by_the_next_call() {
     let idle_config = IdleConfig { idle: Duration::ZERO, sweep_interval: Duration::from_millis(5) };
     let test_node = TestNode::start_with(idle_config).await;
     for count in 1..=10 {
@@ -115,7 +115,7 @@ async fn an_idle_shard_goes_and_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p15_due_rows_go_though_nobody_calls() {
+async fn p15_expired_rows_are_deleted_without_any_call() {
     let idle_config = IdleConfig { idle: Duration::ZERO, sweep_interval: Duration::from_millis(5) };
     let test_node = TestNode::start_with(idle_config).await;
     let rows = |test_node: &TestNode| {
@@ -142,17 +142,19 @@ async fn p15_due_rows_go_though_nobody_calls() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn commands_that_change_much_neither_stop_the_node_nor_each_other() {
+async fn commands_with_large_effects_neither_stop_the_node_nor_block_each_other() {
     let test_node = TestNode::start().await;
     let big = |rows| BigRequest { entity: "e".into(), rows, bytes: 60_000 };
-    // Alone it would not fit into a batch of the log, whose writer would have to end the node.
+    // This command alone would not fit into a batch of the log, and the log writer would have to stop the node.
     let error = test_node.call(big(300)).await.unwrap_err();
     assert!(error.is(&reasons::TOO_LARGE) && error.outcome == Outcome::NotRun, "{error:?}");
-    // And together, in one turn of the loop, neither would these: 24 entities of four groups, 72 MB.
+    // These commands would not fit together either, if they were written in one loop iteration: 24 entities in four
+    // groups, 72 MB.
     test_node.syncs.slow_ms.store(20, Ordering::SeqCst);
     let calls = (0..24).map(|n| test_node.call(BigRequest { entity: format!("e{n}"), rows: 50, bytes: 60_000 }));
     for done in futures::future::join_all(calls).await {
-        // The library takes only so much at once; it says so.
+        // The Raft library accepts only a limited amount at once, and the calls that it rejects are reported as not
+        // run.
         assert!(done.is_ok() || done.as_ref().is_err_and(|e| e.outcome == Outcome::NotRun), "{done:?}");
     }
     test_node.call(bump("e", 1)).await.unwrap();
@@ -176,7 +178,7 @@ async fn an_actor_that_is_killed_leaves_its_mailbox_to_the_next() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_router_that_stops_says_so_at_once_to_everybody() {
+async fn a_stopped_router_rejects_every_call_at_once() {
     let test_node = TestNode::start().await;
     test_node.router.stop();
     test_node
@@ -190,7 +192,7 @@ async fn a_router_that_stops_says_so_at_once_to_everybody() {
     }
 }
 
-/// How long another account's calls take, one after the other.
+/// Measures the latencies of sequential calls by another account.
 async fn call_latencies(test_node: &TestNode, calls: usize) -> Vec<Duration> {
     let mut took = vec![];
     for n in 0..calls {
@@ -206,7 +208,7 @@ async fn call_latencies(test_node: &TestNode, calls: usize) -> Vec<Duration> {
 /// measure what it costs them, run `PANICKING_CALLS=20000 cargo test --release --workspace --lib a_thousand_panics --
 /// --nocapture`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p2_a_thousand_panics_a_second_are_their_own_accounts() {
+async fn p2_a_thousand_panics_a_second_affect_only_their_own_account() {
     let calls = std::env::var("PANICKING_CALLS").ok().and_then(|text| text.parse().ok()).unwrap_or(1000);
     let test_node = std::sync::Arc::new(TestNode::start().await);
     call_latencies(&test_node, calls / 10).await;

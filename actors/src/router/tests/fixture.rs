@@ -60,7 +60,7 @@ impl SyncGate {
         let _open = self.opened.wait_while(held, |closed| *closed).unwrap();
         let slow = self.slow_ms.load(Ordering::SeqCst);
         if slow > 0 {
-            // tidy: sleep because it is a real disk's time: what is measured is how much gathers meanwhile.
+            // tidy: sleep because this simulates the latency of a real disk, and tests measure how many writes accumulate during it.
             std::thread::sleep(Duration::from_millis(slow.into()));
         }
     }

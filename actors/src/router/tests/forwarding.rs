@@ -28,7 +28,7 @@ async fn a_command_takes_one_hop_to_its_leader_and_a_query_none() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_new_entity_has_the_name_the_first_node_gave_it() {
+async fn a_new_entity_keeps_the_id_that_the_first_node_chose() {
     let cluster = Cluster::start().await;
     let made = cluster.at(2, MakeRequest::default()).await.unwrap();
     assert!(made.created);
@@ -39,20 +39,20 @@ async fn a_new_entity_has_the_name_the_first_node_gave_it() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_names_the_leader_and_the_hint_is_remembered() {
-    // The third node holds nothing, so it must ask.
+    // The third node has no replicas, so it must ask other nodes who leads.
     let cluster = Cluster::of(|node, _| node != 3, |_| service()).await;
     cluster.lead(2);
     assert_eq!(cluster.at(3, bump("e", 1)).await.unwrap().count, 1);
     assert_eq!(cluster.sent(), [(3, 1), (3, 2)]);
     assert_eq!(cluster.at(3, bump("e", 1)).await.unwrap().count, 2);
     assert_eq!(cluster.sent(), [(3, 2)]);
-    // A query needs a replica, and the leader's answers without asking further.
+    // A query needs a replica. It goes to the remembered leader, which answers without any further request.
     assert_eq!(cluster.count(3, "e").await, 2);
     assert_eq!(cluster.sent(), [(3, 2)]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_call_of_another_node_is_never_sent_on() {
+async fn a_call_from_another_node_is_never_forwarded_again() {
     let cluster = Cluster::start().await;
     let body = wire::endpoint::encode(&bump("e", 1)).unwrap();
     let schema = (wire::Endpoint::of::<BumpRequest>().schema_hash)();
@@ -75,7 +75,7 @@ async fn a_call_of_another_node_is_never_sent_on() {
     let error = result.unwrap_err();
     assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::NotRun, "{error:?}");
     assert_eq!((leader, cluster.sent()), (Some(NodeId(1)), vec![]));
-    // One that comes too late does not run (P14).
+    // A forwarded call that arrives after its deadline does not run (P14).
     let error = respond(1, Duration::ZERO).await.result.unwrap_err();
     assert!(error.is(&reasons::DEADLINE) && error.outcome == Outcome::NotRun, "{error:?}");
     assert_eq!(cluster.count(1, "e").await, 0);
@@ -85,7 +85,7 @@ async fn a_call_of_another_node_is_never_sent_on() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failover_is_waited_out_and_the_call_is_done_once() {
+async fn a_call_waits_for_a_failover_and_takes_effect_once() {
     let cluster = std::sync::Arc::new(Cluster::start().await);
     cluster.once_at(2, bump("e", 1), "first").await.unwrap();
     for (round, id) in [(1, Some("k")), (2, None)] {
@@ -100,7 +100,7 @@ async fn a_failover_is_waited_out_and_the_call_is_done_once() {
                 }
             }
         });
-        // It tries the other nodes until one of them leads.
+        // The router tries the other nodes until one of them is the leader.
         cluster.sent_at_least(4).await;
         cluster.lead(3);
         assert_eq!(call.await.unwrap().unwrap().count, 1 + round);
@@ -110,7 +110,7 @@ async fn a_failover_is_waited_out_and_the_call_is_done_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_call_that_waits_runs_here_once_this_node_leads() {
+async fn a_waiting_call_runs_locally_once_this_node_becomes_the_leader() {
     let cluster = std::sync::Arc::new(Cluster::start().await);
     cluster.next(1, [Fate::NotSent; 1000]);
     let call = tokio::spawn({
@@ -123,7 +123,7 @@ async fn a_call_that_waits_runs_here_once_this_node_leads() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_lost_is_asked_again_under_an_id_and_never_without() {
+async fn a_lost_command_is_retried_only_if_it_has_a_request_id() {
     let cluster = Cluster::start().await;
     for (n, fate) in [Fate::AnswerLost, Fate::Lost].into_iter().enumerate() {
         let (with, without) = (format!("with{n}"), format!("without{n}"));
@@ -156,7 +156,7 @@ async fn a_call_that_may_have_run_is_never_reported_as_not_run() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_went_silent_is_not_waited_for() {
+async fn a_call_does_not_keep_waiting_for_an_unresponsive_leader() {
     let cluster = std::sync::Arc::new(Cluster::start().await);
     cluster.next(1, [Fate::Swallowed]);
     let call = tokio::spawn({
@@ -170,18 +170,18 @@ async fn a_leader_that_went_silent_is_not_waited_for() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_read_goes_elsewhere_when_this_replica_knows_nobody() {
+async fn a_read_is_forwarded_when_the_local_replica_knows_no_leader() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("e", 7)).await.unwrap();
     cluster.blind(2);
     assert_eq!(cluster.count(2, "e").await, 7);
-    // A lost answer of a read is asked for again: it changed nothing.
+    // A read that gets no response is retried, because it changed nothing.
     cluster.next(1, [Fate::Lost]);
     assert_eq!(cluster.count(2, "e").await, 7);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn replicas_that_move_are_found_where_they_are_now() {
+async fn routing_follows_changes_of_replica_placement() {
     let cluster = Cluster::of(|node, _| node == 1, |_| service()).await;
     assert_eq!(cluster.at(3, bump("e", 1)).await.unwrap().count, 1);
     let mut meta = (*cluster.routers[&3].meta()).clone();
@@ -189,7 +189,7 @@ async fn replicas_that_move_are_found_where_they_are_now() {
     meta.topology.version += 1;
     cluster.meta.send(std::sync::Arc::new(meta)).unwrap();
     assert_eq!(cluster.routers[&3].meta().topology.version, 2);
-    // Its hint is out of date, and it knows no other node with a replica.
+    // The third node's leader hint is out of date, and it knows no other node with a replica.
     cluster.lead(2);
     let error = cluster.refusal_at(3, bump("e", 1)).await;
     assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::NotRun, "{error:?}");
@@ -202,7 +202,7 @@ async fn p6_every_node_reports_an_outcome() {
     cluster.once_at(3, bump("e", 1), "done").await.unwrap();
     let response = cluster.at(2, ask("done", false)).await.unwrap();
     assert_eq!((response.state.as_str(), response.calls.len()), ("done", 1));
-    // Came in at the third, runs on the first, asked for at the second.
+    // The call enters at the third node and runs on the first, and its outcome is requested at the second.
     let syncs = cluster.raft.as_ref().unwrap().syncs.clone();
     syncs.close();
     let call = tokio::spawn({
@@ -225,17 +225,17 @@ async fn p6_every_node_reports_an_outcome() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_read_that_got_too_little_time_elsewhere_is_asked_again() {
+async fn a_forwarded_read_whose_attempt_times_out_is_retried() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("e", 7)).await.unwrap();
     cluster.blind(2);
-    // Taken in late: the time that this try was given is over by then.
+    // The request arrives late, after the deadline of this attempt has passed.
     cluster.next(1, [Fate::Late]);
     assert_eq!(cluster.count(2, "e").await, 7);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn worker_numbers_come_from_who_leads_meta() {
+async fn worker_numbers_are_leased_by_the_meta_leader() {
     let cluster = Cluster::start().await;
     let lease = |node: u64, life: u64| {
         let router = cluster.routers[&node].clone();
@@ -247,7 +247,7 @@ async fn worker_numbers_come_from_who_leads_meta() {
     assert!(first != second && second != third && first != third, "{first} {second} {third}");
     assert_eq!(lease(2, 1).await, second, "renewed");
     assert!(![first, second, third].contains(&lease(2, 2).await), "the next life takes another");
-    // An answer that is lost is asked for again, and the number is the same.
+    // If the response is lost, the request is retried and gets the same number.
     cluster.next(1, [Fate::AnswerLost]);
     assert_eq!(lease(3, 1).await, third);
 }
@@ -272,9 +272,10 @@ async fn a_hint_that_names_this_node_is_ignored() {
     assert_eq!(cluster.sent(), [(3, 2)], "and remembers who answered");
 }
 
-/// The budget alone lets twenty a second through: 200 in the time that the 600 have.
+/// The retry budget alone allows twenty sends a second, so only 200 of the 600 calls would be sent before their
+/// deadline.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn all_who_waited_for_an_election_reach_its_winner_though_they_spent_the_budget() {
+async fn calls_that_waited_for_an_election_reach_the_new_leader_despite_an_empty_budget() {
     let cluster = std::sync::Arc::new(Cluster::start().await);
     cluster.lead(0);
     let call = |_| {
@@ -283,7 +284,7 @@ async fn all_who_waited_for_an_election_reach_its_winner_though_they_spent_the_b
         tokio::spawn(async move { cluster.send::<BumpRequest>(2, call).await })
     };
     let calls: Vec<_> = (0..600).map(call).collect();
-    // Each one's first try, and all that was saved.
+    // Wait for the first attempt of every call, plus the 100 retries that the budget starts with.
     cluster.sent_at_least(600 + 100).await;
     cluster.lead(3);
     for call in calls {
@@ -293,7 +294,7 @@ async fn all_who_waited_for_an_election_reach_its_winner_though_they_spent_the_b
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_that_waits_for_its_first_snapshot_is_not_asked() {
+async fn a_replica_that_waits_for_its_first_snapshot_serves_no_reads() {
     let cluster = Cluster::with_newcomer(3).await;
     cluster.at(1, bump("e", 1)).await.unwrap();
     assert_eq!(cluster.count(3, "e").await, 1);
@@ -301,7 +302,7 @@ async fn a_replica_that_waits_for_its_first_snapshot_is_not_asked() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_that_kept_a_read_waiting_is_not_asked_until_it_moves() {
+async fn a_replica_on_which_a_read_timed_out_is_skipped_until_it_applies_more_entries() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("e", 1)).await.unwrap();
     cluster.state.lock().unwrap().behind.insert(NodeId(3), vec![]);

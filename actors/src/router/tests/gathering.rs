@@ -35,7 +35,7 @@ async fn pages(cluster: &Cluster, node: u64) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_gather_is_one_message_to_each_other_node() {
+async fn a_gather_sends_one_request_to_each_other_node() {
     let cluster = Cluster::of(apart, |_| service()).await;
     let names = filled(&cluster).await;
     for node in 1..=3 {
@@ -43,7 +43,7 @@ async fn a_gather_is_one_message_to_each_other_node() {
         let others: Vec<_> = (1..=3).filter(|other| *other != node).map(|other| (node, other)).collect();
         assert_eq!(cluster.sent(), others.repeat(5));
     }
-    // One that cannot answer now is asked again; the rest is not.
+    // The request is repeated only to the node that failed to answer.
     cluster.next(2, [Fate::NotSent, Fate::Lost]);
     assert_eq!(pages(&cluster, 1).await, names);
     let sent = cluster.sent();

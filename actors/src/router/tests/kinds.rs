@@ -7,7 +7,7 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_command_writes_and_a_query_reads_what_was_answered() {
+async fn a_query_sees_the_writes_of_acknowledged_commands() {
     let test_node = TestNode::start().await;
     for count in 1..=20 {
         assert_eq!(test_node.call(bump("e", 1)).await.unwrap().count, count);
@@ -20,7 +20,7 @@ async fn a_command_writes_and_a_query_reads_what_was_answered() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn accounts_see_nothing_of_each_other() {
+async fn accounts_cannot_see_each_others_data() {
     let test_node = TestNode::start().await;
     for (account, by) in [("alice", 1), ("alic", 10), ("alicee", 100), ("", 1000)] {
         for entity in ["e", "", "e\0", "\0"] {
@@ -33,7 +33,7 @@ async fn accounts_see_nothing_of_each_other() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_gather_is_in_order_page_by_page_over_all_groups() {
+async fn a_gather_returns_ordered_pages_across_all_groups() {
     let test_node = TestNode::start().await;
     let mut names: Vec<String> = (0..45).map(|n| format!("n{n}")).collect();
     for name in &names {
@@ -56,10 +56,10 @@ async fn a_gather_is_in_order_page_by_page_over_all_groups() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_local_a_handler_and_a_stream() {
+async fn stateless_handler_and_stream_endpoints_are_dispatched() {
     let test_node = TestNode::start().await;
     assert_eq!(test_node.call(EchoRequest { text: "hi".into() }).await.unwrap().text, "hi");
-    // It calls an internal endpoint as well, as the same account.
+    // The handler also calls an internal endpoint, as the same account.
     assert_eq!(test_node.call(TwiceRequest { entity: "e".into(), by: 5 }).await.unwrap().count, 105);
     assert_eq!(test_node.count("bob", "e").await, 0);
     let call = TestNode::call_of("alice", &StepsRequest { to: 100 }, RequestId::None);
@@ -73,7 +73,7 @@ async fn a_local_a_handler_and_a_stream() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_a_service_calls_is_held_to_its_limits() {
+async fn calls_from_a_service_are_checked_against_the_endpoints_limits() {
     let test_node = TestNode::start().await;
     let error = test_node.call(TwiceRequest { entity: "e".into(), by: 1_000_001 }).await.unwrap_err();
     assert!(error.is(&reasons::BAD_FIELD) && error.id == "kit.bump", "{error:?}");
@@ -93,7 +93,7 @@ async fn p12_a_retried_handler_makes_the_same_calls() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p12_a_new_entity_has_the_same_name_at_every_retry() {
+async fn p12_a_new_entity_gets_the_same_id_on_every_retry() {
     let test_node = TestNode::start().await;
     let first = test_node.call_once(MakeRequest::default(), "k").await.unwrap();
     assert_eq!(test_node.call_once(MakeRequest::default(), "k").await.unwrap(), first);
@@ -112,7 +112,7 @@ async fn internal_endpoints_cannot_be_reached_from_ingress() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p5_once_through_the_router() {
+async fn p5_a_call_retried_through_the_router_takes_effect_once() {
     let test_node = TestNode::start().await;
     assert_eq!(test_node.call_once(bump("e", 1), "k").await.unwrap().count, 1);
     test_node.call(bump("e", 1)).await.unwrap();
@@ -122,7 +122,7 @@ async fn p5_once_through_the_router() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_key_that_is_too_long_is_refused_by_name() {
+async fn an_entity_id_that_is_too_long_is_rejected_and_the_error_names_the_field() {
     let test_node = TestNode::start().await;
     let error = test_node.call(bump(&"x".repeat(1025), 1)).await.unwrap_err();
     assert!(error.code == 400 && error.detail.contains("entity"), "{error:?}");

@@ -59,7 +59,7 @@ async fn an_unchanged_reply_is_returned_at_the_timeout() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_without_the_rows_asks_one_that_has_them() {
+async fn a_node_without_a_replica_forwards_a_live_query_to_one_that_has_one() {
     let cluster = Cluster::of(|node, group| node != 3 || group == GroupId::META, |_| test_service::service()).await;
     let trusted = TrustedReplicas::default();
     let (seen, _) = tokio::join!(follow(&cluster.routers[&3], "e", 0, LONG, &trusted), async {
@@ -100,7 +100,7 @@ async fn a_subscriber_gets_all_later_publications_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_message_travels_only_where_somebody_listens() {
+async fn a_publication_is_sent_only_to_nodes_with_subscribers() {
     let cluster = Cluster::start().await;
     let mut subscription = cluster.routers[&2].parts.pubsub.subscribe(topic("t")).await.unwrap();
     publish(&cluster, 1, "t", 1).await;
@@ -118,7 +118,7 @@ async fn a_message_travels_only_where_somebody_listens() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_gone_does_not_hold_up_the_others_for_long() {
+async fn an_unreachable_node_delays_the_others_only_briefly() {
     let cluster = Cluster::start().await;
     let mut subscription = cluster.routers[&2].parts.pubsub.subscribe(topic("t")).await.unwrap();
     cluster.next(3, vec![Fate::Swallowed; 1000]);

@@ -27,7 +27,7 @@ async fn p9_a_transfer_has_arrived_or_is_undone_when_its_caller_gets_the_reply()
     let refused = test_node.call_once(give("a", "full", 5), "f").await.unwrap_err();
     assert!(refused.is(&DENIED) && refused.id == "kit.give" && refused.outcome == Outcome::Ran, "{refused:?}");
     assert_eq!((test_node.count("alice", "a").await, test_node.count("alice", "full").await), (40, 0));
-    // Asked again it is the same answer, and nothing happens.
+    // A retry gets the same reply and has no effect.
     assert_eq!(test_node.call_once(give("a", "full", 5), "f").await.unwrap_err(), refused);
     assert_eq!(test_node.call_once(give("a", "b0", 3), "b0").await.unwrap().count, 97);
     assert_eq!((test_node.count("alice", "a").await, test_node.count("alice", "b0").await), (40, 3));

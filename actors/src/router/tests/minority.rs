@@ -12,7 +12,7 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p22_a_node_cut_off_refuses_at_once_and_sends_nothing() {
+async fn p22_a_cut_off_node_rejects_calls_at_once_and_sends_nothing() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("e", 1)).await.unwrap();
     cluster.cut_off(2);
@@ -28,13 +28,13 @@ async fn p22_a_node_cut_off_refuses_at_once_and_sends_nothing() {
     assert_eq!(cluster.sent(), []);
     // Calls through other nodes still succeed.
     assert_eq!(cluster.at(3, bump("e", 1)).await.unwrap().count, 2);
-    // Nor is what the node leads: its group has its quorum, whatever became of other nodes.
+    // Calls to a group that the node leads also succeed: that group has its quorum, whatever happened to other nodes.
     cluster.lead(2);
     assert_eq!(cluster.at(2, bump("e", 1)).await.unwrap().count, 3);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p22_a_group_without_a_quorum_is_named_and_stops_no_other() {
+async fn p22_a_group_without_a_quorum_is_named_in_the_error_and_blocks_no_other_group() {
     let cluster = Cluster::start().await;
     let topology = cluster.routers[&1].meta().topology.clone();
     let of = |entity: &str| topology.group_of("alice", "kit", entity);
@@ -60,13 +60,13 @@ async fn p22_stale_reads_are_answered_and_marked() {
     assert_eq!(cluster.sent(), [], "its own rows, at once");
     let error = cluster.stale_at(2, bump("e7", 1)).await.unwrap_err();
     assert!(error.is(&reasons::NO_QUORUM), "no command is a read: {error:?}");
-    // The others read their own rows as well, if that is what the caller wants.
+    // Nodes that are not cut off also read their local rows if the caller allows stale reads.
     assert_eq!(cluster.stale_at(3, CountRequest { entity: entity() }).await.unwrap().count, 7);
     assert_eq!(cluster.sent(), []);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p22_a_node_without_the_rows_asks_once_and_gives_up() {
+async fn p22_a_node_without_a_replica_tries_other_nodes_once_and_gives_up() {
     let cluster = Cluster::of(|node, _| node != 3, |_| service()).await;
     cluster.at(1, bump("e", 7)).await.unwrap();
     cluster.cut_off(3);
@@ -89,7 +89,7 @@ async fn p13_a_node_whose_clock_is_off_answers_nothing_from_its_own_rows() {
         let error = cluster.refusal_at(node, bump("e", 1)).await;
         assert!(error.is(&reasons::CLOCK_OFF) && error.code == 503 && error.outcome == Outcome::NotRun, "{error:?}");
     }
-    // Others' rows and clocks will do, also by way of it.
+    // Reads through this node still succeed, because it forwards them to nodes whose clocks are correct.
     assert_eq!(cluster.count(1, "e").await, 1);
     assert_eq!(cluster.at(1, AllRequest::default()).await.unwrap().names, ["e"]);
     cluster.lead(3);

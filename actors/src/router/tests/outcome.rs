@@ -56,13 +56,13 @@ async fn p6_only_a_fence_makes_not_seen_definite() {
     test_node.call_once(bump("e", 3), "done").await.unwrap();
     let response = ask(&test_node, "alice", "late", true).await;
     assert_eq!((response.state.as_str(), response.definite), ("not_seen", true));
-    // The call comes after all: it is refused in every group, and nothing happens.
+    // The fenced call arrives late. It is rejected in every group, and has no effect.
     for n in 0..50 {
         let error = test_node.call_once(bump(&format!("e{n}"), 1), "late").await.unwrap_err();
         assert!(error.is(&reasons::ID_GIVEN_UP) && error.outcome == Outcome::NotRun, "{error:?}");
         assert_eq!(test_node.count("alice", &format!("e{n}")).await, 0);
     }
-    // Nor does what a handler would call under it.
+    // The calls that a handler would make under the fenced id are rejected too.
     let error = test_node.call_once(TwiceRequest { entity: "e0".into(), by: 1 }, "late").await.unwrap_err();
     assert!(error.is(&reasons::ID_GIVEN_UP), "{error:?}");
     assert_eq!(test_node.count("alice", "e0").await, 0);

@@ -36,7 +36,7 @@ fn ids(of: &[ParkedMessage]) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_parked_is_seen_from_any_node_page_by_page() {
+async fn parked_messages_can_be_listed_page_by_page_from_any_node() {
     let cluster = Cluster::start().await;
     for (account, to, by) in [("alice", "full", 1), ("bob", "shut", 2), ("alice", "full", 3), ("bob", "full", 4)] {
         pass(&cluster, account, to, by).await;
@@ -76,14 +76,14 @@ async fn what_is_parked_is_seen_from_any_node_page_by_page() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p7_a_retry_happens_once_though_its_answers_are_lost() {
+async fn p7_a_parked_message_is_resent_once_even_if_responses_are_lost() {
     let cluster = Cluster::start().await;
     cluster.lead_some(2, |group| group.0 % 2 == 0);
     for by in [1, 2, 4, 8] {
         pass(&cluster, "alice", "shut", by).await;
     }
     let all = ids(&parked(&cluster, 4).await);
-    // Refused again: parked again, under other names.
+    // A message that is rejected again is parked again, under a new id.
     let response = cluster.at(3, RetryParkedRequest { ids: all[..1].to_vec() }).await.unwrap();
     assert_eq!((response.done, response.gone), (all[..1].to_vec(), vec![]));
     let left = parked(&cluster, 4).await;
@@ -110,7 +110,7 @@ async fn p7_a_retry_happens_once_though_its_answers_are_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn names_that_cannot_be_are_refused_and_nothing_is_done() {
+async fn a_request_with_an_invalid_id_is_rejected_and_changes_nothing() {
     let cluster = Cluster::start().await;
     pass(&cluster, "alice", "full", 1).await;
     let id = ids(&parked(&cluster, 1).await).remove(0);

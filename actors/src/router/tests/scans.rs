@@ -43,7 +43,7 @@ async fn a_short_query_is_answered_while_scans_run_and_a_scan_sees_no_error() {
             let failed = (0..req.rows).filter(|_| view.get(&ROW).is_err()).count() as u32;
             if failed == 0 && req.rows > 1 {
                 SCANNING.notify_one();
-                // On the test's only async thread, this would keep the short query from running.
+                // If a scan ran on the test's only async thread, it would keep the short query from running.
                 let give_up = std::time::Instant::now() + std::time::Duration::from_secs(20);
                 while !RELEASED.load(SeqCst) && std::time::Instant::now() < give_up {
                     std::thread::yield_now();

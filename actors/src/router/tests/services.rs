@@ -14,7 +14,7 @@ use wire::error::reasons;
 use wire::ids::NodeId;
 use wire::rpc::RequestId;
 
-/// Only `nodes` run the service.
+/// Starts a cluster in which only `nodes` run the service.
 async fn run_on(nodes: &[u64]) -> Cluster {
     let cluster = Cluster::start().await;
     assign_service(&cluster, nodes);
@@ -35,7 +35,7 @@ fn echo() -> EchoRequest {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_kind_is_answered_through_a_node_that_runs_none() {
+async fn every_kind_of_endpoint_is_answered_through_a_node_that_does_not_run_the_service() {
     let cluster = run_on(&[3]).await;
     assert_eq!(cluster.at(2, echo()).await.unwrap().text, "hi");
     assert_eq!(cluster.sent(), [(2, 3)]);
@@ -50,7 +50,7 @@ async fn every_kind_is_answered_through_a_node_that_runs_none() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stream_brings_all_its_items_and_ends_with_its_reader() {
+async fn a_remote_stream_delivers_all_items_and_ends_when_its_reader_leaves() {
     let cluster = run_on(&[3]).await;
     let open = |to| TestNode::call_of("alice", &StepsRequest { to }, RequestId::None);
     let Ok(Answer::Items(mut items)) = cluster.routers[&2].call(open(100)).await else { panic!("no stream") };
@@ -72,7 +72,7 @@ async fn a_stream_brings_all_its_items_and_ends_with_its_reader() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn calls_are_spread_and_avoid_who_does_not_answer() {
+async fn calls_are_balanced_and_avoid_unresponsive_nodes() {
     let cluster = run_on(&[1, 3]).await;
     for _ in 0..10 {
         cluster.at(2, echo()).await.unwrap();
@@ -89,7 +89,7 @@ async fn calls_are_spread_and_avoid_who_does_not_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_handler_whose_node_dies_runs_again_under_its_id_and_counts_once() {
+async fn a_handler_whose_node_dies_is_retried_under_its_id_and_takes_effect_once() {
     for fate in [Fate::Lost, Fate::AnswerLost] {
         let cluster = run_on(&[1, 3]).await;
         cluster.next(1, [fate]);

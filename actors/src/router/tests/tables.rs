@@ -21,7 +21,7 @@ async fn call_as<R: Request>(cluster: &Cluster, account: &str, request: R) {
 async fn timers_are_listed_soonest_first_each_once() {
     let cluster = cluster().await;
     let owner = |n: u64| if n.is_multiple_of(7) { "bob" } else { "alice" };
-    // Twice: the second replaces the first.
+    // Each timer is set twice, and the second replaces the first.
     for n in (1..=30).chain((1..=30).rev()) {
         let alarm = AlarmRequest { entity: format!("e{}", n % 5), name: n.to_string(), ms: n * 3_600_000, by: 1 };
         call_as(&cluster, owner(n), alarm).await;
@@ -64,7 +64,7 @@ async fn jobs_are_found_among_other_rows() {
             call_as(&cluster, account, AlarmRequest { entity: entity.into(), ms: 3_600_000, ..Default::default() })
                 .await;
             if account != "b" {
-                // No entity has so long a name: the job fails for good.
+                // This name is too long for an entity id, so the job fails permanently.
                 call_as(&cluster, account, BeginRequest { entity: entity.into(), to: vec!["n".repeat(5000)] }).await;
                 want.push(format!("{account} {entity} chore Chore"));
             }
@@ -90,7 +90,7 @@ async fn messages_that_cannot_be_delivered_show_in_the_outbox() {
     let cluster = cluster().await;
     let group = |entity: &str| cluster.routers[&1].parts.cluster.group_of("alice", "kit", entity);
     let to = (0..).map(|n| format!("to{n}")).find(|to| group(to) != group("from")).unwrap();
-    // Its leader takes nothing.
+    // The leader of the receiving group accepts no messages, because its clock is off.
     cluster.lead_some(2, |led| led == group(&to));
     cluster.clock_off(2);
     for _ in 0..3 {

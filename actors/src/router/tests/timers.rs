@@ -7,7 +7,7 @@ use futures::future::join_all;
 use sdk::Request;
 use std::time::{Duration, Instant};
 
-/// It is long enough for any of these tests, and only a failing test waits that long.
+/// This timeout is long enough for any of these tests, and only a failing test waits that long.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 async fn until<F: Future<Output = bool>>(what: &str, mut there: impl FnMut() -> F) {
@@ -38,7 +38,7 @@ async fn timers_fire_once_and_not_early() {
 async fn timers_fire_under_any_leader() {
     let cluster = Cluster::start().await;
     let timers = std::env::var("TIMERS").ok().and_then(|text| text.parse().ok()).unwrap_or(400_u64);
-    // Time enough to set them all.
+    // The timers are due far enough ahead that all of them can be set first.
     let (ahead, since) = (300 + timers / 4, Instant::now());
     for chunk in (0..timers).collect::<Vec<_>>().chunks(200) {
         let set =
@@ -71,7 +71,7 @@ async fn timers_fire_under_any_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_job_that_fails_goes_on_and_repeats_nothing() {
+async fn a_failed_job_resumes_without_repeating_completed_steps() {
     let test_node = TestNode::start().await;
     let to: Vec<String> = (0..5).map(|n| format!("b{n}")).collect();
     test_node.call(BeginRequest { entity: "a".into(), to: to.clone() }).await.unwrap();
@@ -86,7 +86,7 @@ async fn a_job_that_fails_goes_on_and_repeats_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn jobs_run_to_their_end_while_leaders_come_and_go() {
+async fn jobs_complete_despite_leader_changes() {
     let cluster = Cluster::start().await;
     let to: Vec<String> = (0..8).map(|n| format!("t{n}")).collect();
     for n in 0..6 {

@@ -23,11 +23,11 @@ fn repeat<R: wire::Request>(fixture: &mut TestShard, request: &R, id: RequestId)
 }
 
 #[test]
-fn p5_the_reply_lies_in_the_commands_own_entry() {
+fn p5_the_reply_is_stored_in_the_commands_own_entry() {
     for id in [caller("k"), session(1, 1)] {
         let mut fixture = TestShard::new();
         let (proposed, _) = fixture.propose(&bump("e", 1), id.clone());
-        // The count, the reply, and for a caller's id the moment it is over.
+        // The entry holds the count, the idempotency record and, for a caller's id, the record's expiry index entry.
         assert_eq!(proposed.entry.ops.len(), if matches!(id, RequestId::Caller(_)) { 3 } else { 2 });
         fixture.settle(proposed, Settled::Applied);
         assert_eq!(repeat(&mut fixture, &bump("e", 1), id.clone()).unwrap().count, 1);
@@ -66,7 +66,7 @@ fn p5_an_application_error_is_stored_with_its_detail() {
 }
 
 #[test]
-fn p5_another_payload_or_entity_is_422_staged_or_not() {
+fn p5_reusing_an_id_for_another_payload_or_entity_is_422_before_and_after_commit() {
     let mut fixture = TestShard::new();
     let (proposed, _) = fixture.propose(&bump("e", 1), session(1, 1));
     let (other, answer) = fixture.command(&bump("e", 2), session(1, 1));
@@ -76,7 +76,7 @@ fn p5_another_payload_or_entity_is_422_staged_or_not() {
     let error = reply_of::<BumpRequest>(answer).unwrap().unwrap_err();
     assert!(error.is(&reasons::ID_REUSED) && error.code == 422 && error.outcome == Outcome::NotRun);
     assert!(repeat(&mut fixture, &bump("other", 1), session(1, 1)).unwrap_err().is(&reasons::ID_REUSED));
-    // A caller's ids are the entity's: elsewhere the same one is another call.
+    // A caller's id is scoped to one entity, so the same id on another entity is a separate call.
     fixture.call(&bump("e", 1), caller("k")).unwrap();
     assert_eq!(fixture.call(&bump("other", 1), caller("k")).unwrap().count, 1);
     assert!(repeat(&mut fixture, &bump("e", 5), caller("k")).unwrap_err().is(&reasons::ID_REUSED));
@@ -98,7 +98,7 @@ fn p5_a_retry_waits_and_is_never_reported_as_not_run() {
 }
 
 #[test]
-fn p5_what_a_session_waits_for_no_more_goes_and_does_not_run_again() {
+fn p5_records_that_a_session_has_released_are_deleted_and_their_calls_do_not_rerun() {
     let mut fixture = TestShard::new();
     for n in 1..=5 {
         fixture.call(&bump("e", 1), session(n, 1)).unwrap();
@@ -123,7 +123,7 @@ fn p5_a_callers_id_is_good_for_24_hours() {
     assert_eq!(repeat(&mut fixture, &bump("e", 1), caller("k")).unwrap().count, 1);
     fixture.passes(std::time::Duration::from_nanos(1));
     assert_eq!(fixture.call(&bump("e", 1), caller("k")).unwrap().count, 2);
-    // Written again before it was swept: the old place in the index must not take the new reply along.
+    // The record was rewritten before the sweep. Sweeping its old expiry index entry must not delete the new record.
     let sweep = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap();
     let Some(Step::Propose { entry, replies, .. }) = sweep else { panic!("something is due") };
     fixture.settle(Proposed { entry, replies }, Settled::Applied);

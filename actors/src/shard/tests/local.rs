@@ -6,12 +6,13 @@ use crate::test_service::{DENIED, GiveRequest, PassRequest};
 use cluster::group::Settled;
 use wire::rpc::RequestId;
 
-/// The seeds of worlds in which local delivery is on, stops after one message, and is off.
+/// The seeds for a `World` in which local delivery is on, stops after one message, and is off, respectively.
 const ON: u64 = 0;
 const ONE_MESSAGE: u64 = 1;
 const OFF: u64 = 2;
 
-/// An entity in the same group as `entity`, or in another.
+/// Returns another entity, which is in the same group as `entity` if `is_local` is set, and in a different group
+/// otherwise.
 fn other(entity: &str, is_local: bool) -> String {
     (0..).map(|n| format!("b{n}")).find(|name| (group_of(name) == group_of(entity)) == is_local).unwrap()
 }
@@ -61,7 +62,8 @@ fn a_local_chain_is_one_entry_without_rows_for_its_messages() {
 
 #[test]
 fn a_message_with_one_successor_sends_no_report() {
-    // The second entry holds one message, its channel and the mark. The third also deletes the first message.
+    // The second entry holds one message, its channel's row and the high-water mark. The third also deletes the first
+    // message.
     assert_eq!(rows_of_round_trip(ON, false), [5, 3, 6]);
 }
 

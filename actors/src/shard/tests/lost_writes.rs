@@ -34,7 +34,8 @@ fn send(world: &mut World, messages: usize) {
     world.left();
 }
 
-/// Sends six messages, and rebuilds the groups of the sender and the receiver as they were after so many of them.
+/// Sends six messages, and then rolls the sender's and the receiver's group back to their state after `sender` and
+/// `receiver_kept` messages. `None` leaves that group as it is.
 fn rolled_back(format: Format, sender: Option<usize>, receiver_kept: Option<usize>) -> World {
     let mut world = world(format);
     let mut kept = vec![];

@@ -18,7 +18,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 
 const GROUPS: u64 = 4;
 const NAMES: [&str; 9] = ["a", "b", "c", "d", "e", "f", "g", "h", "full"];
-/// Every call ends in one of these, or is asked again.
+/// The most iterations that `World::heal` runs before it fails the test.
 const TRIES_MAX: usize = 10_000;
 
 /// A batch and its acknowledgement.
@@ -193,7 +193,7 @@ impl World {
         replies.into_iter().flatten().collect()
     }
 
-    /// The rows of messages, waiting channels and sagas. None may be left.
+    /// Returns the remaining rows of messages, waiting channels and sagas. At the end of a test there must be none.
     pub fn left(&mut self) -> Vec<Bytes> {
         for fixture in &mut self.shards {
             if let Some(Step::Propose { entry, replies, .. }) = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap()
@@ -258,7 +258,8 @@ fn every_transfer_arrives_once_or_is_undone_and_its_caller_learns_which() {
                     want[place(entity)] -= by;
                     want[place(last)] += by;
                 }
-                // Given on by one who was given nothing: it comes back to the one between, who never gave it.
+                // The second hop was rejected. Its undo returns the amount to the entity in the middle, and not to the
+                // original sender.
                 Err(refused)
                     if to != "full" && last == "full" && refused.detail.contains("full") && !then.is_empty() =>
                 {
@@ -298,7 +299,7 @@ fn two_full_channels_do_not_wait_for_each_other() {
 
 /// A message that is rejected or keeps panicking, and has no caller to report to, is parked, and its channel continues.
 #[test]
-fn what_cannot_be_taken_is_parked_and_blocks_nobody() {
+fn a_message_that_cannot_be_processed_is_parked_and_does_not_block_its_channel() {
     let mut world = World::new(1);
     fill(&mut world);
     for to in ["full", "boom", "b"] {

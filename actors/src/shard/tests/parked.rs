@@ -16,7 +16,7 @@ use wire::rpc::RequestId;
 
 const LIMIT: ScanLimit = ScanLimit { rows: 1000, bytes: 1 << 20 };
 
-/// What is parked at `shut`, and how much each would bring it.
+/// Returns the id of each message that is parked at the entity `shut`, and the amount that the message carries.
 fn parked(world: &World) -> Vec<(ParkedId, i64)> {
     let at = group_of("shut");
     let wanted = ParkedFilter { service: "kit", account: "", after: None, limit: LIMIT };
@@ -63,20 +63,20 @@ fn call<R: sdk::Request>(world: &mut World, entity: &str, request: &R, id: &str)
     world.run(at, vec![command], vec![]);
 }
 
-/// `a` sends something to `shut`, which refuses it.
+/// Sends an amount from the entity `a` to the entity `shut`, which rejects it.
 fn pass(world: &mut World, by: i64) {
     let request = PassRequest { entity: "a".into(), to: "shut".into(), by };
     call(world, "a", &request, &format!("pass {by}"));
 }
 
 #[test]
-fn a_retry_is_a_new_message_and_is_parked_again_if_it_is_refused_again() {
+fn a_resent_message_is_new_and_is_parked_again_if_it_is_rejected_again() {
     let mut world = World::new(1);
     pass(&mut world, 5);
     world.heal(&mut []);
     let (first, _) = parked(&world).pop().unwrap();
     assert!(first.to_string().starts_with("kit."), "{first}");
-    // It is requested twice in one entry and once more afterwards, and is sent once.
+    // The resend is requested twice in one entry and once more afterwards, but the message is sent only once.
     let (one, first_answer) = command(&world, &first, Unpark::Retry);
     let (two, late) = command(&world, &first, Unpark::Retry);
     world.run(group_of("shut"), vec![one, two], vec![]);
@@ -96,7 +96,7 @@ fn a_retry_is_a_new_message_and_is_parked_again_if_it_is_refused_again() {
 }
 
 #[test]
-fn an_undo_is_sent_again_as_any_other_and_a_dropped_message_never_comes() {
+fn a_parked_undo_can_be_resent_and_a_dropped_message_is_never_delivered() {
     let mut world = World::new(2);
     let request = |by| TakeRequest { entity: "shut".into(), by, then: String::new() };
     let letter = |by| Invocation {
@@ -121,7 +121,7 @@ fn an_undo_is_sent_again_as_any_other_and_a_dropped_message_never_comes() {
 }
 
 #[test]
-fn a_command_that_this_program_lacks_stays_parked() {
+fn a_command_that_this_binary_lacks_stays_parked() {
     let mut world = World::new(3);
     pass(&mut world, 5);
     world.heal(&mut []);
@@ -136,7 +136,7 @@ fn a_command_that_this_program_lacks_stays_parked() {
 }
 
 #[test]
-fn a_page_goes_on_where_the_one_before_ended() {
+fn a_page_continues_where_the_previous_one_ended() {
     let mut world = World::new(4);
     (1..=70).for_each(|by| pass(&mut world, by));
     world.heal(&mut []);
@@ -172,7 +172,7 @@ fn a_page_goes_on_where_the_one_before_ended() {
 /// Leaders change, batches are lost and duplicated, and operators repeat their requests. A resent message arrives once,
 /// and a dropped one never arrives.
 #[test]
-fn p7_whoever_leads_a_message_is_sent_again_once_or_dropped() {
+fn p7_a_parked_message_is_resent_once_or_dropped_despite_leader_changes() {
     let seeds = std::env::var("SEEDS").ok().and_then(|n| n.parse().ok()).unwrap_or(100);
     for seed in 0..seeds {
         let mut world = World::new(seed);
@@ -194,7 +194,7 @@ fn p7_whoever_leads_a_message_is_sent_again_once_or_dropped() {
         }
         world.heal(&mut []);
         if world.count("shut") < 1 << 20 {
-            // It was proposed by a leader that was deposed.
+            // The command that opens `shut` was lost because its leader was deposed, so repeat it.
             call(&mut world, "shut", &bump("shut", 1 << 20), "open");
         }
         world.heal(&mut []);

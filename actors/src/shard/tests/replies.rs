@@ -53,7 +53,7 @@ fn p3_an_error_computed_from_staged_rows_waits_for_them() {
 }
 
 #[test]
-fn p14_what_is_over_before_it_runs_does_not_run() {
+fn p14_a_command_that_has_expired_or_lost_its_caller_does_not_run() {
     let mut fixture = TestShard::new();
     let (late, answer) = fixture.command(&bump("e", 1), super::fixture::caller("k"));
     let (gone, nobody) = fixture.command(&bump("e", 1), RequestId::None);

@@ -33,7 +33,8 @@ fn a_sensitive_reply_is_stored_only_encrypted_and_is_replayed() {
         replies.finish(Settled::Applied);
         let reply = answer.try_recv().unwrap().unwrap();
         assert!(reply.windows(SECRET.len()).any(|part| part == SECRET));
-        // The hash of a short payload is keyed too: another one is refused all the same.
+        // The hash of a short payload is keyed too. A different payload under the same id is still detected and
+        // rejected.
         let (other, mut answer) = fixture.command(&whisper(999), id);
         let Some(Step::Confirm { replies, .. }) = fixture.run([other]).pop() else { panic!("it ran") };
         replies.finish(Settled::Applied);
@@ -42,7 +43,7 @@ fn a_sensitive_reply_is_stored_only_encrypted_and_is_replayed() {
 }
 
 #[test]
-fn a_record_expires_when_its_command_said() {
+fn a_record_expires_at_the_time_that_its_command_set() {
     for id in [caller("k"), session(1, 1)] {
         let mut fixture = TestShard::new();
         fixture.call(&bump("e", 1), RequestId::None).unwrap();

@@ -38,7 +38,7 @@ fn write(fixture: &mut TestShard, rows: Range<usize>) -> Vec<Step> {
 }
 
 #[test]
-fn p15_due_rows_go_in_bounded_portions_and_no_others() {
+fn p15_only_expired_rows_are_deleted_and_in_bounded_batches() {
     let mut fixture = TestShard::new();
     for n in 0..600 {
         let ttl_ms = if n < 300 { 10 } else { 60_000 };
@@ -52,7 +52,7 @@ fn p15_due_rows_go_in_bounded_portions_and_no_others() {
 }
 
 #[test]
-fn p15_sessions_end_ten_minutes_after_their_last_call_in_bounded_portions() {
+fn p15_sessions_are_deleted_in_bounded_batches_ten_minutes_after_their_last_call() {
     let mut fixture = TestShard::new();
     for n in 1..=400 {
         fixture.call(&bump("e", 1), session(n, 1)).unwrap();
@@ -66,7 +66,7 @@ fn p15_sessions_end_ten_minutes_after_their_last_call_in_bounded_portions() {
 }
 
 #[test]
-fn p15_a_sweep_that_was_lost_is_made_again() {
+fn p15_a_sweep_whose_entry_was_lost_is_repeated() {
     let mut fixture = TestShard::new();
     fixture.call(&bump("e", 1), session(1, 1)).unwrap();
     fixture.passes(Duration::from_secs(600));
@@ -111,7 +111,7 @@ fn p15_a_sweep_of_a_backlog_waits_for_the_one_before() {
     assert!(!fixture.shard.awaits_event() && !fixture.shard.is_sweep_due());
 }
 
-/// Rows that remember where each scan started.
+/// A wrapper around the committed rows that records the start key of each scan.
 struct Watched<'a>(&'a Committed, RefCell<Vec<Vec<u8>>>);
 
 impl Rows for Watched<'_> {
@@ -125,7 +125,7 @@ impl Rows for Watched<'_> {
     }
 }
 
-/// Commits an entry of an index that has no row, as an import of old data may.
+/// Commits an index entry that has no corresponding row, as an import of old data may do.
 fn add_entry(fixture: &mut TestShard, key: Bytes) {
     let mut batch = Batch::new(1, fixture.shard.proposed() + 1);
     fixture.shard.stage(&mut batch, vec![Op::Put { key, value: Bytes::new() }]);

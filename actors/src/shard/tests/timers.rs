@@ -56,7 +56,7 @@ impl TestShard {
 }
 
 #[test]
-fn one_fires_when_it_is_due_in_the_entry_that_takes_it_away() {
+fn a_due_timer_fires_in_the_entry_that_deletes_it() {
     let mut fixture = TestShard::new();
     fixture.call(&alarm("a", "x", 1000, 3), caller("1")).unwrap();
     fixture.passes(SECOND - Duration::from_nanos(1));
@@ -74,7 +74,7 @@ fn one_fires_when_it_is_due_in_the_entry_that_takes_it_away() {
 }
 
 #[test]
-fn one_whose_entry_is_lost_fires_under_the_next_leader() {
+fn a_timer_whose_entry_is_lost_fires_under_the_next_leader() {
     let mut fixture = TestShard::new();
     fixture.call(&alarm("a", "x", 1000, 3), caller("1")).unwrap();
     fixture.passes(SECOND);
@@ -90,7 +90,7 @@ fn one_whose_entry_is_lost_fires_under_the_next_leader() {
 }
 
 #[test]
-fn a_thousand_due_at_once_fire_in_rounds_with_calls_between() {
+fn a_thousand_timers_due_at_once_fire_in_rounds_with_calls_in_between() {
     let mut fixture = TestShard::new();
     for n in 0..1000 {
         fixture.call(&alarm("a", &format!("{n}"), 1000, 1), caller(&format!("{n}"))).unwrap();
@@ -106,7 +106,7 @@ fn a_thousand_due_at_once_fire_in_rounds_with_calls_between() {
 }
 
 #[test]
-fn one_that_panics_is_parked_and_one_that_refuses_is_gone() {
+fn a_timer_that_panics_is_parked_and_one_that_returns_an_error_is_deleted() {
     let mut fixture = TestShard::new();
     fixture.call(&alarm("a", "boom", 1000, -1), caller("1")).unwrap();
     fixture.call(&alarm("a", "deny", 1000, -2), caller("2")).unwrap();
@@ -120,7 +120,7 @@ fn one_that_panics_is_parked_and_one_that_refuses_is_gone() {
 }
 
 #[test]
-fn on_a_full_disk_they_wait() {
+fn timers_wait_while_the_disk_is_full() {
     let mut fixture = TestShard::new();
     fixture.call(&alarm("a", "x", 1000, 3), caller("1")).unwrap();
     fixture.passes(SECOND);
@@ -131,7 +131,8 @@ fn on_a_full_disk_they_wait() {
     assert_eq!(fixture.counted("a"), 3);
 }
 
-/// Timers set, replaced and cancelled by commands whose entries may be lost; what fires is what stands.
+/// Sets, replaces and cancels timers at random, with commands whose entries may be lost. Exactly the timers that remain
+/// set must fire.
 fn storm(seed: u64) {
     let mut random = SmallRng::seed_from_u64(seed);
     let (mut fixture, mut in_flight) = (TestShard::new(), VecDeque::<Proposed>::new());
@@ -170,7 +171,8 @@ fn storm(seed: u64) {
     in_flight.into_iter().for_each(|proposed| fixture.settle(proposed, Settled::Applied));
     fixture.passes(SECOND * 10);
     fixture.fire_all();
-    // Counted in the entries that set, replace and fire: nothing waits any more.
+    // The counters are updated in the entries that set, replace and fire timers. They must show that no timer is still
+    // pending.
     let test_service::AlarmsResponse { set, fired, replaced, early } =
         fixture.call(&test_service::AlarmsRequest { entity: "a".into() }, caller("end")).unwrap();
     assert_eq!((set, early), (fired + replaced, 0), "seed {seed}: of {requested}");
@@ -179,14 +181,14 @@ fn storm(seed: u64) {
 }
 
 #[test]
-fn whatever_is_lost_each_that_was_set_fires_once_or_is_replaced() {
+fn every_timer_fires_once_or_is_replaced_even_if_entries_are_lost() {
     let seeds = std::env::var("TIMER_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(200);
     (0..seeds).for_each(storm);
 }
 
-/// Nothing else would wake its actor before the next tick.
+/// Otherwise nothing would wake the shard's actor before the next tick.
 #[test]
-fn the_commit_of_one_that_is_due_already_is_awaited() {
+fn the_shard_awaits_the_commit_of_a_timer_that_is_already_due() {
     let mut fixture = TestShard::new();
     let _plain = fixture.propose(&bump("a", 1), caller("1"));
     assert!(!fixture.shard.awaits_event());

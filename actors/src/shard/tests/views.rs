@@ -10,7 +10,7 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 
 #[test]
-fn neighbours_are_one_proposal_and_the_next_run_does_not_wait() {
+fn consecutive_commands_share_a_proposal_and_later_ones_do_not_wait_for_it() {
     let mut fixture = TestShard::new();
     let (commands, answers): (Vec<_>, Vec<_>) =
         (0..10).map(|_| fixture.command(&bump("e", 1), RequestId::None)).unzip();
@@ -28,7 +28,7 @@ fn neighbours_are_one_proposal_and_the_next_run_does_not_wait() {
 }
 
 #[test]
-fn a_run_that_writes_much_is_several_entries_numbered_without_a_gap() {
+fn a_large_batch_is_split_into_consecutively_numbered_entries() {
     let mut fixture = TestShard::new();
     let big = BigRequest { entity: "e".into(), rows: 10, bytes: 60_000 };
     let (commands, _answers): (Vec<_>, Vec<_>) = (0..4).map(|_| fixture.command(&big, RequestId::None)).unzip();
@@ -44,7 +44,7 @@ fn number(step: &Step) -> u64 {
 }
 
 #[test]
-fn p1_a_lost_proposal_closes_the_view_and_everything_staged_is_gone() {
+fn p1_a_lost_proposal_closes_the_speculative_state_and_discards_staged_writes() {
     for how in [Settled::NotRun, Settled::Unknown] {
         let mut fixture = TestShard::new();
         fixture.call(&bump("e", 1), RequestId::None).unwrap();
@@ -54,7 +54,8 @@ fn p1_a_lost_proposal_closes_the_view_and_everything_staged_is_gone() {
         let outcome = reply_of::<BumpRequest>(answer).unwrap().unwrap_err().outcome;
         assert_eq!(outcome, if how == Settled::NotRun { Outcome::NotRun } else { Outcome::Unknown });
         assert!(fixture.shard.is_closed());
-        // Its outcome arrives when the shard is already open under another epoch, and must not affect that one.
+        // The old proposal's outcome arrives when the shard is already open under another epoch, and must not affect
+        // the new epoch.
         fixture.open();
         fixture.settle(behind, Settled::NotRun);
         assert!(fixture.shard.is_open());
@@ -63,7 +64,7 @@ fn p1_a_lost_proposal_closes_the_view_and_everything_staged_is_gone() {
 }
 
 #[test]
-fn p1_nothing_runs_while_the_view_opens() {
+fn p1_no_command_runs_while_the_shard_is_opening() {
     let mut fixture = TestShard::new();
     fixture.shard.open(TERM, 99, fixture.now);
     let (command, answer) = fixture.command(&bump("e", 1), RequestId::None);
@@ -72,7 +73,7 @@ fn p1_nothing_runs_while_the_view_opens() {
 }
 
 #[test]
-fn p2_a_panic_takes_its_own_overlay_and_neighbours_run() {
+fn p2_a_panic_discards_only_its_own_writes_and_the_rest_of_the_batch_runs() {
     let mut fixture = TestShard::new();
     let (first, one) = fixture.command(&bump("e", 1), RequestId::None);
     let (boom, panicked) = fixture.command(&BoomRequest { entity: "e".into() }, super::fixture::caller("k"));
@@ -87,7 +88,7 @@ fn p2_a_panic_takes_its_own_overlay_and_neighbours_run() {
 }
 
 #[test]
-fn p2_backoff_is_the_entitys_alone_and_ends() {
+fn p2_a_quarantine_applies_to_one_entity_and_expires() {
     let mut fixture = TestShard::new();
     for _ in 0..3 {
         let (boom, _answer) = fixture.command(&BoomRequest { entity: "e".into() }, RequestId::None);
@@ -105,7 +106,7 @@ fn p2_backoff_is_the_entitys_alone_and_ends() {
 }
 
 #[test]
-fn a_command_that_changes_too_much_is_refused_and_its_neighbours_run() {
+fn a_command_that_changes_too_much_is_rejected_and_the_rest_of_the_batch_runs() {
     let mut fixture = TestShard::new();
     let rows = (EFFECTS_BYTES_MAX / 60_000 + 2) as u32;
     let (huge, answer) =
@@ -118,7 +119,7 @@ fn a_command_that_changes_too_much_is_refused_and_its_neighbours_run() {
 }
 
 #[test]
-fn p13_an_opening_is_never_before_what_the_group_has_seen() {
+fn p13_the_time_of_an_opening_entry_is_never_before_the_groups_latest_time() {
     let mut fixture = TestShard::new();
     let seen = fixture.now.time.plus(Duration::from_secs(60));
     fixture.shard.not_before(seen);

@@ -88,7 +88,7 @@ fn checked_request<R: DeserializeOwned>(call: &Call) -> Result<R, Error> {
 /// Coordinates the tasks of one call.
 struct AccountTasks<'a> {
     system: &'a System,
-    /// The call, with the account that it is about in place of the operator's.
+    /// A copy of the call in which the operator's account is replaced by the target account.
     call: Call,
 }
 
@@ -163,8 +163,8 @@ impl<'a> AccountTasks<'a> {
         Ok(ImportResponse { taken: self.run(tasks).await.map_err(partly_done)?.taken })
     }
 
-    /// A key may be imported only into an empty service, because it could not decrypt what the account has there
-    /// already.
+    /// An encryption key may be imported only if the account has no rows in the service, because the new key could not
+    /// decrypt existing rows.
     async fn check_key(&self, request: &ImportRequest) -> Result<(), Error> {
         let ImportRequest { account, service, key, rows, dry_run } = request;
         if decode::<AccountKey>(&key.0).is_err() || !rows.is_empty() {

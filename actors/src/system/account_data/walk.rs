@@ -9,7 +9,7 @@ use sdk::runtime::{Order, Rows, keys};
 const STEP_BYTES: usize = 2 << 20;
 /// The fixed cost of a row, however small it is.
 const ROW_BYTES: usize = 1024;
-/// How many rows are read at a time. The small number is used while rows are large.
+/// How many rows are read at a time. The smaller scan size is used while rows are large.
 const SMALL_SCAN: usize = 8;
 const LARGE_SCAN: usize = 32;
 

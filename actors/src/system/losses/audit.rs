@@ -25,8 +25,8 @@ const HANDLER: &str = "AuditLostWrites";
 const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 /// The wait between two readings of the outboxes.
 const READ_AGAIN: Duration = Duration::from_millis(500);
-/// A saga is ended once this many readings in a row have found none of its messages. One reading can miss a chain of
-/// messages that moves between groups meanwhile.
+/// A saga is ended once this many consecutive readings have found none of its messages. A single reading can miss a
+/// chain of messages that moves between groups while they are being read.
 const READINGS: u32 = 4;
 
 /// Calls any endpoint, even an internal one.
@@ -151,8 +151,8 @@ async fn read_channels(store: &Store<'_>) -> Result<Channels, Error> {
     Ok(channels)
 }
 
-/// Watches the sagas that exist now until each has ended, and ends those of which no message is left in any outbox.
-/// Ending one by mistake would cost its caller the result, and change nothing else.
+/// Watches the sagas that exist now until each has ended, and ends those that have no message left in any outbox. If a
+/// saga were ended by mistake, its caller would lose the result, but nothing else would change.
 async fn end_lost_sagas(system: &System, store: &Store<'_>) -> Result<(), Error> {
     let mut watched: Option<BTreeMap<_, u32>> = None;
     loop {

@@ -31,9 +31,9 @@ use wire::ids::{GroupId, ReplicaId};
 use wire::rpc::RequestId;
 use wire::{Bytes, Endpoint};
 
-/// The group that stores the rows, and whose leader runs the audits.
+/// The group that stores the audit's rows. Its leader runs the audits.
 pub(crate) const HOME: GroupId = GroupId(1);
-/// The tag of the rows, and their kinds.
+/// The key tag of the audit's rows, followed by the byte that identifies each kind of row.
 const AUDIT: u8 = 18;
 const STATE: u8 = b's';
 const OPEN: u8 = b'o';
@@ -98,13 +98,15 @@ pub(super) fn new_row(
     Ok(Some((key(OPEN, &loss.id).into(), encode(loss)?.into())))
 }
 
-/// Returns the first loss that is not acknowledged. It is unrepaired if any is.
+/// Returns the first loss that is not acknowledged. Unrepaired losses come first, so the result is an unrepaired loss
+/// if there is one.
 pub(crate) fn first_open(rows: &dyn Rows) -> Result<Option<Loss>, Error> {
     let prefix = key(OPEN, "");
     rows.scan(&prefix, &keys::successor(&prefix), Order::Ascending, 1)?.pop().map(|(_, row)| decode(&row)).transpose()
 }
 
-/// Lists some accounts that have rows in `service`, as the keys of a step's rows.
+/// Lists some of the accounts that have rows in `service`. The account names are returned as the keys of the step's
+/// rows.
 pub(super) fn accounts(rows: &dyn Rows, service: &str, from: &[u8]) -> Result<AuditStep, Error> {
     let all = keys::rows_within(None);
     let (mut step, mut at, end) = (AuditStep::default(), from.max(&all).to_vec(), keys::successor(&all));
@@ -266,7 +268,7 @@ impl RunStep<'_> {
         cluster.check_clock()?;
         let (service, name, body) = match &task {
             Task::AbandonSaga(service, saga) => (&**services.require(service)?, ABANDON_SAGA, encode(saga)?),
-            // The audit's rows belong to no service, so the shard of the first one writes them.
+            // The audit's rows belong to no service, so the shard of the first service writes them.
             _ => (services.iter().next().ok_or_else(no_leader)?, "~Audit", vec![]),
         };
         let template = service.definition.endpoints().next().ok_or_else(no_leader)?;

@@ -9,7 +9,7 @@ fn refused(why: ChangeRejection) -> Option<Outcome> {
 }
 
 #[test]
-fn a_group_grows_from_one_to_three_and_swaps() {
+fn a_group_grows_from_one_voter_to_three_and_then_swaps_a_voter() {
     let mut harness = Harness::of(1);
     harness.elect(1);
     for id in [2, 3, 4] {
@@ -34,8 +34,8 @@ fn a_group_grows_from_one_to_three_and_swaps() {
     assert!(conf.voters_outgoing.is_empty(), "the joint phase ended by itself");
 }
 
-/// Otherwise an idle group whose nodes all crash reverts to its previous voters, and waits for one that may be gone
-/// permanently.
+/// Without the flush, an idle group whose nodes all crash would revert to its previous voters, and wait for one that
+/// may be gone permanently.
 #[test]
 fn every_replica_flushes_after_applying_a_change_of_voters() {
     let flushes = |harness: &mut Harness, id| {
@@ -111,7 +111,7 @@ fn a_learner_far_behind_is_not_promoted() {
 
 /// Found by seeds 535 and 670 of `storm`.
 #[test]
-fn a_group_does_not_shrink_onto_a_replica_that_has_just_died() {
+fn a_voter_is_not_removed_if_the_rest_need_a_just_crashed_replica_for_a_quorum() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     harness.cut.insert(3);
@@ -134,7 +134,7 @@ fn the_last_voter_cannot_be_removed() {
 
 /// A leader that is removed or demoted steps down by itself, and serves no more reads.
 #[test]
-fn a_leader_that_is_no_voter_steps_down() {
+fn a_leader_that_is_no_longer_a_voter_steps_down() {
     for change in [Change::Remove(ReplicaId(1)), Change::Demote(ReplicaId(1))] {
         let mut harness = Harness::with(2, Settings { leader_may_leave: true, ..Settings::default() });
         harness.elect(1);

@@ -39,7 +39,7 @@ fn an_acknowledgement_waits_for_its_fsync() {
 /// Raft §1.6, P28: a `Ready` with nothing to write must wait for the outstanding one, because reporting it as persisted
 /// would report all earlier ones too.
 #[test]
-fn an_empty_ready_is_not_reported_over_an_outstanding_one() {
+fn an_empty_ready_is_not_reported_as_persisted_before_an_outstanding_one() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     // Let the leader become idle again, so that it announces the next commit at once.
@@ -52,9 +52,9 @@ fn an_empty_ready_is_not_reported_over_an_outstanding_one() {
     harness.give(2, Input::Message { group: GROUP, to: ReplicaId(2), bytes: encode(&heartbeat) });
     assert!(harness.kinds(2).is_empty(), "{:?}", harness.kinds(2));
     harness.sync(2);
-    // These answer the entry, the append that carried the commit index, and the heartbeat.
+    // These are the responses to the entry, to the append that carried the commit index, and to the heartbeat.
     assert_eq!(harness.kinds(2), [MsgAppendResponse, MsgAppendResponse, MsgHeartbeatResponse]);
-    // With nothing outstanding it needs no batch at all.
+    // When no write is outstanding, an empty `Ready` does not wait for any batch.
     harness.at(2).outbox.clear();
     harness.sync(2);
     harness.at(2).outbox.clear();

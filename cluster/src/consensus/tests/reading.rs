@@ -11,7 +11,7 @@ fn contexts(harness: &Harness, id: u64) -> Vec<Vec<u8>> {
     messages.filter(|message| message.get_msg_type() == MsgHeartbeat).map(|message| message.context.to_vec()).collect()
 }
 
-/// The answer waits until the index is applied.
+/// A read is answered only when its read index has been applied.
 #[test]
 fn a_read_waits_until_its_index_is_applied() {
     let mut harness = Harness::of(3);
@@ -76,7 +76,7 @@ fn a_lost_read_round_is_retried_under_a_new_context() {
 
 /// P26: contexts are unique over replicas and restarts.
 #[test]
-fn contexts_are_never_the_same_twice() {
+fn read_contexts_are_unique_across_replicas_and_restarts() {
     let mut seen = std::collections::BTreeSet::new();
     let mut harness = Harness::of(3);
     for leader in [1, 2, 1, 1] {
@@ -100,7 +100,7 @@ fn a_new_leader_reads_only_after_its_first_commit() {
     harness.at(2).holds_syncs = true;
     harness.run();
     harness.cut.insert(1);
-    // It campaigns as soon as its vote is on disk. Its first entry is not synced yet at that point.
+    // Replica 2 campaigns as soon as its vote is on disk. Its first entry is not synced yet at that point.
     harness.sync(2);
     harness.run();
     let view = harness.view(2);
@@ -145,7 +145,7 @@ fn with_leases() -> Harness {
 
 /// P25: a lease ends exactly (election_tick − 1) ticks, minus the drift, after the start of an answered round.
 #[test]
-fn a_lease_ends_when_it_should() {
+fn a_lease_ends_one_tick_plus_the_drift_before_the_election_timeout() {
     let mut harness = with_leases();
     harness.elect(1);
     let lease = |harness: &Harness, after_ms: u64| {

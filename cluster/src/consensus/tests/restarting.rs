@@ -75,7 +75,7 @@ fn commit_is_the_greater_of_the_stored_and_the_applied_index() {
 /// After a crash between a snapshot's flip and the log reset, the log restarts at the state's index and the vote is
 /// kept.
 #[test]
-fn a_flip_without_its_reset_is_repaired() {
+fn a_crash_between_snapshot_flip_and_log_reset_is_repaired() {
     let mut core = open(seed(log((4, 1), vec![entry(5, 1)], hard_state(6, 2, 5)), 90, 5)).expect("opens");
     let view = core.view(GROUP).expect("a view");
     assert_eq!((view.last, view.commit, view.applied, view.term), (Index(90), Index(90), Index(90), Term(6)));
@@ -121,7 +121,7 @@ fn founders_start_at_index_one_and_joiners_have_no_membership() {
 /// The stored commit index covers a membership change that is not applied yet, which prevents a campaign under the old
 /// membership.
 #[test]
-fn nobody_campaigns_over_a_committed_change_it_has_not_applied() {
+fn a_replica_does_not_campaign_while_a_committed_membership_change_is_unapplied() {
     let mut harness = Harness::of(1);
     harness.elect(1);
     harness.at(1).holds_applies = true;
@@ -139,9 +139,9 @@ fn nobody_campaigns_over_a_committed_change_it_has_not_applied() {
     assert_eq!(harness.view(1).conf.learners, [ReplicaId(2)]);
 }
 
-/// Raft §2: rows and membership roll back together, and entries apply again.
+/// Raft §2: after a crash, the rows and the membership roll back together, and the entries are applied again.
 #[test]
-fn what_was_not_flushed_is_applied_again() {
+fn unflushed_entries_are_applied_again_after_a_restart() {
     let mut harness = Harness::of(1);
     harness.elect(1);
     let before = harness.at(1).state.clone();

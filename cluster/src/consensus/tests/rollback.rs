@@ -19,7 +19,7 @@ fn is_found_out(harness: &mut Harness, old: ReplicaSeed) {
 }
 
 #[test]
-fn a_log_shorter_than_it_acknowledged_is_damage() {
+fn a_log_that_lost_acknowledged_entries_is_reported_as_damaged() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     let old = copy(&mut harness, 3);
@@ -29,7 +29,7 @@ fn a_log_shorter_than_it_acknowledged_is_damage() {
 }
 
 #[test]
-fn a_restored_truncated_tail_is_damage_and_is_never_applied() {
+fn a_restored_log_with_overwritten_entries_is_reported_as_damaged_and_not_applied() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     harness.cut.insert(1);

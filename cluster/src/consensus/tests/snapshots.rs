@@ -9,8 +9,8 @@ fn small() -> Settings {
     Settings { window_bytes_max: 2_000, held_bytes_max: 40_000, promote_lag_max: 20, ..Settings::default() }
 }
 
-/// Returns a group of three in which replica 3 lags so far that it needs a snapshot. It stops when the leader streams
-/// one.
+/// Returns a group of three in which replica 3 lags so far that it needs a snapshot. The setup stops when the leader
+/// starts to stream one.
 fn third_behind() -> (Harness, StagedSnapshot) {
     let mut harness = Harness::with(3, small());
     harness.elect(1);
@@ -120,7 +120,7 @@ fn the_log_is_purged_only_below_what_is_flushed() {
 /// Raft §3: the state is installed before the log is reset. The group writes nothing before the flip, and the reset is
 /// its first write.
 #[test]
-fn the_flip_comes_before_the_reset_and_holds_every_write() {
+fn the_snapshot_flip_precedes_the_log_reset_and_holds_back_all_writes() {
     let (mut harness, staged) = third_behind();
     harness.at(3).holds_syncs = true;
     let generation = staged.generation;
@@ -361,7 +361,7 @@ fn a_queued_snapshot_is_requested_once_while_it_reports_progress() {
     assert!(wait(&mut harness, false) > 1);
 }
 
-/// Raft §5: a proposal that a snapshot skipped stays unknown.
+/// Raft §5: the outcome of a proposal is `Unknown` if a snapshot skipped its entry.
 #[test]
 fn a_proposal_skipped_by_a_snapshot_is_unknown() {
     let mut harness = Harness::with(3, small());

@@ -31,16 +31,17 @@ fn a_sole_voter_is_silent_until_its_vote_is_durable() {
     assert!(harness.at(1).outbox.is_empty(), "{:?}", harness.kinds(1));
     harness.sync(1);
     assert!(!harness.at(1).outbox.is_empty());
-    // From now on the term is durable and a leader sends while its own fsync runs.
+    // From now on the term is durable, so the leader sends messages while its own fsync is still running.
     harness.run();
     harness.at(1).outbox.clear();
     harness.propose(1, "second");
     assert!(!harness.at(1).outbox.is_empty() && !harness.at(1).written.is_empty());
 }
 
-/// A follower left as sole voter must not campaign before its tail is synced: the library panics.
+/// A follower that becomes the sole voter must not campaign before the end of its log is synced, or raft-rs would
+/// panic.
 #[test]
-fn a_sole_voter_does_not_tick_over_an_unsynced_tail() {
+fn a_sole_voter_does_not_tick_while_its_log_has_unsynced_entries() {
     let mut harness = Harness::with(2, Settings { leader_may_leave: true, ..Settings::default() });
     harness.elect(1);
     harness.at(2).holds_syncs = true;

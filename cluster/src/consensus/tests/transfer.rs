@@ -45,7 +45,7 @@ fn a_lost_transfer_message_is_resent_without_restarting_the_timeout() {
 }
 
 #[test]
-fn a_peer_that_answers_is_always_active_and_one_that_does_not_soon_is_not() {
+fn a_responding_peer_stays_active_and_a_silent_peer_soon_becomes_inactive() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     let active = |harness: &Harness| -> Vec<bool> { harness.view(1).peers.iter().map(|peer| peer.active).collect() };

@@ -213,7 +213,7 @@ fn a_seed_by_name_is_resolved() {
 }
 
 #[test]
-fn a_hundred_restarts_leave_two_entries() {
+fn a_hundred_restarts_of_a_peer_leave_only_two_gossip_entries() {
     let one = start(options(1, 1, &[]), QUICK);
     for life in 1..=100 {
         let two = start(options(2, life, &[&one]), QUICK);
@@ -334,7 +334,7 @@ fn no_node_is_declared_dead_in_ten_seconds_of_cpu_overload() {
         for watch in &watches {
             assert!(!watch.has_changed().unwrap(), "{:?}", watch.borrow());
         }
-        // tidy: sleep because the ten seconds are the input
+        // tidy: sleep because the test must run for ten seconds of real time
         thread::sleep(Duration::from_millis(20));
     }
     burning.store(false, Ordering::Relaxed);

@@ -18,7 +18,8 @@ fn keys(keys: &[(u32, u8)]) -> Keys {
     Arc::new(move || keys.clone())
 }
 
-/// A session of one incarnation. Its token derives from node and incarnation, unless it is a copy.
+/// Returns a session for one incarnation of a node. Its token is derived from the node and the incarnation; `copy`
+/// creates one with another token.
 fn life(node: u64, incarnation: u64) -> Session {
     copy(node, incarnation, 0)
 }
@@ -75,7 +76,7 @@ fn a_hello_is_smaller_than_what_it_answers_and_is_itself_never_answered() {
     let first = say(&mut a, 2, "a message of chitchat");
     let (_, hello) = answer(observe(&mut b, 1, &first));
     assert!(hello.len() < first.len());
-    // A later incarnation of a ignores that hello as stale.
+    // A later incarnation of node `a` ignores that hello as stale.
     let mut later = life(1, 2);
     assert_eq!(observe(&mut later, 2, &hello), Ok(Incoming::Stale));
 }
@@ -211,7 +212,7 @@ fn keys_can_change_during_a_session() {
 #[test]
 fn an_answer_from_a_different_address_is_accepted() {
     let (mut a, mut b) = (life(1, 1), life(2, 1));
-    // b has two addresses. It is contacted at address 2 and answers from address 9.
+    // Node `b` has two addresses. It is contacted at address 2 and answers from address 9.
     let first = say(&mut a, 2, "hello?");
     let (_, hello) = answer(observe(&mut b, 1, &first));
     let (to, again) = answer(observe(&mut a, 9, &hello));

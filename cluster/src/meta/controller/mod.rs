@@ -117,8 +117,8 @@ fn apply_plan(meta: &mut Meta, empty: Option<NodeId>) -> Result<(), String> {
         let leaving: BTreeSet<NodeId> =
             meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Leaving).map(|p| p.node).collect();
         let comes = |node: &&NodeId| !active.iter().any(|p| p.node == **node);
-        // A node holds one replica of a group. A new replica would wait for the old one to be deleted, and the old one
-        // for a replacement to take its vote, so placing it there now would deadlock.
+        // A node holds only one replica of a group. A new replica would wait for the old one to be deleted, and the old
+        // one would wait for a replacement voter, so placing the new one there now would deadlock.
         let (waits, free): (Vec<&NodeId>, Vec<&NodeId>) =
             nodes.iter().filter(comes).partition(|node| leaving.contains(node) && Some(**node) != empty);
         // Leaving replicas are removed only when a remaining one can lead. If the last of those was lost, its node gets
@@ -164,7 +164,8 @@ fn reconcile(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String> 
     plan(meta)
 }
 
-/// Drops replicas that have left their groups and count towards no lease any more: their nodes may delete them.
+/// Drops the replicas that have left their groups and no longer count towards any lease. Their nodes may then delete
+/// them.
 pub fn forget(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String> {
     let is_needed =
         |replica| !gone.contains(&replica) || meta.voters.as_ref().is_some_and(|voters| voters.contains(replica));
@@ -183,7 +184,7 @@ pub struct PlacementController {
     removal_points: BTreeMap<ReplicaId, RemovalPoint>,
     /// For each leaving replica, the version of meta at which this controller first saw it leaving.
     leaving_since: BTreeMap<ReplicaId, u64>,
-    /// For each node that has not reported at all, when this controller first missed it.
+    /// For each node that has never reported, the time at which this controller first noticed that.
     missed_since: BTreeMap<NodeId, Duration>,
     stable_leaders: StableLeaders,
     /// `None` until the first report arrives.
@@ -305,7 +306,7 @@ impl PlacementController {
     /// Returns the nodes that have stopped reporting. A node is due to be replaced after `replace_after`, which starts
     /// again with each new meta leader.
     fn absent(&mut self, meta: &Meta, now: Duration, replace_after: Duration) -> BTreeMap<NodeId, Absence> {
-        // Without any reports, the fault is more likely this node's.
+        // If no node reports at all, the fault is more likely in this node than in the others.
         let Some(period) = self.reporting.filter(|period| is_fresh(period.last_at, now)) else {
             return meta.absent.clone();
         };

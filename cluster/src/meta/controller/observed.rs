@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::ids::{GroupId, Index, NodeId, ReplicaId};
 
-/// The controller's conclusions at one moment.
+/// The controller's conclusions from the reports at one point in time.
 pub struct Observed {
     /// The nodes that have stopped reporting.
     pub absent: BTreeMap<NodeId, Absence>,
@@ -59,11 +59,11 @@ impl Observed {
     }
 }
 
-/// Cancels a group's moves to nodes that are down and take no more replicas, and returns the new stages.
+/// Cancels a group's moves to nodes that are down and accept no more replicas, and returns the new stages.
 ///
-/// Placement cannot do this by itself when it wants the replica back on the node that it is leaving: it waits for the
-/// old replica to go, and that one waits for the dead learner. The old replica stays if it still votes, so the group
-/// never has fewer voters and nothing is copied.
+/// Placement cannot do this when it wants the replica back on its original node: it waits for the old replica to be
+/// removed, and that removal waits for the dead learner. The old replica stays if it still votes, so the group never
+/// has fewer voters and nothing is copied.
 fn cancel_moves(
     meta: &Meta,
     group: GroupId,
@@ -72,7 +72,7 @@ fn cancel_moves(
     reports: &BTreeMap<NodeId, &Report>,
 ) -> Vec<(ReplicaId, ReplicaStage)> {
     let placed = || meta.topology.of(group);
-    // An older report could be from before its node lost its disk, or from before the leader heard of the move.
+    // An older report could predate the loss of its node's disk, or the leader's knowledge of the move.
     let current_report = |node| reports.get(&node).filter(|report| report.version == meta.version());
     let is_known = |placed: &Placement| absent.contains_key(&placed.node) || current_report(placed.node).is_some();
     if !conf.voters_outgoing.is_empty() || !placed().all(is_known) {

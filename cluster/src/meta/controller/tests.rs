@@ -4,7 +4,7 @@ use super::*;
 use crate::meta::tests::{meta, row};
 
 #[test]
-fn a_new_leader_of_meta_knows_how_nodes_are_once_all_have_said_so_or_had_the_time_to() {
+fn a_new_meta_leader_has_enough_reports_once_all_nodes_report_or_time_out() {
     let (meta, at) = (meta(3), Duration::from_millis);
     let report = |node| Report { node: NodeId(node), version: 0, yields: vec![], groups: vec![], incoming: vec![] };
     let hear = |controller: &mut PlacementController, nodes: &[u64], ms| {
@@ -16,10 +16,10 @@ fn a_new_leader_of_meta_knows_how_nodes_are_once_all_have_said_so_or_had_the_tim
     assert!(!controller.has_enough_reports(&meta, at(100)));
     hear(&mut controller, &[3], 300);
     assert!(controller.has_enough_reports(&meta, at(300)));
-    // The third is dead: it has had its time.
+    // Node 3 dies. It has had enough time to report, so the controller does not wait for it.
     (1..=5).for_each(|n| hear(&mut controller, &[1, 2], 300 + 500 * n));
     assert!(controller.has_enough_reports(&meta, at(2_800)));
-    // It led no more, and leads again.
+    // This node loses the leadership and regains it later, which leaves a gap in the reports.
     hear(&mut controller, &[1], 10_000);
     assert!(!controller.has_enough_reports(&meta, at(10_000)));
     (1..=4).for_each(|n| hear(&mut controller, &[1, 2], 10_000 + 500 * n));
@@ -27,7 +27,7 @@ fn a_new_leader_of_meta_knows_how_nodes_are_once_all_have_said_so_or_had_the_tim
 }
 
 #[test]
-fn replication_follows_the_cluster_up_and_ids_are_used_once() {
+fn replication_grows_with_the_cluster_and_replica_ids_are_unique() {
     for (nodes, replicas) in [(1, 1), (2, 2), (3, 3), (5, 3)] {
         let meta = meta(nodes);
         for group in meta.topology.all() {
@@ -42,7 +42,7 @@ fn replication_follows_the_cluster_up_and_ids_are_used_once() {
 }
 
 #[test]
-fn what_all_nodes_know_is_used_and_who_does_not_know_it_is_kept_out() {
+fn a_format_is_activated_once_all_nodes_support_it_and_older_nodes_are_rejected() {
     let (mut meta, now) = (meta(3), Formats::KNOWN.newest);
     let next = wire::Format(now.0 + 1);
     let restarted = |node, life, formats| NodeRow { formats, ..row(node, life) };
@@ -52,7 +52,7 @@ fn what_all_nodes_know_is_used_and_who_does_not_know_it_is_kept_out() {
         assert_eq!(meta.active, now, "before {node} knows more");
         register(&mut meta, restarted(node, 2, ahead)).unwrap();
     }
-    // One of them goes back to the program it had: that is still possible.
+    // One node is downgraded to its previous release, which is still allowed.
     register(&mut meta, restarted(2, 3, Formats::only(now))).unwrap();
     assert!(register(&mut meta, restarted(3, 3, far)).unwrap_err().contains("it skips a release"));
     reconcile(&mut meta, &BTreeSet::new()).unwrap();
@@ -67,7 +67,7 @@ fn what_all_nodes_know_is_used_and_who_does_not_know_it_is_kept_out() {
 }
 
 #[test]
-fn an_older_life_is_refused_and_the_same_one_may_say_it_twice() {
+fn an_older_incarnation_is_rejected_and_the_current_one_may_register_twice() {
     let mut meta = meta(2);
     register(&mut meta, row(2, 5)).unwrap();
     register(&mut meta, row(2, 5)).unwrap();
@@ -112,7 +112,7 @@ fn no_replica_is_placed_where_another_of_its_group_is_still_leaving() {
 }
 
 #[test]
-fn what_left_is_forgotten_only_once_a_quorum_has_flushed_that() {
+fn a_removed_replica_is_dropped_only_once_a_quorum_has_flushed_its_removal() {
     let mut meta = meta(3);
     lost(&mut meta, NodeId(3)).unwrap();
     let of = |node: u64, stage| {
@@ -156,7 +156,7 @@ fn what_left_is_forgotten_only_once_a_quorum_has_flushed_that() {
 }
 
 #[test]
-fn what_left_waits_for_the_log_of_who_leads_now() {
+fn dropping_a_removed_replica_waits_for_the_current_leaders_log() {
     let mut meta = meta(3);
     lost(&mut meta, NodeId(3)).unwrap();
     let of = |stage| meta.topology.of(GroupId(1)).find(|placed| placed.stage == stage).unwrap().replica;

@@ -1,9 +1,9 @@
 //! Decides which sets of nodes can renew each other's leases (P29).
 //!
-//! The *electorate* is the set of replicas that count towards a lease. It follows the groups' voters, so that a learner
-//! which dies stops nobody. Nodes learn of a new electorate at different times, so it changes in two steps, like a
-//! joint configuration in Raft. While meta lists both, a lease needs both and an eviction must be safe under both. The
-//! old one is dropped when no set of nodes can hold leases without having heard of the new one.
+//! The *electorate* is the set of replicas that count towards a lease. It follows the groups' voters, so that a
+//! learner's failure costs no node its lease. Nodes learn of a new electorate at different times, so it changes in two
+//! steps, like a joint configuration in Raft. While meta lists both, a lease needs both and an eviction must be safe
+//! under both. The old one is dropped when no set of nodes can hold leases without knowing the new one.
 
 use super::is_majority;
 use crate::consensus::Conf;
@@ -81,8 +81,8 @@ fn reported_voters(meta: &Meta, current: &BTreeSet<ReplicaId>, confs: &BTreeMap<
     meta.topology.placed.iter().filter(votes).map(|placed| placed.replica).collect()
 }
 
-/// Whether `old` may be dropped once the nodes of a set have saved `new`. They must keep their leases, and the
-/// other nodes must be unable to renew theirs or, if `old` asks for none, unable to run any group.
+/// Whether `old` may be dropped once the nodes selected by `is_in` have saved `new`. Those nodes must keep their
+/// leases. The other nodes must be unable to renew theirs or, if `old` uses no leases, unable to run any group.
 fn can_replace(
     meta: &Meta,
     old: &BTreeSet<ReplicaId>,
@@ -116,12 +116,12 @@ impl Electorates {
         self.0.iter().all(|electorate| electorate.prevails(is_in))
     }
 
-    /// Whether they could do so with an older or a newer version of meta.
+    /// Whether the nodes of a set could renew each other's leases with an older or a newer version of meta.
     pub(super) fn may_prevail(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
         self.0.iter().any(|electorate| electorate.prevails(is_in))
     }
 
-    /// Whether they hold a majority of any group.
+    /// Whether the nodes of a set hold a majority of any group.
     pub(super) fn holds_any(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
         self.0.iter().flat_map(|electorate| electorate.groups.values()).any(|nodes| is_majority(nodes, is_in))
     }

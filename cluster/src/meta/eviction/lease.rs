@@ -61,7 +61,8 @@ impl NodeLease {
             electorates.prevails(|node| node == me || self.received.get(&node).is_some_and(|sent| sent >= since))
         };
         let newest = times[..times.partition_point(enough_since)].last().map(|sent| *sent + LEASE);
-        // A cluster that has just grown gets one lease in which to hear from its new nodes.
+        // When a cluster has just grown large enough to need leases, the node gets one lease period in which to contact
+        // the new nodes.
         self.until = self.until.or(Some(now + LEASE)).max(newest);
         self.until
     }

@@ -32,8 +32,8 @@ use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
 /// The evicted nodes may have used versions, replica ids and terms that no survivor has seen. This many are skipped.
 pub const SKIPPED: u64 = 1_000_000;
 
-/// They may have given out node ids too, until their leases ended. Operators read and type those, so fewer are skipped,
-/// but more than a cluster can have nodes.
+/// The evicted nodes may also have allocated node ids until their leases ended. Operators read and type node ids, so
+/// fewer are skipped, but still more than the maximum size of a cluster.
 const SKIPPED_NODES: u64 = 1_000;
 
 /// The nodes to evict and the groups to rebuild.
@@ -127,7 +127,8 @@ pub fn can_evict(meta: &Meta, down: &BTreeSet<NodeId>) -> bool {
     meta.active >= Format::V4 && (!electorates.may_prevail(is_down) || !electorates.holds_any(is_down))
 }
 
-/// Tells an operator how to continue without the nodes in `down`, which took the quorum of a group.
+/// Returns advice for an operator on how to continue without the nodes in `down`, whose loss has cost a group its
+/// quorum.
 pub fn remedy(meta: &Meta, down: &BTreeSet<NodeId>) -> String {
     match can_evict(meta, down) {
         true => format!("commons remove {} --force", names(down, " ")),

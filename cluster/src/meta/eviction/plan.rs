@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
 
-/// A node's own account of what it holds. Any node gives one, with or without a quorum.
+/// A node's own description of the replicas that it holds. Any node can provide one, with or without a quorum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Survey {
     pub report: Report,
@@ -88,7 +88,7 @@ pub fn plan(meta: &Meta, named: &BTreeSet<NodeId>, surveys: &[Survey]) -> Result
     Ok(Some(Eviction { lost, rebuilt, earlier: meta.rebuilds.clone() }))
 }
 
-/// Checks that the operator has given up exactly the nodes that are down.
+/// Checks that the operator has named exactly the nodes that are down.
 fn check_named(
     meta: &Meta,
     named: &BTreeSet<NodeId>,
@@ -114,7 +114,7 @@ fn check_named(
     }
 }
 
-/// What the survivors have of one group.
+/// The surviving replicas of one group.
 struct Remains<'a> {
     group: GroupId,
     replicas: Vec<(NodeId, &'a Holding)>,

@@ -118,7 +118,7 @@ fn an_eviction_needs_every_lost_node_named_and_unable_to_continue() {
 }
 
 #[test]
-fn a_group_without_a_survivor_is_named_as_emptied() {
+fn a_group_without_a_surviving_replica_is_reported_as_emptied() {
     let meta = cluster(5, &[&[4], &[5], &[1], &[2], &[3]]);
     let eviction = plan(&meta, &nodes(&[4, 5]), &surveys(&meta, &[1, 2, 3])).unwrap().unwrap();
     assert_eq!(eviction.emptied().collect::<Vec<_>>(), [GroupId(1)]);
@@ -134,7 +134,8 @@ fn a_rebuilt_meta_group_skips_the_node_ids_that_the_lost_nodes_gave_out() {
     assert!(controller::join(&mut eviction.next_meta(&meta).unwrap(), wire::Formats::KNOWN).unwrap() > unseen);
 }
 
-/// One round of the controller, in which each group votes on the listed nodes and the `running` ones have this meta.
+/// Runs one round of the controller, in which each group's voters are on the listed nodes and the `running` nodes have
+/// this version of meta.
 fn record(meta: &mut Meta, groups: &[&[u64]], running: &[u64]) {
     let conf = |(group, on): (GroupId, &&[u64])| {
         let voters = meta.topology.of(group).filter(|placed| on.contains(&placed.node.0));
@@ -174,7 +175,7 @@ fn nodes_of_format_4_and_newer_ones_count_the_same_replicas() {
     let mut meta = Meta { active: Format::V4, ..cluster(4, &[&[1, 2, 3, 4], &[1, 2, 3, 4]]) };
     record(&mut meta, &[&[1, 2, 3], &[1, 2, 3]], &[1, 2, 3]);
     assert!(meta.voters.is_none() && !prevails(&meta, &[1, 2]));
-    // A node that has not heard of format 5 yet still counts every replica.
+    // A node that has not yet learnt that format 5 is active still counts every replica.
     meta.active = Format::V5;
     record(&mut meta, &[&[1, 2, 3], &[1, 2, 3]], &[1, 2, 3]);
     assert!(!prevails(&meta, &[1, 2]));

@@ -48,7 +48,7 @@ pub const IDLE_SWEEPS_MAX: u32 = 120;
 /// The most interrupted snapshots that are kept. It equals the number that can be received at a time.
 const PARTIAL_MAX: usize = 2;
 
-/// What has been received, whole or in part.
+/// The snapshots that have been received completely or in part.
 #[derive(Default)]
 pub(super) struct Received {
     /// Complete snapshots, until the applier installs or discards them.
@@ -64,11 +64,11 @@ struct IncomingSnapshots {
     streams: u64,
 }
 
-/// A snapshot that comes for a group.
+/// A snapshot that is being received for a group.
 struct IncomingSnapshot {
     replica: ReplicaId,
     name: SnapshotName,
-    /// Which stream feeds it, or fed it last.
+    /// The id of the stream that is delivering the snapshot, or that did so last.
     stream: u64,
     /// `None` while a chunk is being written.
     staging: Option<Staging>,

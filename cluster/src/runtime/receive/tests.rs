@@ -10,7 +10,7 @@ use storage::state::{Engine, Memory, Op, Order};
 const GROUPS: u64 = 4;
 const CHUNK_BYTES: usize = 100;
 
-/// A node with a new replica of each group, and what its loop was told.
+/// A node with a new replica of each group. It records the staged snapshots that are reported to its ready loop.
 struct Rig {
     receiver: Receiver,
     engine: Arc<dyn Engine>,
@@ -46,14 +46,15 @@ impl Rig {
         }
     }
 
-    /// Rows of stagings.
+    /// Returns the number of rows in staged snapshots.
     fn staged_rows(&self) -> usize {
         let mut rows = 0;
         self.engine.view(&mut |view| rows = view.scan(&[2]..&[3], Order::Ascending, usize::MAX).unwrap().len());
         rows
     }
 
-    /// Sends `sent` up to and without chunk `until`; the numbers the receiver said, and how it ended.
+    /// Sends the chunks of `sent` before chunk `until`. Returns the chunk numbers that the receiver asked for, and the
+    /// result.
     fn receive(&self, sent: &Sent, until: usize) -> (Vec<u64>, Result<(), ReceiveError>) {
         let (mut had, mut next) = (vec![], None);
         let had_by = Mutex::new(&mut had);
@@ -70,7 +71,7 @@ impl Rig {
     }
 }
 
-/// A snapshot of a group somewhere else, whose rows were written up to `index`.
+/// A snapshot of a group on another node, whose rows were written up to `index`.
 struct Sent {
     head: Vec<u8>,
     chunks: Vec<Bytes>,
@@ -98,7 +99,7 @@ fn snapshot(group: u64, index: u64) -> Sent {
 }
 
 #[test]
-fn one_that_broke_off_goes_on_with_the_chunk_it_lacks() {
+fn an_interrupted_snapshot_resumes_at_the_first_missing_chunk() {
     let (rig, sent) = (Rig::new(), snapshot(1, 50));
     let (had, cut) = rig.receive(&sent, 6);
     assert!(matches!(cut, Err(ReceiveError::Cut)), "{cut:?}");
@@ -114,7 +115,7 @@ fn one_that_broke_off_goes_on_with_the_chunk_it_lacks() {
 }
 
 #[test]
-fn another_moment_begins_anew_and_leaves_nothing_of_the_first() {
+fn a_snapshot_at_another_index_starts_over_and_discards_the_partial_one() {
     let rig = Rig::new();
     rig.receive(&snapshot(1, 50), 6).1.expect_err("cut");
     let (had, ended) = rig.receive(&snapshot(1, 51), usize::MAX);
@@ -123,7 +124,7 @@ fn another_moment_begins_anew_and_leaves_nothing_of_the_first() {
 }
 
 #[test]
-fn one_that_is_damaged_on_its_way_begins_anew() {
+fn a_snapshot_damaged_in_transit_starts_over() {
     let (rig, mut sent) = (Rig::new(), snapshot(1, 50));
     let whole = sent.chunks[6].clone();
     sent.chunks[6] = whole.slice(..whole.len() - 1);
@@ -136,7 +137,7 @@ fn one_that_is_damaged_on_its_way_begins_anew() {
 }
 
 #[test]
-fn of_two_streams_for_a_group_the_later_goes_on_with_what_the_first_brought() {
+fn a_second_stream_for_a_group_takes_over_and_keeps_the_received_chunks() {
     let (rig, sent) = (Rig::new(), snapshot(1, 50));
     let mut number = 0;
     let first = rig.receiver.receive(
@@ -156,7 +157,7 @@ fn of_two_streams_for_a_group_the_later_goes_on_with_what_the_first_brought() {
 }
 
 #[test]
-fn halves_are_few_and_end() {
+fn partial_snapshots_are_limited_in_number_and_expire() {
     let rig = Rig::new();
     for group in 1..=3 {
         rig.receive(&snapshot(group, 50), 6).1.expect_err("cut");
@@ -173,7 +174,7 @@ fn halves_are_few_and_end() {
 }
 
 #[test]
-fn what_came_for_a_replica_that_is_gone_is_let_go() {
+fn a_partial_snapshot_is_discarded_when_its_replica_is_destroyed() {
     let rig = Rig::new();
     rig.receive(&snapshot(1, 50), 6).1.expect_err("cut");
     rig.receiver.sweep();

@@ -18,7 +18,7 @@ const GROUP: GroupId = GroupId(1);
 const OLD: ReplicaId = ReplicaId(5);
 const NEW: ReplicaId = ReplicaId(50);
 
-/// The change that makes r8 a learner, as the library encodes it.
+/// The membership change that makes replica 8 a learner, as raft-rs encodes it.
 const LEARNER: &str = "\x12\x04\x08\x02\x10\x08";
 
 fn b(text: &'static str) -> Bytes {
@@ -29,7 +29,7 @@ fn put(key: &'static str, value: &'static str) -> Op {
     Op::Put { key: b(key), value: b(value) }
 }
 
-/// What somebody proposed, at an index and in a term.
+/// Returns a log entry that holds a writer's proposal, at the given index and term.
 fn said(index: u64, term: u64, n: u64, ops: Vec<Op>) -> Entry {
     let data = Said { fence: Fence { writer: "cache".into(), epoch: 9, n }, now_ns: 7, ops }.encode();
     Entry { index: Index(index), term: Term(term), kind: EntryKind::Normal, data, context: Bytes::new() }
@@ -39,7 +39,8 @@ fn other(index: u64, term: u64, kind: EntryKind, data: &'static str) -> Entry {
     Entry { index: Index(index), term: Term(term), kind, data: b(data), context: Bytes::new() }
 }
 
-/// Rows up to 3, and a log that goes to 8 of which the first 4 are known to be committed.
+/// Returns a replica whose rows are applied up to index 3. Its log ends at index 8 and is known to be committed up to
+/// index 4.
 fn lost() -> (Arc<dyn Engine>, Recovered) {
     let engine: Arc<dyn Engine> = Arc::new(Memory::new());
     let conf = Conf::of_voters([5, 6, 7].map(ReplicaId));
@@ -56,7 +57,7 @@ fn lost() -> (Arc<dyn Engine>, Recovered) {
         said(3, 1, 1, vec![put("a", "1"), put("b", "1")]),
         said(4, 1, 2, vec![put("a", "2")]),
         other(5, 2, EntryKind::Normal, ""),
-        // Of a view that was closed by then: without effect, as with a quorum.
+        // This entry is out of sequence, so it is fenced off, just as it would be with a quorum.
         said(6, 2, 9, vec![put("b", "never")]),
         other(7, 2, EntryKind::ChangeV2, LEARNER),
         said(8, 2, 3, vec![put("c", "3")]),
@@ -74,7 +75,7 @@ fn lost() -> (Arc<dyn Engine>, Recovered) {
 }
 
 #[test]
-fn the_whole_log_counts_and_nothing_else() {
+fn recovery_applies_the_whole_log_except_fenced_entries_and_membership_changes() {
     let (engine, recovered) = lost();
     let survivor = surviving_replicas(&engine, &recovered).unwrap().remove(0);
     assert_eq!((survivor.group, survivor.replica, survivor.undecided(), survivor.stood()), (GROUP, OLD, 4, false));
@@ -89,7 +90,7 @@ fn the_whole_log_counts_and_nothing_else() {
     let row = |key: &str| store.view(|rows| Ok(rows.get(key.as_bytes())?)).unwrap();
     assert_eq!(["a", "b", "c", "meta"].map(row), ["2", "1", "3", "last"].map(|value| Some(b(value))));
     assert_eq!(mark(&store, "cache").unwrap().map(|mark| (mark.epoch, mark.n)), Some((9, 3)));
-    // Behind all that was, in a term beyond all that it had heard of.
+    // The new log starts after the last old entry, in a term higher than any that the replica had seen.
     assert_eq!(heir.start, Start { index: Index(9), term: Term(5) });
     let (state, log) = (store.state(), heir.log());
     assert_eq!((state.applied, state.applied_term, log.reset), (Index(9), Term(5), Some(heir.start)));
@@ -98,7 +99,7 @@ fn the_whole_log_counts_and_nothing_else() {
 }
 
 #[test]
-fn a_replica_without_rows_is_none_and_one_without_its_state_is_damage() {
+fn recovery_skips_an_empty_replica_and_rejects_missing_state_or_a_damaged_log() {
     let (engine, mut recovered) = lost();
     let joins = ReplicaState { conf_state: encode_members(GroupId(2), &Conf::default()), ..ReplicaState::default() };
     ReplicaStore::bootstrap(engine.clone(), ReplicaId(8), joins).unwrap();
@@ -118,7 +119,7 @@ fn a_replica_without_rows_is_none_and_one_without_its_state_is_damage() {
 
 /// A node opens the recovered replicas, leads both groups and accepts writes, also after a crash.
 #[test]
-fn heirs_lead_alone() {
+fn recovered_replicas_lead_as_sole_voters() {
     let (engine, recovered) = lost();
     let survivor = surviving_replicas(&engine, &recovered).unwrap().remove(0);
     let into: Arc<dyn Engine> = Arc::new(Memory::new());

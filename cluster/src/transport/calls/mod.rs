@@ -29,7 +29,7 @@ pub struct Calls {
 /// A command to the connection's task. At most two are queued for each call permit.
 pub enum CallCommand {
     Call(Call),
-    /// Its caller is gone.
+    /// Cancel the call with this id, because its caller was dropped.
     Cancel(u64),
 }
 

@@ -31,10 +31,10 @@ const URGENT: u8 = 1;
 
 /// A snapshot that is to be sent.
 pub struct OutgoingSnapshot {
-    /// Is called when the receiver is ready and the snapshot still has to be built.
+    /// Called when the receiver is ready and the snapshot still has to be built.
     pub on_admitted: Box<dyn FnOnce() + Send>,
     pub data: oneshot::Receiver<SnapshotData>,
-    /// Is called every few seconds while the transfer is queued or running.
+    /// Called every few seconds while the transfer is queued or running.
     pub on_progress: Box<dyn FnMut() + Send>,
 }
 

@@ -117,7 +117,7 @@ struct SnapshotSender<'a> {
 
 /// The chunks that were sent together.
 struct Round {
-    /// When the throttle lets the first of them go.
+    /// The earliest time at which the throttle allows the round's first chunk to be sent.
     from: Instant,
     sent: u64,
     bytes: usize,
@@ -237,7 +237,7 @@ impl SnapshotSender<'_> {
         Ok(())
     }
 
-    /// The receiver has all chunks before this one.
+    /// Records that the receiver has all chunks before `next`.
     fn have(&mut self, next: u64) {
         let now = Instant::now();
         match std::mem::replace(&mut self.stage, SendStage::Ended) {

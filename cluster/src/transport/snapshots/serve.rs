@@ -209,7 +209,7 @@ impl SnapshotReceiver<'_> {
     }
 
     fn on_tick(&mut self) -> Result<(), String> {
-        // The sender is not silent if this side is not reading.
+        // Time in which this side is not reading does not count as silence of the sender.
         self.quiet = if self.stuck.is_some() { 0 } else { self.quiet + 1 };
         if self.quiet > QUIET_TICKS_MAX {
             return Err("the sender stopped responding".into());

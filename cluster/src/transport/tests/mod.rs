@@ -54,7 +54,7 @@ enum Event {
     /// A snapshot's head and first chunk have arrived.
     Begun(Bytes),
     Taken(Bytes, Vec<Bytes>),
-    /// A snapshot's chunks ended before the last one.
+    /// A snapshot's stream ended before its last chunk arrived.
     Cut(Bytes),
 }
 

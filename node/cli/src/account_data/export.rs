@@ -63,7 +63,7 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
     }
     // The format is read after the rows, because it may be raised during the export.
     let manifest = Manifest::new(account.clone(), super::active_format(client).await?, exported);
-    // A parked message may be a refund, which no row shows.
+    // A parked message may be a pending refund, which the exported rows would not include.
     let parked = client.call(ParkedRequest { account: account.clone(), limit: 1, ..Default::default() }).await?;
     if !parked.messages.is_empty() {
         let advice = format!("retry or drop what `commons parked --account {account}` lists");
@@ -157,7 +157,8 @@ struct Reading {
 impl Reading {
     fn add(&mut self, row: &Portable) {
         let mut hash = DefaultHasher::new();
-        // A shared row's content is left out. It is independent, and anyone can change it, as by visiting a short link.
+        // A shared row's content is not hashed. It is independent of other rows, and anyone can change it, for example
+        // by visiting a short link.
         (&row.table, &row.entity, &row.key, row.due_ns, (!row.shared).then_some(&row.content)).hash(&mut hash);
         let expires = row.due_ns != 0 && row.table != sdk::runtime::TIMERS;
         let sum = self.sums.entry(if expires { row.due_ns / SECOND_NS } else { i64::MAX }).or_default();
@@ -186,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn only_expiry_may_come_between_two_readings() {
+    fn two_passes_match_only_if_they_differ_by_expired_rows() {
         let last = || reading(&[("a", 0, 1)]);
         assert!(last().confirms(&reading(&[("a", 0, 1), ("b", 9, 1)])));
         assert!(!last().confirms(&reading(&[("a", 0, 2)])), "changed");

@@ -140,7 +140,7 @@ pub struct Writer {
     lines: BufWriter<File>,
     sum: Sha256,
     blobs: u64,
-    /// The last blob, and how long it is.
+    /// The blob file that was written last, and its length.
     blob: Option<(File, u64)>,
 }
 
@@ -156,7 +156,7 @@ impl Writer {
         let Portable { table, entity, shared, due_ns, version, key: raw_key, content, .. } = row;
         let raw = if row.piece { Bytes::default() } else { content };
         let mut line = serde_json::to_string(&Line { table, entity, shared, due_ns, version, raw_key, raw, piece })?;
-        // As text: parsed, numbers beyond 64 bits would be rounded.
+        // Insert the JSON as text, because parsing it would round numbers beyond 64 bits.
         for (name, json) in [("key", row.key_json), ("value", row.value_json)] {
             if !json.is_empty() {
                 line.insert_str(line.len() - 1, &format!(",\"{name}\":{json}"));
@@ -167,7 +167,7 @@ impl Writer {
         self.lines.write_all(line.as_bytes())
     }
 
-    /// A blob's pieces come in order, from number 0 on.
+    /// Writes one piece of a blob. The pieces arrive in order, starting with number 0.
     fn piece(&mut self, row: &Portable) -> io::Result<Piece> {
         let (mut file, at) = match self.blob.take().filter(|_| !row.key.0.ends_with(&[0; 4])) {
             Some(begun) => begun,

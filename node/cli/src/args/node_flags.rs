@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_and_the_memory_need_a_unit() {
+    fn duration_and_memory_flags_need_a_unit() {
         let seconds = ["75s", "10 M", "24h", "7d", "0"].map(|text| duration(text).unwrap().as_secs());
         assert_eq!(seconds, [75, 600, 86_400, 604_800, 0]);
         assert!(["24", "-1s", "1.5h", "5ms", "h"].into_iter().all(|text| duration(text).is_err()));

@@ -24,7 +24,7 @@ pub(super) async fn list(store: &dyn Store, format: Format) -> Result<(), Failur
             Err(Error::Incomplete(_)) => "incomplete",
             Err(Error::Damaged { .. }) => "damaged",
             Err(Error::Newer(_)) => "newer format",
-            // It was pruned a moment ago.
+            // The backup was pruned after it was listed.
             Err(Error::Unknown { .. }) => continue,
             Err(error) => return Err(error.into()),
         };

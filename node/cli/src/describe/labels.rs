@@ -2,7 +2,7 @@
 
 use wire::Kind;
 
-/// What an endpoint's kind is called.
+/// Returns the display name of an endpoint's kind.
 pub fn kind(kind: Kind) -> &'static str {
     match kind {
         Kind::Command => "command",
@@ -14,7 +14,7 @@ pub fn kind(kind: Kind) -> &'static str {
     }
 }
 
-/// `1 MiB`, `64 KiB`, `1000 bytes`
+/// Formats a size, such as `1 MiB`, `64 KiB` or `1000 bytes`.
 pub fn size(bytes: usize) -> String {
     match bytes {
         bytes if bytes.is_multiple_of(1 << 20) => format!("{} MiB", bytes >> 20),

@@ -37,7 +37,8 @@ pub async fn describe(target: &ConnectArgs, wanted: &Describe, format: Format) -
     output::show(format, &endpoint, |endpoint| text::endpoint(&service, endpoint))
 }
 
-/// Describes this binary's service of this name. If there is none it describes all, so that the nearest can be named.
+/// Describes the service with this name in this binary. If there is none, it describes all services, so that the caller
+/// can suggest the closest name.
 pub fn linked_for(name: &str) -> Vec<Described> {
     let all = crate::linked::services();
     described(
@@ -80,7 +81,7 @@ mod tests {
     use crate::testing;
 
     #[test]
-    fn names_are_found_or_the_nearest_is_told() {
+    fn a_name_is_found_or_the_closest_one_is_suggested() {
         let all = described(&testing::services());
         assert_eq!(endpoint(&all, "DEMO", "credit").unwrap().1.name, "Credit");
         let line = |service: &str, name: &str| match endpoint(&all, service, name) {

@@ -62,12 +62,12 @@ fn check(services: &[Service]) -> usize {
 }
 
 #[test]
-fn the_catalogues_examples_are_what_they_say() {
+fn catalogue_examples_give_their_request_when_pasted_into_a_shell() {
     assert!(check(&services::all()) >= 16);
 }
 
 #[test]
-fn so_are_examples_that_a_shell_would_misread() {
+fn examples_with_shell_metacharacters_give_their_request_when_pasted() {
     for odd in [
         "it's $HOME `id` \\ \"q\"",
         "two\nlines\t",

@@ -168,13 +168,13 @@ mod tests {
     }
 
     #[test]
-    fn everything_of_the_catalogue_fits_into_80_columns() {
+    fn every_description_in_the_catalogue_fits_into_80_columns() {
         let mut too_long = vec![];
         for service in describe(&services::all()) {
             let mut all = super::service(&service);
             service.endpoints.iter().for_each(|one| all.push_str(&format!("\n{}", endpoint(&service.name, one))));
             for line in all.lines() {
-                // A quoted word cannot be broken, nor can a name.
+                // Neither a quoted word nor a name can be split across lines.
                 let word = line.trim_start();
                 let whole = word.starts_with("-d '") || word.starts_with("--") || word.split(' ').count() <= 2;
                 let is_literal = word.contains('"') && word.trim_end_matches([',', ')']).ends_with("\".into(");
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_cannot_take_over_the_terminal() {
+    fn terminal_escape_codes_in_descriptions_are_not_printed() {
         let mut demo = describe(&testing::services()).remove(0).endpoints.remove(0);
         demo.doc = "a\x1b[2Jb".into();
         demo.fields[0].doc = "\x1b]0;x\x07".into();

@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_node_that_never_gets_ready_is_waited_for() {
+    fn restarts_are_delayed_only_for_a_node_that_never_becomes_ready() {
         let mut backoff = Backoff::default();
         let waits: Vec<u64> = (0..9).map(|_| backoff.ended(false).as_secs()).collect();
         assert_eq!(waits, [0, 0, 1, 2, 4, 8, 16, 30, 30]);

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::process::{Child, ChildStdin, Command};
 use tokio::time::{Instant, sleep_until, timeout};
 
-/// A node drains within 15 s; one that does not is killed.
+/// A node shuts down gracefully within 15 s. One that has not exited after this time is killed.
 const GONE_WITHIN: Duration = Duration::from_secs(16);
 
 enum Ended {

@@ -6,7 +6,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 fn line(text: &str) {
-    // `eprintln!` panics when nobody reads: the children would go with it.
+    // `eprintln!` panics if stderr is closed, which would also stop the child nodes.
     let _ = writeln!(std::io::stderr(), "{text}");
 }
 
@@ -21,7 +21,7 @@ pub fn ready(node: &Node, after: Duration, first: bool) {
     line(&format!("  {name}  ready{again} in {:.1} s  http://{http}  tcp {listen}", after.as_secs_f64()));
 }
 
-/// Prints two calls to try.
+/// Prints two example calls that the user can try.
 pub fn first_calls(node: &Node, require_token: bool) {
     let (http, listen) = (node.http, node.listen);
     let header = if require_token { " -H \"Authorization: Bearer $COMMONS_TOKEN\"" } else { "" };

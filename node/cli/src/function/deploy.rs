@@ -78,7 +78,7 @@ impl Deploy {
             "js" | "mjs" | "cjs" => Some("js"),
             "ts" | "mts" | "cts" => Some("ts"),
             "wasm" | "wat" => Some("wasm"),
-            // The node explains how to build these.
+            // The node rejects these languages with a message that explains how to build them.
             "py" => Some("python"),
             "go" => Some("go"),
             "rs" => Some("rust"),

@@ -54,7 +54,7 @@ pub fn complete(
     let start = command.find_subcommand(START).expect("`start` is a command").clone();
     // clap would read the declared variables too, and would take an empty one for a value.
     let command = command.mut_subcommand(START, |start| start.mut_args(|flag| flag.env(None::<&str>)));
-    // Wrong usage and `--help` are left to the caller's parse.
+    // Usage errors and `--help` are handled later, when the caller parses the arguments.
     let matches = command.clone().ignore_errors(true).try_get_matches_from(&words).ok();
     if let Some(given) = matches.as_ref().and_then(|matches| matches.subcommand_matches(START)) {
         words.extend(missing_flags(&start, given, variables)?);

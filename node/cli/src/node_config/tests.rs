@@ -71,7 +71,7 @@ fn every_documented_flag_has_a_variable_and_a_key() {
 }
 
 #[test]
-fn a_file_is_read_as_editors_save_it() {
+fn a_config_file_may_have_a_byte_order_mark_crlf_and_stray_whitespace() {
     let node =
         start("", &[], "\u{feff}# A node\r\nSecret_File = '/etc/secret '  \r\nweight = \"2\"\r\nzone = '--dev'\r\n");
     assert_eq!((node.secret_file, node.weight), (Some("/etc/secret".into()), 2));

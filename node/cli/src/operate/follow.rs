@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bar_is_as_wide_whatever_it_shows() {
+    fn a_progress_bar_has_the_same_width_at_every_percentage() {
         assert_eq!(
             (bar(0).as_str(), bar(43).as_str(), bar(100).as_str()),
             ("[----------]   0 %", "[####------]  43 %", "[##########] 100 %")

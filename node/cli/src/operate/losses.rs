@@ -43,7 +43,7 @@ pub async fn losses(target: &ConnectArgs, asked: &LossesArgs, format: Format) ->
 /// Prints the losses at the end of `commons remove --force`. Structured output stays the list of removed nodes.
 pub(super) async fn after_removal(client: &Client, format: Format) -> Result<(), Failure> {
     let list = match after_audit(client, LossesRequest::default()).await {
-        // Older releases have no audit.
+        // Older releases do not audit losses, so they lack this endpoint.
         Err(Failure::Call(Error::Answered(error))) if error.is(&reasons::NO_SUCH_ENDPOINT) => return Ok(()),
         list => list?,
     };

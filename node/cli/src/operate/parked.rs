@@ -97,7 +97,7 @@ mod tests {
     use wire::{Json, Rfc3339};
 
     #[test]
-    fn a_message_is_told_whole_and_takes_over_no_terminal() {
+    fn a_message_is_printed_in_full_with_control_characters_escaped() {
         let message = ParkedMessage {
             id: "wallet.3.local.17.user.5.7".into(),
             at: Rfc3339(17_000_000_000),
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_gone_is_named() {
+    fn messages_that_are_no_longer_parked_are_listed_by_id() {
         let told = UnparkedResponse { done: vec!["a".into()], gone: vec!["b".into(), "c".into()] };
         assert_eq!(
             said(&told, "dropped"),

@@ -1,4 +1,5 @@
-//! `commons remove`. With `--force` it first checks whether the nodes took the quorum of any group, and rebuilds those.
+//! `commons remove`. With `--force` it first checks whether any group lost its quorum with these nodes, and rebuilds
+//! such groups.
 
 use super::{ask, follow, going_on, losses, named};
 use crate::connect::ConnectArgs;

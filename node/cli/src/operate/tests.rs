@@ -15,10 +15,10 @@ use std::time::{Duration, Instant};
 use tokio::time::{interval, timeout};
 use wire::ids::GroupId;
 
-/// [`live`]'s.
+/// The number of groups in the node that [`live`] starts.
 const GROUPS: u16 = 2;
 
-/// The nth message of a lane: a credit for a wallet.
+/// Sends message number `n` of a channel. The message credits a wallet.
 async fn send(data: &Path, listen: &str, wallet: &str, n: u64) {
     let to = ShardAddress { service: "wallet".into(), group: wire::slot::owner(GROUPS, "local", "wallet", wallet) };
     let body = serde_json::json!({"id": wallet, "amount": 5, "reference": "late"}).to_string();
@@ -46,12 +46,12 @@ async fn run(listen: &str, verb: Option<ParkedVerb>) {
 }
 
 #[test]
-fn what_was_refused_with_nobody_to_tell_is_seen_sent_again_and_dropped() {
+fn parked_messages_can_be_listed_retried_and_dropped() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
     live(&data, async |listen| {
         send(&data, &listen, "w1", 1).await;
-        // A copy is no second message.
+        // A duplicate delivery is not parked as a second message.
         send(&data, &listen, "w1", 1).await;
         send(&data, &listen, "w2", 1).await;
     });
@@ -69,7 +69,7 @@ fn what_was_refused_with_nobody_to_tell_is_seen_sent_again_and_dropped() {
         assert!(found.iter().any(|one| one.severity == "warning" && one.what.contains("are parked: 2")), "{found:?}");
         run(&listen, None).await;
 
-        // Still no such wallet: parked again, by the name of a new message.
+        // The wallet still does not exist, so the retried message is parked again under a new id.
         run(&listen, Some(ParkedVerb::Retry(Retried { ids: vec![first.id.clone()], all: false, filter: filter() })))
             .await;
         let again = async {

@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_odd_is_drawn_in_full() {
+    fn only_unhealthy_actors_are_shown_in_full() {
         let runs = |group| ShardInfo { group, state: "runs".into(), ..Default::default() };
         let resting = QuarantinedEntity { account: "ann".into(), entity: "k".into(), panics: 4, rests_ms: 200 };
         let tree = TreeResponse {

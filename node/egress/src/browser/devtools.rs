@@ -7,7 +7,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{ChildStdin, ChildStdout};
 use tokio::time::{Instant, timeout_at};
 
-/// This holds an incompressible screenshot of the largest size in base64.
+/// The size limit of a message. It is enough for an incompressible screenshot of the largest size in base64.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
 /// A screenshot fails if the page navigates while it is taken.
 const CAPTURE_ATTEMPTS: usize = 3;
@@ -15,7 +15,7 @@ const CAPTURE_ATTEMPTS: usize = 3;
 const ANSWERED: &[&str] = &["net::ERR_HTTP_RESPONSE_CODE_FAILURE", "net::ERR_INVALID_AUTH_CREDENTIALS"];
 
 pub(super) enum Failure {
-    /// The browser ended before it answered anything.
+    /// The browser exited before it answered any command.
     Start,
     Browser(String),
     /// The page at `url`, which may be the target of a redirect, failed with one of Chromium's network errors.

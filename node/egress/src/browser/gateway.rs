@@ -135,7 +135,7 @@ async fn handshake(browser: &mut TcpStream) -> io::Result<(Host, u16)> {
     Ok((host, browser.read_u16().await?))
 }
 
-/// Reads a length of one byte, and then so many bytes.
+/// Reads a one-byte length, and then that many bytes.
 async fn sized(browser: &mut TcpStream) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0; browser.read_u8().await?.into()];
     browser.read_exact(&mut bytes).await?;
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_guard_decides_and_its_reason_is_kept() {
+    async fn a_forbidden_address_is_refused_and_the_reason_is_recorded() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let gateway = Gateway::start(Node::new(Reach::Public).client).await.unwrap();
         assert_eq!(request(&gateway, &listener).await.1, NOT_ALLOWED);

@@ -26,7 +26,7 @@ const NETWORK_FLAGS: &[&str] = &[
     // Chrome and its headless shell have different names for this flag.
     "--webrtc-ip-handling-policy=disable_non_proxied_udp",
     "--force-webrtc-ip-handling-policy=disable_non_proxied_udp",
-    // The first two use multicast, and the others call the browser's maker.
+    // The first two features use multicast, and the others contact the browser's vendor.
     "--disable-features=WebRtcHideLocalIpsWithMdns,MediaRouter,OptimizationHints,Translate,AutofillServerCommunication,\
      NetworkTimeServiceQuerying",
 ];

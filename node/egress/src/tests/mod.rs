@@ -20,7 +20,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 use wire::error::Outcome;
 
-/// What each name answers, one time after the other; the last answer stays.
+/// A scripted resolver. Each lookup of a name returns that name's next answer, and the last answer is repeated.
 #[derive(Clone, Default)]
 pub struct Book(Arc<Mutex<BTreeMap<String, VecDeque<Vec<SocketAddr>>>>>, Arc<Mutex<Vec<String>>>);
 
@@ -60,7 +60,7 @@ async fn ask(client: &Client, fetch: Fetch) -> Result<Fetched> {
     client.fetch(fetch, url).await
 }
 
-/// By a client that may call this machine, whose names all are this machine.
+/// Fetches with a client that may call loopback addresses, and whose test names all resolve to loopback.
 async fn fetch(fetch: Fetch) -> Result<Fetched> {
     let book = Book::default();
     for name in ["one.test", "two.test"] {
@@ -83,7 +83,7 @@ fn moved(status: u16, to: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_request_arrives_and_its_answer_comes_back() {
+async fn a_request_is_sent_and_its_response_is_returned() {
     let server = Server::start(|_| (ok("hello"), Behind::Waits)).await;
     let sent = Fetch::post(format!("http://one.test:{}/a?b=c#d", server.port()), "body").header("X-Mine", "1");
     let got = fetch(sent).await.unwrap();
@@ -99,7 +99,7 @@ async fn a_request_arrives_and_its_answer_comes_back() {
 }
 
 #[tokio::test]
-async fn any_status_is_an_answer_and_a_head_has_no_body() {
+async fn any_status_is_returned_and_a_head_response_has_no_body() {
     let server = Server::start(|_| ("HTTP/1.1 503 No\r\nContent-Length: 99999999\r\n\r\n".into(), Behind::Waits)).await;
     let head = Fetch { method: Method::Head, ..Fetch::get(server.url("/")) };
     let got = fetch(head).await.unwrap();
@@ -123,7 +123,7 @@ async fn forbidden_addresses_are_refused_alike_and_never_dialled() {
         let seen = (error.code, &*error.reason, &*error.detail, error.outcome);
         assert_eq!(seen, (403, "forbidden_address", "forbidden address", Outcome::NotRun), "{host}");
     }
-    // The cluster's own are closed where all around them is open.
+    // The addresses of the cluster's own nodes are refused even when private addresses are allowed.
     let own: Own = Arc::new(move || vec!["nowhere.test:1".into(), format!("one.test:{port}")]);
     book.says("one.test", &[&["127.0.0.1"]]);
     let private = Client::new(Reach::Private, Arc::new(book), own, RootCertStore::empty());
@@ -132,9 +132,9 @@ async fn forbidden_addresses_are_refused_alike_and_never_dialled() {
     assert_eq!(server.connections(), 0);
 }
 
-/// The name is someone else's: it may answer for the check what it likes, if that is what is dialled.
+/// Tests DNS rebinding. The name's owner controls its answers, so the client must dial the address that it checked.
 #[tokio::test]
-async fn a_name_that_changes_its_mind_is_dialled_where_it_was_checked() {
+async fn dns_rebinding_cannot_change_the_address_after_it_was_checked() {
     let server = Server::start(|_| (ok("checked"), Behind::Waits)).await;
     let book = Book::default();
     book.says("fickle.test", &[&["127.0.0.1"], &["169.254.169.254"]]);
@@ -143,7 +143,7 @@ async fn a_name_that_changes_its_mind_is_dialled_where_it_was_checked() {
     assert_eq!(ask(&client, Fetch::get(&url)).await.unwrap().body, b"checked");
     assert_eq!(book.asked(), ["fickle.test"]);
     assert!(ask(&client, Fetch::get(&url)).await.unwrap_err().is(&FORBIDDEN_ADDRESS));
-    // A redirect to the same name is checked anew.
+    // A redirect to the same name is resolved and checked again.
     book.says("fickle.test", &[&["127.0.0.1"], &["127.0.0.1", "169.254.169.254"]]);
     let server = Server::start(|_| (moved(302, "/again"), Behind::Waits)).await;
     let answer = ask(&client, Fetch::get(format!("http://fickle.test:{}/", server.port()))).await;
@@ -172,7 +172,7 @@ async fn redirects_are_followed_three_times() {
 }
 
 #[tokio::test]
-async fn redirects_lead_to_no_place_that_could_not_be_asked_for() {
+async fn redirects_to_forbidden_or_invalid_urls_are_refused() {
     for (location, expected) in [
         ("http://169.254.169.254/latest/meta-data", "forbidden_address"),
         ("http://[fe80::1]/", "forbidden_address"),
@@ -191,7 +191,7 @@ async fn redirects_lead_to_no_place_that_could_not_be_asked_for() {
 }
 
 #[tokio::test]
-async fn what_was_meant_for_one_server_is_not_told_to_another() {
+async fn credentials_are_dropped_on_a_redirect_to_another_server() {
     let two = Server::start(|_| (ok(""), Behind::Waits)).await;
     let (to, same) = (format!("http://two.test:{}/", two.port()), "/same");
     let one = Server::start(move |request| match request.contains("/same") {
@@ -222,7 +222,7 @@ async fn what_was_meant_for_one_server_is_not_told_to_another() {
 }
 
 #[tokio::test]
-async fn a_form_that_was_sent_is_answered_elsewhere_by_a_get() {
+async fn a_redirected_post_becomes_a_get_except_for_307_and_308() {
     for (status, method) in [(303, "GET"), (302, "GET"), (301, "GET"), (307, "POST"), (308, "POST")] {
         let server = Server::start(move |request| match request.contains(" /form ") {
             true => (moved(status, "/done"), Behind::Waits),
@@ -241,11 +241,11 @@ async fn a_form_that_was_sent_is_answered_elsewhere_by_a_get() {
 }
 
 #[tokio::test]
-async fn a_long_answer_is_read_to_its_limit_only() {
+async fn a_response_over_the_size_limit_is_rejected() {
     let small = |url: String| Fetch { max_body: 1000, ..Fetch::get(url) };
     let exact = Server::start(|_| (ok(&"x".repeat(1000)), Behind::Waits)).await;
     assert_eq!(fetch(small(exact.url("/"))).await.unwrap().body.len(), 1000);
-    // It says so itself, and would never send it.
+    // This server declares a length over the limit, and never sends the body.
     let said = Server::start(|_| ("HTTP/1.1 200 OK\r\nContent-Length: 1001\r\n\r\n".into(), Behind::Waits)).await;
     let chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
     let endless =
@@ -263,7 +263,7 @@ async fn a_long_answer_is_read_to_its_limit_only() {
 }
 
 #[tokio::test]
-async fn who_answers_too_late_is_left() {
+async fn a_slow_server_times_out_and_is_disconnected() {
     let soon = |url: String| Fetch { timeout: Duration::from_millis(300), ..Fetch::get(url) };
     let silent = Server::start(|_| (String::new(), Behind::Waits)).await;
     let half = Server::start(|_| ("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nabc".into(), Behind::Waits)).await;
@@ -273,9 +273,9 @@ async fn who_answers_too_late_is_left() {
     }
 }
 
-/// A handler whose time is over is dropped, and all it asked for with it.
+/// A handler that times out is dropped, and its outbound calls are dropped with it.
 #[tokio::test]
-async fn a_call_that_is_dropped_hangs_up() {
+async fn dropping_a_call_closes_its_connection() {
     let server = Server::start(|_| (String::new(), Behind::Waits)).await;
     let asking = tokio::spawn(fetch(Fetch::get(server.url("/"))));
     server.asked(1).await;
@@ -284,7 +284,7 @@ async fn a_call_that_is_dropped_hangs_up() {
 }
 
 #[tokio::test]
-async fn who_is_not_there_or_says_nonsense() {
+async fn unreachable_servers_and_malformed_responses_get_different_errors() {
     let gone = Server::start(|_| (ok(""), Behind::Waits)).await.url("/");
     assert_eq!(word(&fetch(Fetch::get(gone)).await), ("unreachable", Outcome::NotRun));
     assert_eq!(word(&fetch(Fetch::get("http://nobody.test/")).await), ("unreachable", Outcome::NotRun));
@@ -299,7 +299,7 @@ async fn who_is_not_there_or_says_nonsense() {
 }
 
 #[tokio::test]
-async fn what_would_be_another_request_is_never_sent() {
+async fn headers_and_paths_that_could_smuggle_a_request_are_never_sent() {
     let server = Server::start(|_| (ok(""), Behind::Waits)).await;
     for (name, value) in [
         ("X-A", "1\r\nX-B: 2"),
@@ -323,7 +323,7 @@ async fn what_would_be_another_request_is_never_sent() {
 }
 
 #[tokio::test]
-async fn who_never_has_a_turn_is_told_so() {
+async fn a_call_that_gets_no_permit_fails_with_outbound_busy() {
     let (slow, other) =
         (Server::start(|_| (String::new(), Behind::Waits)).await, Server::start(|_| (ok(""), Behind::Waits)).await);
     let mut client = client(Reach::Private, &Book::default());
@@ -335,7 +335,7 @@ async fn who_never_has_a_turn_is_told_so() {
     slow.asked(1).await;
     let soon = |url: String| Fetch { timeout: Duration::from_millis(300), ..Fetch::get(url) };
     assert_eq!(word(&ask(&client, soon(slow.url("/"))).await), ("outbound_busy", Outcome::NotRun));
-    // Another host is free; this one is, once the first call ends.
+    // Another host can be called now. The busy host can be called again once the first call ends.
     let elsewhere = format!("http://[::ffff:127.0.0.1]:{}/", other.port());
     assert!(ask(&client, Fetch::get(elsewhere)).await.is_ok());
     long.abort();
@@ -344,7 +344,7 @@ async fn who_never_has_a_turn_is_told_so() {
 }
 
 #[tokio::test]
-async fn a_node_is_closed_at_both_of_its_listeners() {
+async fn both_listener_addresses_of_a_node_are_forbidden() {
     let server = Server::start(|_| (ok(""), Behind::Waits)).await;
     let book = Book::default();
     book.says("node.test", &[&["127.0.0.1"]]);
@@ -364,7 +364,7 @@ async fn a_node_is_closed_at_both_of_its_listeners() {
 }
 
 #[tokio::test]
-async fn off_is_off_at_once() {
+async fn calls_fail_immediately_when_outbound_is_off() {
     let client = of(Reach::Off, Arc::new(Vec::new));
     let fetch = Fetch::get("https://example.com/");
     let url = fetch.check().unwrap();
@@ -372,7 +372,7 @@ async fn off_is_off_at_once() {
 }
 
 #[tokio::test]
-async fn the_machines_resolver_knows_this_machine() {
+async fn the_system_resolver_resolves_localhost_to_loopback() {
     let found = SystemNames::default().look_up(&Host::Name("localhost".into()), 80).await.unwrap();
     assert!(!found.is_empty() && found.iter().all(|at| at.ip().is_loopback() && at.port() == 80), "{found:?}");
     assert!(!guard::admits(Reach::Public, &found, &[]));

@@ -96,7 +96,7 @@ async fn gzip_is_decoded_under_the_limit_unless_the_caller_names_encodings() {
 }
 
 #[tokio::test]
-async fn an_operators_server_may_be_private_and_is_not_opened_to_callers() {
+async fn an_operators_server_may_be_private_but_callers_cannot_reach_it() {
     let other = Server::start(|_| (ok("other"), Behind::Waits)).await;
     let elsewhere = other.url("/");
     let server = Server::start(move |request| match request.split(' ').nth(1) {
@@ -146,7 +146,7 @@ async fn a_request_with_an_effect_is_never_sent_twice() {
 }
 
 #[tokio::test]
-async fn a_busy_model_server_delays_neither_its_neighbour_nor_callers() {
+async fn a_busy_operator_server_delays_neither_other_ports_nor_callers_requests() {
     let slow = Server::start(|_| ("HTTP/1.1 200 OK\r\n\r\n".into(), Behind::Waits)).await;
     let other = Server::start(|_| (ok(""), Behind::Waits)).await;
     let (node, mut held) = (Node::new(Reach::Private), vec![]);
@@ -160,7 +160,7 @@ async fn a_busy_model_server_delays_neither_its_neighbour_nor_callers() {
 }
 
 #[tokio::test]
-async fn a_proxy_is_given_the_checked_address_and_keeps_its_credentials() {
+async fn a_proxy_gets_the_checked_address_and_its_credentials_are_not_forwarded() {
     let server = Server::start(|_| (ok("through"), Behind::Waits)).await;
     let (proxy, port) = (proxy_to(&server).await, server.port());
     let (url, proxy_url) = (format!("http://one.test:{port}/"), format!("http://ann:pw@127.0.0.1:{}", proxy.port()));
@@ -206,7 +206,7 @@ async fn a_proxy_that_refuses_is_not_bypassed() {
 }
 
 #[tokio::test]
-async fn off_and_pause_stop_every_path() {
+async fn outbound_off_and_pause_block_every_kind_of_call() {
     let server = Server::start(|_| (ok(""), Behind::Continues(vec![]))).await;
     let (off, paused) = (Node::new(Reach::Off), Node::new(Reach::Private));
     paused.get(server.url("/"), operator()).await.unwrap();

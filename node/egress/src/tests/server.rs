@@ -8,13 +8,13 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// What it does behind its answer.
+/// What the server does after it has sent its response.
 #[derive(Clone)]
 pub enum Behind {
-    /// Nothing, until the client leaves.
+    /// Does nothing until the client disconnects.
     Waits,
     Closes,
-    /// Says this again and again, until the client leaves.
+    /// Sends this text repeatedly until the client disconnects.
     Repeats(String),
     /// Sends these bytes and then waits for another request on the same connection.
     Continues(Vec<u8>),
@@ -22,7 +22,7 @@ pub enum Behind {
     Relays(u16),
 }
 
-/// What it saw.
+/// The requests and connections that the server has received.
 #[derive(Clone, Default)]
 struct Seen {
     requests: Vec<String>,
@@ -30,7 +30,7 @@ struct Seen {
     left: usize,
 }
 
-/// Gone when dropped.
+/// A running test server. Dropping it stops the server.
 pub struct Server {
     at: SocketAddr,
     seen: watch::Sender<Seen>,
@@ -75,12 +75,12 @@ impl Server {
         self.seen.borrow().connections
     }
 
-    /// Waits for so many requests.
+    /// Waits until the server has received this many requests.
     pub async fn asked(&self, requests: usize) {
         self.sees(|seen| seen.requests.len() >= requests).await;
     }
 
-    /// Waits until all who came have left.
+    /// Waits until every client that connected has disconnected.
     pub async fn left(&self) {
         self.sees(|seen| seen.left == seen.connections).await;
     }

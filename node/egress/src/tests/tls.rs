@@ -19,7 +19,8 @@ pub fn authority() -> Issuer {
     CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a certificate")
 }
 
-/// A server that is `name`, as `issuer` says; its port, and how many requests it has heard.
+/// Starts a server with a certificate for `name` that `issuer` has signed. Returns its port and a count of the requests
+/// that it has received.
 pub async fn server(
     issuer: &Issuer,
     name: &str,
@@ -51,7 +52,7 @@ pub async fn server(
 }
 
 #[tokio::test]
-async fn a_server_is_who_its_certificate_says() {
+async fn the_server_certificate_is_verified() {
     let (trusted, stranger) = (authority(), authority());
     let mut roots = RootCertStore::empty();
     roots.add(trusted.der().clone()).expect("a root");
@@ -69,7 +70,7 @@ async fn a_server_is_who_its_certificate_says() {
             assert_eq!(accepted.load(Ordering::Relaxed), 0);
         }
     }
-    // Whoever speaks no TLS at all.
+    // A server that does not use TLS at all.
     let plain = super::Server::start(|_| (ok(""), Behind::Closes)).await;
     let answer = ask(
         &client,
@@ -99,7 +100,7 @@ async fn the_setting_adds_an_authority_without_a_restart() {
 
 /// Release builds trust Mozilla's list, so a certificate from any other issuer is refused.
 #[tokio::test]
-async fn the_roots_of_a_release_do_not_know_us() {
+async fn release_roots_do_not_trust_the_test_authority() {
     let (port, accepted) = server(&authority(), "localhost", &TLS13).await;
     let client = of(Reach::Private, Arc::new(Vec::new));
     let fetch = Fetch::get(format!("https://localhost:{port}/"));

@@ -22,12 +22,13 @@ use std::time::{Duration, Instant};
 use subtle::ConstantTimeEq;
 use wire::Error;
 
-/// The rule of this node.
+/// This node's rules for authenticating callers.
 pub struct Access {
-    /// SHA-256 of the token: digests are compared, so neither length nor content shows in the time it takes.
+    /// The SHA-256 of the cluster token. Comparing digests keeps the token's length and content from leaking through
+    /// timing.
     token: [u8; 32],
     account: Arc<str>,
-    /// Dev mode.
+    /// Whether callers on loopback need no token, as in dev mode.
     keyless: bool,
     /// Logs the first made-up token that dev mode ignores.
     ignored_token_logged: Once,
@@ -42,7 +43,7 @@ pub struct Access {
 }
 
 impl Access {
-    /// Whoever shows the token acts for `account`, and may do everything.
+    /// Creates rules under which a caller who presents `token` acts for `account` and has full access.
     pub fn with_token(token: &str, account: &str) -> Access {
         Access {
             token: secret::digest(token),
@@ -59,12 +60,13 @@ impl Access {
         }
     }
 
-    /// Dev mode: so do callers without a token. For nodes that listen on loopback only.
+    /// Like `with_token`, but callers without a token also get full access, as in dev mode. Use it only for nodes that
+    /// listen on loopback alone.
     pub fn dev(token: &str, account: &str) -> Access {
         Access { keyless: true, ..Access::with_token(token, account) }
     }
 
-    /// Tokens of the registry, which is reached through `inside`, enter as well.
+    /// Also accepts the tokens in the registry, which is reached through `inside`.
     pub fn with_accounts(self, inside: Arc<dyn Dispatch>) -> Access {
         Access { tenants: Some(Tenants::new(inside, None)), ..self }
     }
@@ -104,21 +106,21 @@ impl Access {
         }
     }
 
-    /// Does a caller of this machine need no key?
+    /// Returns whether callers on this machine need no token.
     pub fn is_keyless(&self) -> bool {
         self.keyless
     }
 
-    /// Is it the cluster's own token?
+    /// Returns whether `key` is the cluster token.
     pub fn is_root(&self, key: &str) -> bool {
         secret::digest(key).ct_eq(&self.token).into()
     }
 
-    /// `key` as the caller showed it; `from_loopback`: the connection came from this machine. One 401 for all that is wrong
-    /// with a key; 503 when the registry cannot say.
+    /// Authenticates a caller. `key` is the token that it presented, and `from_loopback` is whether the connection came
+    /// from this machine. Every invalid token gets the same 401. Returns 503 if the registry cannot be read.
     pub async fn check(&self, key: Option<&str>, from_loopback: bool) -> Result<Caller, Error> {
         let root = |keyless| Ok(Caller::new(Proof::Root { account: self.account.clone(), keyless }));
-        // Clients that insist on a key send an empty or made-up one: it counts as none.
+        // Clients that require a token send an empty or made-up one, which counts as no token.
         let Some(key) = key.filter(|key| secret::is_commons_token(key)) else {
             if !(self.keyless && from_loopback) {
                 return Err(unauthorized());
@@ -142,7 +144,7 @@ impl Access {
         let tenant = self.tenant(secret::account_of(key).ok_or_else(unauthorized)?).await?;
         let (digest, mut snapshot) = (secret::digest(key), tenant.latest());
         if snapshot.token(&digest).is_none() {
-            // It may have been made a moment ago, through another node.
+            // The token may have just been created through another node.
             snapshot = tenant.within(Duration::ZERO, Instant::now() + LOOKUP_TIMEOUT).await?;
         }
         let token = snapshot.token(&digest).ok_or_else(unauthorized)?.clone();
@@ -196,14 +198,14 @@ impl Access {
 mod tests {
     use super::*;
 
-    /// Whom it acts for, and whether without a key.
+    /// Returns the account that the caller acts for, and whether it was admitted without a token.
     fn check(access: &Access, key: Option<&str>, from_loopback: bool) -> Result<(String, bool), Error> {
         let caller = futures::executor::block_on(access.check(key, from_loopback))?;
         Ok((caller.account().to_string(), caller.is_keyless()))
     }
 
     #[test]
-    fn with_a_token_only_the_token_enters() {
+    fn outside_dev_mode_only_the_exact_token_is_accepted() {
         let access = Access::with_token("cmn_secret", "local");
         assert_eq!(check(&access, Some("cmn_secret"), false).unwrap(), ("local".into(), false));
         for key in [None, Some(""), Some("cmn_secre"), Some("cmn_secret "), Some("other")] {
@@ -213,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn in_dev_mode_no_key_is_fine_and_a_wrong_one_is_not() {
+    fn dev_mode_accepts_a_missing_token_but_not_a_wrong_one() {
         let access = Access::dev("cmn_secret", "local");
         for key in [None, Some(""), Some("M3O_TOKEN")] {
             assert_eq!(check(&access, key, true).unwrap(), ("local".into(), true), "{key:?}");

@@ -19,13 +19,14 @@ use wire::{Endpoint, Error, Kind};
 /// The id of the cluster token.
 pub(super) const ROOT: &str = "root";
 
-/// Cheap to clone.
+/// An authenticated caller. It is cheap to clone.
 #[derive(Clone)]
 pub struct Caller(pub(super) Proof, Option<IpAddr>);
 
 #[derive(Clone)]
 pub(super) enum Proof {
-    /// The cluster's own token, or none in dev mode. It needs no row, so that operators get into a cluster that is ill.
+    /// A caller with the cluster token, or without a token in dev mode. It needs no registry row, so that operators can
+    /// access an unhealthy cluster.
     Root {
         account: Arc<str>,
         keyless: bool,
@@ -35,7 +36,7 @@ pub(super) enum Proof {
         digest: [u8; 32],
         token: Arc<Token>,
     },
-    /// Anybody, on a public route of this account: the route chooses the endpoint.
+    /// An anonymous caller on a public route of this account. The route determines the endpoint.
     Anonymous {
         tenant: Arc<Tenant>,
     },
@@ -69,7 +70,7 @@ impl Caller {
         self.1
     }
 
-    /// Whose rows its calls are about.
+    /// Returns the account whose rows the caller's calls read and write.
     pub fn account(&self) -> &Arc<str> {
         match &self.0 {
             Proof::Root { account, .. } => account,
@@ -85,7 +86,7 @@ impl Caller {
         matches!(self.0, Proof::Root { keyless: true, .. })
     }
 
-    /// Of a token of the registry.
+    /// Returns the id of the caller's token, if that token is in the registry.
     pub fn token_id(&self) -> Option<&str> {
         match &self.0 {
             Proof::Token { token, .. } => Some(&token.id),
@@ -121,7 +122,7 @@ impl Caller {
         }
     }
 
-    /// As the registry and its audit log name it.
+    /// Returns the caller's identity as the registry and its audit log record it.
     pub fn actor(&self) -> Actor {
         let (token, scopes, expires) = match &self.0 {
             Proof::Root { .. } => (ROOT, vec![scope::ADMIN.into()], None),
@@ -133,7 +134,7 @@ impl Caller {
         Actor { account: self.account().to_string(), token: token.into(), scopes, expires }
     }
 
-    /// 403 unless its scopes allow the endpoint.
+    /// Fails with 403 unless the caller's scopes allow the endpoint.
     pub fn may(&self, endpoint: &Endpoint) -> Result<(), Error> {
         match &self.0 {
             Proof::Root { .. } => Ok(()),
@@ -144,22 +145,23 @@ impl Caller {
         }
     }
 
-    /// For what operators ask outside of endpoints.
+    /// Fails unless the caller has the `admin` scope. It is for operator requests that are not endpoint calls.
     pub fn need_admin(&self) -> Result<(), Error> {
         self.check_now().and_then(|()| scope::need(&self.actor().scopes, scope::ADMIN))
     }
 
-    /// It is still let in, as far as can be said without waiting.
+    /// Checks that the caller is still authenticated, using only cached data so that it never waits.
     pub fn check_now(&self) -> Result<(), Error> {
         let Some(snapshot) = self.tenant().map(|tenant| tenant.latest()) else { return Ok(()) };
         let is_trusted = snapshot.asked.elapsed() <= TRUSTED && self.session().is_none_or(Session::is_trusted);
         if is_trusted { self.check(&snapshot) } else { Err(unverified()) }
     }
 
-    /// Lets a call in, once it is its turn. The cluster's own token has no limits but the node's.
+    /// Admits a call, waiting until the account's quotas allow it. The cluster token is subject only to the node's
+    /// limits.
     pub(crate) async fn admit(&self, call: &Call) -> Result<Option<Share>, Error> {
         let Some(tenant) = self.tenant() else { return Ok(None) };
-        // Boxed: its timers would be copied with every future around it.
+        // The future is boxed, because its timers would otherwise be copied with every future that contains it.
         Box::pin(self.admit_of(tenant, call)).await
     }
 
@@ -184,11 +186,11 @@ impl Caller {
         let endpoint = interceptor::charged_as(call)?;
         let mut share = Share::take(tenant, quotas, &snapshot.account, &endpoint, call.deadline).await?;
         share.of_end_user = open;
-        // Its turn may have been long in coming.
+        // Check the token again, because the call may have waited a long time for admission.
         self.check(&tenant.latest()).map(|()| Some(share))
     }
 
-    /// It is still let in, and until when that needs no other look; `None` = for ever.
+    /// Checks that the caller is still authenticated, and returns when the next check is due. `None` means never.
     pub(crate) async fn confirm(&self) -> Result<Option<Instant>, Error> {
         let Some(tenant) = self.tenant() else { return Ok(None) };
         let snapshot = tenant.within(TRUSTED, Instant::now() + LOOKUP_TIMEOUT).await?;

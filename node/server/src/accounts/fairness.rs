@@ -59,7 +59,7 @@ impl Fairness {
         Fairness { account, modest, busy_until: Mutex::new(Instant::now()) }
     }
 
-    /// Returns when a call may run, with the one of `turns` that it holds meanwhile, if it has one.
+    /// Waits until a call may run. Returns the permit from `turns` that the call holds while it runs, if it got one.
     pub async fn admit(&self, turns: &Arc<Semaphore>, kind: Kind, deadline: Instant) -> Option<OwnedSemaphorePermit> {
         let now = Instant::now();
         let needs_turn = matches!(kind, Kind::Command | Kind::Query | Kind::Gather);

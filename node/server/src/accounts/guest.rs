@@ -27,7 +27,7 @@ pub(super) fn takes_context(endpoint: &Endpoint) -> bool {
 /// Overwrites the request's `context`, whatever the client sent. A request without that field stays as it is.
 pub(super) fn with_context(caller: &Caller, call: Call, active: Format) -> Result<Call, Error> {
     let invoker = match &call.request_id {
-        // Older nodes would take the invoker for a part of the id, and so would a deployment that stores the id.
+        // Older nodes would treat the invoker as part of the id, and so would a deployment that stores the id.
         _ if active < Format::V5 || call.endpoint.name != "Call" => Invoker::Caller,
         RequestId::None => Invoker::Caller,
         RequestId::Session { .. } => Invoker::Session,

@@ -24,8 +24,9 @@ use wire::{Endpoint, Error, Format, Key, Outcome, Request};
 
 const DETAIL_CHARS_MAX: usize = 1024;
 
-/// What a call is to its account's quotas. They spare `_`, but `_.Outcome` is every tenant's and works in all groups: it counts
-/// as a call of one more service, and with a fence as one that stores.
+/// Returns the endpoint as which a call is charged to its account's quotas. Calls of `_` are exempt, but every tenant
+/// can call `_.Outcome` and it runs in all groups. It is therefore charged as a separate service, and as a write if it
+/// sets a fence.
 pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
     if (call.endpoint.service, call.endpoint.name) != (actors::system::SERVICE, OutcomeRequest::ENDPOINT) {
         return Ok(Cow::Borrowed(&call.endpoint));
@@ -36,9 +37,9 @@ pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
     Ok(Cow::Owned(endpoint))
 }
 
-/// Dispatches a call whose endpoint the caller may call. `active` is the cluster's format.
-/// `user_entry` is the end-user function that runs in place of the endpoint's own. `key` is that of the call's body, and
-/// so is passed on only with an unchanged body.
+/// Dispatches a call that has been authorised. `active` is the cluster's format. `user_entry` is the end-user function
+/// that runs in place of the endpoint's own. `key` was extracted from the call's body, so it is passed on only if the
+/// body is unchanged.
 pub async fn dispatch(
     inside: &Arc<dyn Dispatch>,
     meter: &Meter,
@@ -93,14 +94,14 @@ async fn to_registry(
         "Usage" | "ListTokens" => meter.report(inside, Some(&account)).await,
         _ => {}
     }
-    // A request that has no such field takes no notice.
+    // A request type that lacks these fields ignores them.
     request["account"] = json!(account);
     request["by"] = json!(by);
     let body: bytes::Bytes = (call.endpoint.request_from_json)(request)?.into();
     if let Some(address) = address.filter(|_| call.endpoint.kind == wire::Kind::Command) {
         let announced =
             AnnounceRequest { account: account.clone(), digest: audit::digest(&body), address: address.to_string() };
-        // A token must be revocable in any case, so a failure only costs the entry its address.
+        // Revoking a token must always be possible, so after a failure here the audit entry just has no address.
         if let Err(error) = ask(inside, &announced, deadline).await {
             tracing::debug!(%address, %error, "cannot store a client's address for the audit log");
         }
@@ -128,10 +129,11 @@ pub(super) fn separate(caller: &str, id: &RequestId) -> RequestId {
 }
 
 fn check_outcome(caller: &Caller, call: &Call) -> Result<(), Error> {
-    // It reveals the replies, and can fence the calls, of every endpoint of the service.
+    // `_.Outcome` reveals the replies, and can fence the calls, of every endpoint of the service, so it needs access to
+    // all of them.
     let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
     scope::need(&caller.actor().scopes, &format!("{}:*", if asked.service.is_empty() { "*" } else { &asked.service }))?;
-    // A fence writes it once for each service in each group.
+    // Limit the id's length, because a fence stores the id once for each service in each group.
     if asked.id.len() > REQUEST_ID_BYTES_MAX {
         return Err(BAD_REQUEST_ID.refuse(format!("id: a request id has at most {REQUEST_ID_BYTES_MAX} bytes")));
     }

@@ -11,12 +11,12 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use wire::Endpoint;
 
-/// Unless `COMMONS_USAGE_SECS` says otherwise.
+/// The default interval between reports, which `COMMONS_USAGE_SECS` overrides.
 const REPORT_EVERY_SECS: u64 = 10;
 const REPORT_WITHIN: Duration = Duration::from_secs(1);
 const AT_ONCE: usize = 64;
 
-/// A node's counts.
+/// The usage counts of one node.
 pub struct Meter {
     reporter: u64,
     counted: Mutex<BTreeMap<Arc<str>, Tally>>,
@@ -33,7 +33,7 @@ struct Tally {
 #[derive(Default)]
 struct Outbox {
     number: u64,
-    /// One an account, sent as it is until it is answered.
+    /// The pending report of each account. It is resent unchanged until it is answered.
     unanswered: BTreeMap<Arc<str>, ReportRequest>,
 }
 
@@ -44,7 +44,8 @@ impl Default for Meter {
 }
 
 impl Meter {
-    /// A call was answered. Looking at the cluster or at one's account is no usage, but a use of the token.
+    /// Counts a call that was answered. Calls of `_` and `account` do not count as usage, but still mark the token as
+    /// used.
     pub fn count(&self, caller: &Caller, endpoint: &Endpoint, failed: bool) {
         let is_usage = ![SERVICE, actors::system::SERVICE].contains(&endpoint.service);
         if !is_usage && caller.token_id().is_none() {
@@ -62,7 +63,7 @@ impl Meter {
         }
     }
 
-    /// Reports from time to time, until `stop`.
+    /// Reports the counts periodically until `stop`.
     pub async fn run(&self, inside: &dyn Dispatch, mut stop: Stop) {
         let said = std::env::var("COMMONS_USAGE_SECS").ok().and_then(|said| said.parse().ok());
         let every = Duration::from_secs(said.unwrap_or(REPORT_EVERY_SECS).max(1));
@@ -71,7 +72,8 @@ impl Meter {
         }
     }
 
-    /// Reports now, of one account or of all. What does not arrive within a second goes next time.
+    /// Reports the counts of one account, or of all, now. A report that is not delivered within a second is resent next
+    /// time.
     pub async fn report(&self, inside: &dyn Dispatch, only: Option<&str>) {
         let deadline = Instant::now() + REPORT_WITHIN;
         let is_meant = |account: &str| only.is_none_or(|only| only == account);

@@ -41,12 +41,12 @@ use wire::{Endpoint, Error, Request};
 
 /// The service's name.
 pub const SERVICE: &str = "account";
-/// The account that a cluster begins with, and that its own token acts for.
+/// The account that every new cluster has, and that the cluster token acts for.
 pub const LOCAL: &str = "local";
-/// Whose the registry's rows are.
+/// The reserved account that owns the registry's rows.
 const SYSTEM: &str = "_";
 
-/// Makes a call of the node's own to the registry.
+/// Calls the registry on behalf of the node itself.
 pub(crate) async fn ask<R: Request>(
     inside: &dyn Dispatch,
     request: &R,
@@ -61,7 +61,7 @@ pub(crate) async fn ask_for<R: Request>(inside: &dyn Dispatch, request: &R, call
     ask_as(inside, SYSTEM.into(), request_id, request, call.deadline).await
 }
 
-/// Makes a call of the node's own about the rows of `account`.
+/// Makes a call on behalf of the node itself, against the rows of `account`.
 async fn ask_as<R: Request>(
     inside: &dyn Dispatch,
     account: Arc<str>,
@@ -84,7 +84,7 @@ async fn ask_as<R: Request>(
     }
 }
 
-/// Nothing here is left half changed by a panic.
+/// Locks a mutex and ignores poisoning, because no panic leaves this module's data half changed.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -21,21 +21,21 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout_at;
 use wire::{Endpoint, Error};
 
-/// The longest wait for a place in the window: an election fits in.
+/// The longest wait for a slot in the window. It is long enough to outlast an election.
 const WAIT: Duration = Duration::from_secs(3);
-/// Calls and streams of an account without a quota of them: an eighth of what a node takes.
+/// The default limit on an account's calls and streams in flight. It is an eighth of the node's limit.
 const IN_FLIGHT: i64 = 2048;
 
-/// One account's, on this node.
+/// The state of one account's quotas on this node.
 pub struct Quotas {
-    /// Names its buckets in the registry.
+    /// The name that identifies the rate-limit buckets of these quotas in the registry.
     lane: &'static str,
     window: Window,
-    /// For calls of `account`, which slow calls of services must not hold up.
+    /// A separate window for calls of `account`, so that slow calls of other services do not delay them.
     registry_window: Window,
     /// The part of the window that remains while the account gives way to others.
     turns: Arc<Semaphore>,
-    /// By service; the empty name is all together.
+    /// The budget of each service. The empty name stands for all services together.
     budgets: Mutex<BTreeMap<&'static str, Arc<Budget>>>,
 }
 
@@ -49,13 +49,13 @@ impl Quotas {
 #[derive(Default)]
 struct Budget {
     in_flight: AtomicI64,
-    /// Held while a batch is asked for, so that one call asks for all.
+    /// The lock is held while a batch is requested, so that one call makes the request for all waiting calls.
     leased: tokio::sync::Mutex<Leased>,
 }
 
 #[derive(Default)]
 struct Leased {
-    /// The rate that they were leased under.
+    /// The rate limit under which these calls were leased.
     rate: i64,
     calls: i64,
     next: Option<Instant>,
@@ -73,7 +73,7 @@ pub struct Share {
 }
 
 impl Share {
-    /// Waits for the call's turn, or says which limit it is over.
+    /// Waits until the call may run, or returns an error that names the limit that it exceeds.
     pub async fn take(
         tenant: &Arc<Tenant>,
         quotas: &Quotas,
@@ -89,7 +89,7 @@ impl Share {
             writes: !endpoint.reads,
             of_end_user: None,
         };
-        // Whoever floods with a stolen token must not keep its owner from revoking it.
+        // A flood of calls with a stolen token must not keep its owner from revoking it.
         let is_own = [SERVICE, actors::system::SERVICE].contains(&endpoint.service);
         let names = if is_own { &[endpoint.service][..] } else { &[endpoint.service, ""] };
         let quota = |name: &str| account.quotas.iter().find(|quota| quota.service == name);
@@ -167,7 +167,8 @@ impl Budget {
 }
 
 impl Leased {
-    /// An account at its limit spends a batch evenly until the next is due: all at once, it would hold up everybody else.
+    /// Spends one leased call. An account at its limit spends a batch evenly until the next is due, because a burst
+    /// would delay all other accounts.
     fn spend(&mut self, now: Instant) -> Result<(), Error> {
         let wait_ms = self.next.map_or(0, |next| next.saturating_duration_since(now).as_millis() as u32);
         if self.calls == 0 || self.calls < self.rate.saturating_mul(wait_ms.into()) / 1000 {
@@ -206,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_lasts_until_the_next_is_due() {
+    fn leased_calls_are_spread_evenly_until_the_next_batch_is_due() {
         let began = Instant::now();
         let at = |ms| began + Duration::from_millis(ms);
         let mut leased = Leased { rate: 1000, calls: 100, next: Some(at(100)) };

@@ -10,18 +10,18 @@ use sdk::public::ANYBODY;
 use std::time::Duration;
 
 static ACCOUNT: Row<Account> = Row::new("account");
-/// By id.
+/// The account's tokens, by id.
 pub(super) static TOKENS: Table<String, Hashed> = Table::new("tokens").expiring();
 /// The ids of the tokens in strict mode. Each row expires with its token. Written since format 4.
 static STRICT: Table<String, bool> = Table::new("strict_tokens").expiring();
 /// The ids of the publishable tokens, for listings. Nodes recognise such a token by its text. Written since format 4.
 static PUBLISHABLE: Table<String, bool> = Table::new("publishable_tokens").expiring();
-/// Rises when a token comes or is revoked.
+/// A counter that increases when a token is created or revoked.
 static REVISION: Row<u64> = Row::new("revision");
 
 /// The accounts that exist without being created.
 const BUILT_IN: [&str; 2] = [LOCAL, ANYBODY];
-/// How long a new token's secret is kept, sealed, for a caller that has lost the reply.
+/// How long a new token's secret is stored, encrypted, for a caller that lost the reply and retries.
 const SECRET_KEPT: Duration = Duration::from_secs(600);
 
 /// Returns the registry service for the router. Clients can reach only [`super::api::endpoints`].
@@ -76,7 +76,8 @@ fn create(tx: &mut Tx, req: CreateRequest) -> Result<Account> {
         );
     }
     if let Some(there) = find(tx)? {
-        // Or its successor would own the links that it has handed out.
+        // A deleted account's name cannot be reused, or the new account would own the links that the old one handed
+        // out.
         let why = if there.deleted { "was deleted, and its name cannot be used again" } else { "exists" };
         return Err(EXISTS.because(format!("account: {} {why}", req.account)));
     }
@@ -105,7 +106,7 @@ fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Account> {
     Ok(account)
 }
 
-/// Tells what it did, for the audit log.
+/// Applies the quotas, and returns a description of the changes for the audit log.
 fn set_quotas(account: &mut Account, quotas: Vec<Quota>) -> String {
     let mut changes = String::new();
     for quota in quotas {
@@ -121,7 +122,8 @@ fn set_quotas(account: &mut Account, quotas: Vec<Quota>) -> String {
     changes
 }
 
-/// Leaves the name alone behind. The account's data is erased by whoever took the call, and once more by [`sweep`].
+/// Replaces the account with a tombstone that holds only its name. The node that received the call erases the account's
+/// data, and [`sweep`] erases it again later.
 fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<Account> {
     let action = Action::of(tx, &req, &req.by)?;
     if BUILT_IN.contains(&tx.key()) {

@@ -9,7 +9,7 @@ use super::api::FORBIDDEN;
 use wire::{Endpoint, Error};
 
 pub const ADMIN: &str = "admin";
-/// For a scraper: `/metrics` and nothing else.
+/// The scope for a metrics scraper, which allows only `/metrics`.
 pub const METRICS: &str = "metrics";
 pub const ANY: &str = "*";
 pub const OPERATORS: &str = actors::system::SERVICE;
@@ -34,13 +34,14 @@ fn grants(held: &[String], service: &str, verb: &str) -> bool {
     })
 }
 
-/// Whoever holds these can do all that `wanted` allows, or else the refusal.
+/// Fails unless the `held` scopes allow everything that `wanted` allows.
 pub fn need(held: &[String], wanted: &str) -> Result<(), Error> {
     let (service, verb) = parts(wanted);
     if grants(held, service, verb) { Ok(()) } else { Err(lacks(wanted)) }
 }
 
-/// Whoever holds these may call it, or else the refusal. What depends on the request is [`super::interceptor`]'s to check.
+/// Fails unless the `held` scopes allow the endpoint. [`super::interceptor`] makes the checks that depend on the
+/// request.
 pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
     let verb = if endpoint.reads { "read" } else { "write" };
     match (endpoint.service, endpoint.public_name()) {

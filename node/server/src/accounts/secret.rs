@@ -46,7 +46,7 @@ fn with_checksum(body: String) -> String {
     format!("{body}{}", checksum(&body))
 }
 
-/// The account that it claims to be of, if it is written as a token.
+/// Returns the account that a token claims to belong to, if the text is a well-formed token.
 pub fn account_of(secret: &str) -> Option<&str> {
     let (account, rest) = secret.strip_prefix("cmn_")?.split_once('_')?;
     let rest = rest.strip_prefix(PUBLISHABLE).unwrap_or(rest);

@@ -14,19 +14,20 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use wire::Error;
 
-/// Kept replies are charged (P5) as one more service: to the quota of the whole account.
+/// The service name under which stored replies (P5) are measured. They count towards the quota of the whole account.
 const KEPT: &str = "~replies";
 const REST_MIN: Duration = Duration::from_secs(1);
-/// Measuring reads every row: a node rests so many times as long as that took.
+/// Measuring reads every row, so a node then pauses for this multiple of the time that it took.
 const REST_FACTOR: u32 = 50;
 
-/// As last measured.
+/// Returns whether the account has reached this storage quota, according to the last measurement.
 pub fn is_full(account: &Account, quota: &Quota) -> bool {
     let meant = account.stored.iter().filter(|stored| quota.service.is_empty() || stored.service == quota.service);
     quota.bytes > 0 && meant.map(|stored| stored.bytes).sum::<i64>() >= quota.bytes
 }
 
-/// Measures an account with a quota of bytes after it has written, or tried to, through this node. Never returns.
+/// Measures an account that has a storage quota, whenever it has written or tried to write through this node. Never
+/// returns.
 pub async fn watch(tenant: &Tenant) {
     loop {
         let (began, snapshot) = (Instant::now(), tenant.latest());
@@ -37,7 +38,7 @@ pub async fn watch(tenant: &Tenant) {
             tracing::warn!(account = &*tenant.name, %error, "cannot measure the account's stored bytes");
             tenant.wrote.store(true, Ordering::Relaxed);
         }
-        // tidy: sleep because measuring is paced by what it costs
+        // tidy: sleep because the pause between measurements is proportional to their cost
         tokio::time::sleep((began.elapsed() * REST_FACTOR).clamp(REST_MIN, 5 * DEADLINE_MAX)).await;
     }
 }
@@ -58,7 +59,7 @@ async fn measure(inside: &dyn Dispatch, account: &Account) -> Result<(), Error> 
     Ok(())
 }
 
-/// Of an account that the registry has just closed.
+/// Erases the data of an account that the registry has just marked as deleted.
 pub async fn erase(inside: &dyn Dispatch, account: &str, deadline: Instant) -> Result<Account, Error> {
     // tidy: sleep because only time shows that no node trusts an older snapshot, and that admitted calls have ended
     tokio::time::sleep(2 * TRUSTED).await;

@@ -32,7 +32,7 @@ fn quiet(tx: &mut Tx, req: QuietRequest) -> Result<Done> {
 
 async fn sweep(job: Job, req: SweepRequest) -> Result<()> {
     let erased = job.call(EraseRequest { account: req.account.clone() }).await;
-    // `account_busy` passes, but as a 409 it would end the job.
+    // `account_busy` is temporary, but as a 409 it would end the job. A 503 is retried.
     erased.map_err(|error| Error { code: 503, ..error })?;
     job.call(ErasedRequest { account: req.account }).await.map(drop)
 }
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn a_deleted_account_is_erased_behind_its_last_call_until_that_succeeds() {
+    fn erasing_a_deleted_account_waits_for_its_last_call_and_retries_until_it_succeeds() {
         let sandbox = sdk::Sandbox::new(crate::accounts::service().local(busy_at_first));
         sandbox.call(CreateRequest { account: "acme".into(), ..Default::default() }).unwrap();
         sandbox.call(DeleteRequest { account: "acme".into(), by: None }).unwrap();

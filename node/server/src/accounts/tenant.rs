@@ -20,19 +20,19 @@ use tokio::time::{timeout, timeout_at};
 use wire::error::reasons;
 use wire::{Error, Format, Rfc3339 as Time};
 
-/// How long a copy is trusted.
+/// How long a snapshot is trusted.
 pub const TRUSTED: Duration = Duration::from_secs(1);
-/// And for reads that may be stale.
+/// How long a snapshot is trusted for reads that may be stale.
 pub const TRUSTED_STALE: Duration = Duration::from_secs(60);
-/// How long a caller waits for a newer copy: an election fits in.
+/// How long a caller waits for a newer snapshot. It is long enough to outlast an election.
 pub const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 const READ_EVERY: Duration = Duration::from_millis(300);
 /// The most concurrent first reads of accounts. They are limited because unauthenticated callers cause them.
 const FIRST_READS: usize = 64;
 
-/// An account at one moment.
+/// The state of an account at one point in time.
 pub struct Snapshot {
-    /// It has all that was done before this.
+    /// When the snapshot was requested. It includes every change that completed before then.
     pub asked: Instant,
     pub account: Account,
     now: Time,
@@ -95,7 +95,7 @@ pub struct Tenant {
     /// And separately to end users, who must not use up what the account's own servers need.
     pub end_users: Quotas,
     pub(super) fairness: Fairness,
-    /// It may store more or less than was last measured.
+    /// Whether the account may have written since its storage was last measured.
     pub(super) wrote: AtomicBool,
     used: AtomicBool,
     snapshot: watch::Sender<Arc<Snapshot>>,
@@ -103,12 +103,13 @@ pub struct Tenant {
 }
 
 impl Tenant {
-    /// However old.
+    /// Returns the latest snapshot, however old it is.
     pub fn latest(&self) -> Arc<Snapshot> {
         self.snapshot.borrow().clone()
     }
 
-    /// A copy that was no older than `age` when this was called; 503 if none comes by `deadline`.
+    /// Returns a snapshot that was no older than `age` when this was called. Fails with 503 if none arrives by
+    /// `deadline`.
     pub async fn within(&self, age: Duration, deadline: Instant) -> Result<Arc<Snapshot>, Error> {
         let (now, latest) = (Instant::now(), self.latest());
         let will_do = |snapshot: &Arc<Snapshot>| snapshot.asked + age >= now;
@@ -137,7 +138,7 @@ impl Tenant {
     }
 }
 
-/// The registry cannot be read just now.
+/// Returns the error for a token that cannot be verified, because the registry cannot be read at present.
 pub fn unverified() -> Error {
     reasons::NO_QUORUM
         .refuse("this node cannot check the account just now: try again, or use another node")
@@ -145,7 +146,7 @@ pub fn unverified() -> Error {
         .at("v1")
 }
 
-/// All that are in use.
+/// All accounts that are in use on this node.
 pub struct Tenants {
     inside: Arc<dyn Dispatch>,
     /// Reports the active format. Without it, no token is strict.
@@ -166,7 +167,7 @@ impl Tenants {
         })
     }
 
-    /// `None`: there is no such account; that leaves nothing behind.
+    /// Returns the tenant with this name, or `None` if there is no such account. Nothing is cached in that case.
     pub async fn find(self: &Arc<Tenants>, name: &str) -> Result<Option<Arc<Tenant>>, Error> {
         if let Some(tenant) = lock(&self.known).get(name) {
             tenant.used.store(true, Ordering::Relaxed);
@@ -204,7 +205,8 @@ impl Tenants {
             loop {
                 tenant.follow(&self).await;
                 let mut known = lock(&self.known);
-                // Only the map and this task hold it, and under the lock no connection or stream can get it.
+                // Only the map and this task hold the tenant, and no connection or stream can get it while the lock is
+                // held.
                 if Arc::strong_count(&tenant) == 2 {
                     return drop(known.remove(&tenant.name));
                 }

@@ -30,7 +30,7 @@ fn mint(sandbox: &Sandbox, by: Option<Actor>, scopes: &str, ttl: i64) -> Result<
 }
 
 #[test]
-fn which_scope_covers_which() {
+fn broader_scopes_cover_narrower_ones() {
     for (held, covered, beyond) in [
         ("admin", "admin * account:* wallet:Debit", ""),
         ("*", "*:read wallet wallet:write", "admin metrics account:read _"),
@@ -48,7 +48,7 @@ fn which_scope_covers_which() {
 }
 
 #[test]
-fn a_token_with_one_wrong_letter_is_none() {
+fn a_token_with_one_wrong_character_is_malformed() {
     let token = secret::mint("a-1", &[7; 20]);
     assert_eq!(secret::account_of(&token), Some("a-1"));
     for at in 0..token.len() {
@@ -59,7 +59,7 @@ fn a_token_with_one_wrong_letter_is_none() {
 }
 
 #[test]
-fn a_name_is_plain_and_given_once() {
+fn account_names_are_validated_and_never_reused() {
     let sandbox = acme();
     for name in ["_", "_audit", "~public", "Acme", "a_b", "-a", &"a".repeat(33)] {
         assert!(create(&sandbox, name).unwrap_err().is(&BAD_NAME), "{name}");
@@ -74,7 +74,7 @@ fn a_name_is_plain_and_given_once() {
 }
 
 #[test]
-fn a_token_makes_and_ends_none_greater_or_longer_lived_than_itself() {
+fn a_token_cannot_create_or_revoke_a_broader_token_or_create_one_that_outlives_it() {
     let sandbox = acme();
     let great = mint(&sandbox, by("admin"), "*", 60).unwrap().token;
     assert!(mint(&sandbox, by("account cache"), "cache wallet:read", 0).err().unwrap().is(&FORBIDDEN));
@@ -89,14 +89,14 @@ fn a_token_makes_and_ends_none_greater_or_longer_lived_than_itself() {
 }
 
 #[test]
-fn an_account_has_only_so_many_tokens() {
+fn the_number_of_tokens_per_account_is_limited() {
     let sandbox = acme();
     assert!((0..TOKENS_MAX).all(|_| mint(&sandbox, by("admin"), "*", 0).is_ok()));
     assert!(mint(&sandbox, by("admin"), "*", 0).err().unwrap().is(&TOO_MANY_TOKENS));
 }
 
 #[test]
-fn a_report_counts_once_on_its_day() {
+fn a_usage_report_is_counted_once_under_its_day() {
     let sandbox = acme();
     let report = |reporter, number| {
         let calls = vec![Count { endpoint: "cache.Get".into(), calls: 5, errors: 1 }];
@@ -113,7 +113,7 @@ fn a_report_counts_once_on_its_day() {
 }
 
 #[test]
-fn leases_add_up_to_the_rate_and_a_seconds_burst() {
+fn leases_add_up_to_the_rate_plus_one_second_of_burst() {
     for rate in [1, 7, 1000] {
         let sandbox = acme();
         let mut granted = 0;

@@ -10,12 +10,13 @@ use sdk::prelude::*;
 static USAGE: Table<(i64, String), (i64, i64)> = Table::new("usage").expiring();
 /// The number of each reporter's last report.
 static REPORTED: Table<u64, u64> = Table::new("reported").expiring();
-/// By bucket: until when its calls are spent (the "theoretical arrival time" of GCRA, ITU-T I.371).
+/// For each bucket, the time up to which its allowance is spent (the "theoretical arrival time" of GCRA, ITU-T I.371).
 static SPENT: Table<String, Time> = Table::new("spent");
 
 const SECOND: i64 = 1_000_000_000;
 const DAY: i64 = 86_400 * SECOND;
-/// A second's calls are leased in so many batches: that bounds both the writes and what idle nodes hold back.
+/// The number of batches in which one second's calls are leased. It bounds both the writes and the unused calls that
+/// idle nodes hold.
 const BATCHES: i64 = 10;
 
 pub fn declare(service: Service) -> Service {

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use tokio::sync::Semaphore;
 
 pub(super) const SIZE_MIN: usize = 128;
-/// A call of another account may have to wait behind this many.
+/// The largest window. A call of another account may have to wait behind this many calls.
 const SIZE_MAX: usize = 1024;
 /// The window is this fraction of the account's quota of calls in flight, so the default quota gives [`SIZE_MIN`].
 const IN_FLIGHT_PER_PLACE: i64 = 16;
@@ -49,7 +49,7 @@ mod tests {
     }
 
     #[test]
-    fn places_that_are_taken_are_removed_once_they_are_free() {
+    fn a_shrinking_window_removes_occupied_slots_once_they_are_free() {
         let window = Window::default();
         let taken = window.sized_for(4096).try_acquire_many_owned(200).unwrap();
         assert_eq!(window.sized_for(0).available_permits(), 0);

@@ -4,7 +4,8 @@ use super::api::Finding;
 use actors::clock::ClockLead;
 use std::time::Duration;
 
-/// A smaller lead ends within twenty minutes, and is only a warning.
+/// The smallest clock lead that is reported as an error. A smaller lead ends within twenty minutes, and is only a
+/// warning.
 const ERROR_FROM: Duration = Duration::from_secs(60);
 
 pub fn finding(lead: ClockLead) -> Finding {

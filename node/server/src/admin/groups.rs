@@ -6,7 +6,7 @@ use cluster::meta::request::{GroupReport, Overview};
 use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, NodeId};
 
-/// All of them.
+/// Lists all groups.
 pub fn groups(seen: &Overview) -> GroupsResponse {
     GroupsResponse { groups: seen.meta.topology.all().map(|group| shown(seen, group)).collect() }
 }
@@ -49,7 +49,7 @@ fn role(leader: Option<&GroupReport>, placed: &Placement) -> &'static str {
     }
 }
 
-/// Entries that the replica lacks.
+/// Returns the number of log entries that the replica lacks.
 pub fn lag(leader: &GroupReport, placed: &Placement) -> Option<u64> {
     if placed.replica == leader.replica {
         return Some(0);

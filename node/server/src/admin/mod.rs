@@ -27,17 +27,17 @@ use wire::ids::NodeId;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Outcome, Reason};
 
-/// What is wanted cannot be, or not of this cluster: the detail says why and what to do.
+/// The request is impossible, in general or for this cluster. The detail says why and what to do.
 pub const REFUSED: Reason = Reason::bad_request("refused");
-/// Whoever leads meta could not be asked.
+/// The leader of the meta group could not be reached.
 pub const NO_ANSWER: Reason = Reason::unavailable("no_meta_leader");
 
-/// A new leader of meta knows how all nodes are within this.
+/// The time within which a new meta leader learns the state of all nodes.
 const KNOWN_WITHIN: Duration = Duration::from_secs(5);
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
-/// A listing that needs no quorum waits no longer for the meta leader.
+/// The longest that a listing that needs no quorum waits for the meta leader.
 const LEADER_WITHIN: Duration = Duration::from_secs(3);
-/// The doctor waits no longer for what groups say.
+/// The longest that the doctor waits for the groups to list their parked messages.
 const PARKED_WITHIN: Duration = Duration::from_secs(1);
 
 /// Returns the doctor's findings about nodes, groups, messages and the clock. `services` names those of this binary.
@@ -59,7 +59,8 @@ pub(crate) async fn preview(member: &Member, call: &Call, request: PlanRequest) 
     plan::plan(&look(member, call).await?.meta, &request).map_err(|why| REFUSED.refuse(why))
 }
 
-/// Messages that are parked, the first of them. None when that is not known: a group without a leader is a finding of its own.
+/// Returns the first page of parked messages, or `None` if it cannot be read. A group without a leader gets a finding
+/// of its own.
 async fn parked(router: &dyn Dispatch, call: &Call) -> Option<ParkedResponse> {
     let asked = Call {
         endpoint: Endpoint::of::<ParkedRequest>(),
@@ -113,7 +114,7 @@ pub(crate) async fn set_state(
         Ok(MetaResponse::Refused(why)) => Err(REFUSED.refuse(why)),
         Ok(MetaResponse::NotYet(why)) => Err(nobody(&why).with_outcome(Outcome::Unknown)),
         Ok(other) => Err(nobody(&format!("its answer was unexpected: {other:?}"))),
-        // Asked again it is the same: what is wanted of a node may be said twice.
+        // The outcome is unknown, but a retry is safe because setting a node's desired state is idempotent.
         Err(why) => Err(nobody(&why).with_outcome(Outcome::Unknown)),
     }
 }

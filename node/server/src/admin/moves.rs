@@ -7,10 +7,10 @@ use cluster::meta::request::{GroupReport, Overview};
 use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, NodeId};
 
-/// Fewer entries than that, and a replica has caught up.
+/// A replica that lags by at most this many entries counts as caught up.
 const NEAR: u64 = 64;
 
-/// Everything that is not where it should be.
+/// Lists every replica that is being added or removed.
 pub fn moves(seen: &Overview) -> MovesResponse {
     MovesResponse { moves: seen.meta.topology.placed.iter().filter_map(|placed| shown(seen, placed)).collect() }
 }
@@ -29,16 +29,16 @@ fn shown(seen: &Overview, placed: &Placement) -> Option<MoveInfo> {
     })
 }
 
-/// The step a replica is at, and how far that is; `None`: it has arrived.
+/// Returns the current step of a replica's move and its progress in percent, or `None` if the move is complete.
 fn step(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) -> Option<(&'static str, i64)> {
     let Some((leader, conf)) = leader.and_then(|leader| Some((leader, leader.leads.as_ref()?))) else {
-        // Whether one that is to be here has arrived, only a leader knows.
+        // Only a leader knows whether a new replica has finished joining.
         return (placed.stage == ReplicaStage::Leaving).then_some(("leaving", -1));
     };
     let (votes, known) = (conf.voters.contains(&placed.replica), conf.contains(placed.replica));
     match placed.stage {
         ReplicaStage::Leaving if known => Some(("leaving", -1)),
-        // Out of the membership; deleted once a quorum has that on disk.
+        // The replica has left the membership, and is deleted once a quorum has that change on disk.
         ReplicaStage::Leaving => Some(("going", -1)),
         ReplicaStage::Active if votes => None,
         ReplicaStage::Active if !known => Some(("placed", -1)),
@@ -82,7 +82,7 @@ fn waits_for(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) 
     String::new()
 }
 
-/// A replica goes once those that stay can do without it.
+/// Describes what a leaving replica waits for. It is removed once the remaining replicas no longer need it.
 fn waits_to_leave(seen: &Overview, leader: &GroupReport, placed: &Placement) -> String {
     let group: GroupId = placed.group;
     let Some(conf) = leader.leads.as_ref() else { return String::new() };

@@ -10,7 +10,7 @@ use wire::ids::NodeId;
 /// A node whose last report is older counts as dead.
 const DEAD_AFTER_MS: u64 = 2_500;
 
-/// All of them.
+/// Lists all nodes.
 pub fn nodes(seen: &Overview) -> NodesResponse {
     NodesResponse { nodes: seen.meta.nodes.iter().map(|row| shown(seen, row)).collect() }
 }
@@ -43,7 +43,7 @@ fn shown(seen: &Overview, row: &NodeRow) -> NodeInfo {
     }
 }
 
-/// What the node last said.
+/// Returns the node's latest report.
 pub fn heard(seen: &Overview, node: NodeId) -> Option<&AgedReport> {
     seen.heard.iter().find(|heard| heard.report.node == node)
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use wire::Formats;
 use wire::ids::{GroupId, Incarnation, NodeId};
 
-/// Changes that would be made now, with the nodes of `asked` gone or come.
+/// Returns the moves that placement would make now if the nodes in `asked` were removed or added.
 pub fn plan(meta: &Meta, asked: &PlanRequest) -> Result<PlanResponse, String> {
     let mut after = meta.clone();
     for node in asked.without.iter().copied().map(NodeId) {
@@ -35,7 +35,7 @@ fn here(meta: &Meta, group: GroupId) -> BTreeSet<NodeId> {
     meta.topology.of(group).filter(|placed| placed.stage == ReplicaStage::Active).map(|placed| placed.node).collect()
 }
 
-/// A node that is not there: of no zone, weighing what others weigh.
+/// Returns the row of a hypothetical new node, which has no zone and a weight of 1.
 fn hypothetical_node(node: NodeId, formats: Formats) -> NodeRow {
     let text = String::new;
     let (incarnation, services) = (Incarnation(0), Services::All);

@@ -25,7 +25,8 @@ fn row(node: u64) -> NodeRow {
     }
 }
 
-/// So many nodes, everything placed and voting, the lowest replica of each group leading.
+/// Returns a healthy cluster of `count` nodes, in which every replica is placed and votes, and each group's lowest
+/// replica leads.
 fn whole(count: u64) -> Overview {
     let topology = Topology::founded(NodeId(1), 4);
     let mut meta = Meta::founding(row(1), topology, DataKey::Plain([0; 32]));
@@ -65,7 +66,7 @@ fn said(found: &super::api::DoctorResponse) -> String {
 }
 
 #[test]
-fn a_whole_cluster_has_nothing_to_mend_and_nothing_on_its_way() {
+fn a_healthy_cluster_has_no_findings_and_no_moves() {
     let seen = whole(3);
     assert_eq!(said(&doctor::doctor(&seen, &["cache", "wallet"], None)), "");
     assert_eq!(moves::moves(&seen).moves, []);
@@ -79,7 +80,7 @@ fn a_whole_cluster_has_nothing_to_mend_and_nothing_on_its_way() {
 }
 
 #[test]
-fn the_doctor_names_what_is_down_and_the_command() {
+fn the_doctor_names_a_node_that_is_down_and_the_command_to_fix_it() {
     let mut seen = whole(3);
     seen.heard[2].age_ms = 65_000;
     let found = said(&doctor::doctor(&seen, &["cache", "wallet"], None));
@@ -116,7 +117,7 @@ fn without_a_quorum_the_doctor_names_the_command_that_is_safe() {
 }
 
 #[test]
-fn the_doctor_says_what_is_parked() {
+fn the_doctor_reports_parked_messages() {
     let seen = whole(3);
     let message = ParkedMessage { to: "wallet.Finish".into(), entity: "w1".into(), ..Default::default() };
     let found = |messages: &[ParkedMessage], cursor: &str| {
@@ -132,7 +133,7 @@ fn the_doctor_says_what_is_parked() {
 }
 
 #[test]
-fn a_drain_shows_what_comes_what_goes_and_what_is_in_the_way() {
+fn a_drain_lists_added_and_removed_replicas_and_what_blocks_them() {
     let mut seen = whole(4);
     let wanted = plan::plan(&seen.meta, &PlanRequest { without: vec![2], add: 0 }).unwrap();
     let leaves = seen.meta.topology.placed.iter().filter(|placed| placed.node == NodeId(2)).count();
@@ -149,7 +150,7 @@ fn a_drain_shows_what_comes_what_goes_and_what_is_in_the_way() {
     let steps =
         |seen: &Overview, step: &str| moves::moves(seen).moves.iter().filter(|shown| shown.step == step).count();
     assert_eq!((steps(&seen, "leaving"), steps(&seen, "placed")), (leaves, leaves));
-    // One of those that are to get something goes down: whoever leaves waits for it by name.
+    // A node that should receive a replica goes down. The blocked move then names that node.
     let to = seen
         .meta
         .topology
@@ -165,7 +166,7 @@ fn a_drain_shows_what_comes_what_goes_and_what_is_in_the_way() {
 }
 
 #[test]
-fn a_newcomer_would_take_its_share() {
+fn the_plan_gives_a_new_node_its_share_of_replicas() {
     let seen = whole(3);
     let moves = plan::plan(&seen.meta, &PlanRequest { without: vec![], add: 1 }).unwrap().moves;
     assert!((3..=4).contains(&moves.len()), "15 replicas on 4 nodes: {moves:?}");

@@ -42,47 +42,48 @@ use wire::ids::{ClusterId, GroupId, Incarnation, NodeId, ReplicaId};
 
 /// Log bytes kept in memory for one replica before its state is flushed and the log purged.
 const WINDOW_BYTES_MAX: usize = 4 << 20;
-/// A cluster of one answers from the start: it leads everything within this time, or says what is in the way.
+/// How long a single-node cluster waits at startup to lead all of its groups, so that it can answer at once. After that
+/// it logs what it is waiting for.
 const ALONE_WITHIN: Duration = Duration::from_secs(10);
 
-/// What a node is put together from.
+/// The components and settings from which a node is built.
 pub struct NodeParts {
     pub engine: Arc<dyn Engine>,
     pub disk: Arc<dyn Disk>,
-    /// Where the cluster is kept as last known.
+    /// The data directory, which holds the cached cluster metadata.
     pub folder: PathBuf,
     pub cluster: ClusterId,
     pub node: NodeId,
     pub incarnation: Incarnation,
     /// Whether to create the log, which is only allowed in a new directory. A recreated log has forgotten its votes.
     pub is_new: bool,
-    /// The cluster as last known; `None` in a folder that founds one.
+    /// The cached cluster metadata, or `None` if this node creates the cluster.
     pub kept: Option<CachedMeta>,
     /// The cluster token, which every node accepts.
     pub token: String,
-    /// Groups and replication of a cluster that is founded now.
+    /// The number of groups and the replication factor, which apply only if the cluster is created now.
     pub groups: u16,
     pub replication: u8,
-    /// Where browsers reach the cluster.
+    /// The URL at which browsers reach the cluster.
     pub public_url: String,
     /// The addresses that are advertised to other nodes.
     pub http: String,
     pub listen: String,
     pub zone: String,
-    /// Its share of replicas, at least 1.
+    /// The node's relative share of replicas, at least 1.
     pub weight: u32,
-    /// Whose handlers and jobs it runs.
+    /// The services whose handlers and jobs this node runs.
     pub services: Services,
-    /// Whom its handlers may call.
+    /// The addresses that this node's handlers may call.
     pub outbound: Reach,
-    /// Bytes kept for deletes on a full disk, if the operator says how many.
+    /// The bytes that are reserved for deletes on a full disk, if the operator has set a size.
     pub ballast: Option<u64>,
-    /// Bytes a second that it sends for joins and drains.
+    /// The bytes per second that this node may send for joins and drains.
     pub move_rate: u64,
     pub keyring: Keyring,
 }
 
-/// Both engines are there and agree; nothing runs yet.
+/// A node whose log and state engines are open and consistent with each other. Nothing is running yet.
 pub struct Opened {
     node_parts: NodeParts,
     parts: RuntimeParts,
@@ -104,11 +105,11 @@ pub struct Assembled {
     watch: disk::Watch,
     running: Running,
     living: tokio::task::JoinHandle<()>,
-    /// Kept for the network, which does not.
+    /// Keeps the handlers alive, because the network holds only a weak reference to them.
     incoming: Arc<Incoming>,
 }
 
-/// Why a node does not start. Each sentence says what to do.
+/// The reason why a node cannot start. Each message says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum AssemblyError {
     #[error("{0}")]
@@ -134,14 +135,14 @@ pub enum AssemblyError {
 }
 
 impl AssemblyError {
-    /// What this node's disks hold is damaged or gone; its peers may have it.
+    /// Returns whether this node's stored data is damaged or missing. Its peers may still have that data.
     pub fn is_damage(&self) -> bool {
         use cluster::runtime::OpenError;
         match self {
             AssemblyError::Log(error) => error.damage().is_some() || matches!(error, storage::log::OpenError::NoLog),
             AssemblyError::Parts(OpenError::State(error)) => error.is_damage(),
             AssemblyError::Parts(OpenError::Damage(_) | OpenError::StateLost | OpenError::LogLost(_)) => true,
-            // Written by a newer program, perhaps: that one reads it.
+            // A newer binary may have written this data and can still read it, so it does not count as damage.
             AssemblyError::Parts(OpenError::Members(..)) => false,
             AssemblyError::Owner(storage::replica::OwnerError::Rows(error)) => error.is_damage(),
             _ => false,
@@ -150,10 +151,11 @@ impl AssemblyError {
 }
 
 impl Opened {
-    /// Recovers what the engines hold, or founds a cluster of one in them. When it returns the founding is on disk.
+    /// Recovers the engines' data, or creates a single-node cluster in them. A new cluster is on disk when this
+    /// returns.
     pub fn new(node_parts: NodeParts) -> Result<Opened, AssemblyError> {
         let mut random = StdRng::from_os_rng();
-        // Before the log is opened, which writes to it.
+        // Check ownership first, because opening the log writes to it.
         storage::replica::claim(&*node_parts.engine, node_parts.cluster, node_parts.node, node_parts.is_new)?;
         let (log, recovered) = open_log(&node_parts, random.random())?;
         report(&recovered);
@@ -167,7 +169,8 @@ impl Opened {
         let origin = match &node_parts.kept {
             Some(cached) => Origin::Joined(cached.meta.topology.groups),
             None if node_parts.is_new => Origin::Founded(node_parts.groups),
-            // Founded, and stopped before that was kept: all of it is there, or it is a loss.
+            // The node created a cluster but stopped before caching its metadata. Anything that is missing now counts
+            // as data loss.
             None => Origin::Joined(0),
         };
         let parts =
@@ -175,8 +178,8 @@ impl Opened {
         Ok(Opened { node_parts, parts, started, random })
     }
 
-    /// Starts threads, network and actors. Returns at once when there are other nodes to find; alone, once everything is
-    /// led and applied here.
+    /// Starts the threads, the network and the actors. In a cluster with other nodes it returns at once. A single node
+    /// first waits until it leads every group and has applied their logs.
     pub async fn start(
         self,
         services: Vec<sdk::Service>,
@@ -186,7 +189,7 @@ impl Opened {
         let Opened { node_parts, parts, started, mut random } = self;
         let me = node_parts.row();
         let running = threads::start(parts, node_parts.engine.clone(), started, on_fatal.clone());
-        // Before anything is written: a disk may be full from the start.
+        // Start monitoring before anything is written, because the disk may already be full.
         let watch = disk::watch(
             &node_parts.folder,
             node_parts.ballast,
@@ -279,7 +282,8 @@ impl Opened {
 }
 
 impl Assembled {
-    /// From now on `on_telemetry` answers other nodes' questions, and `on_fsync` hears of the log's writes.
+    /// Installs `on_telemetry`, which answers other nodes' telemetry requests, and `on_fsync`, which is notified of the
+    /// log's syncs.
     pub(crate) fn report_to(&self, on_telemetry: OnTelemetry, on_fsync: Box<dyn Fn(Fsync) + Send + Sync>) {
         let _ = self.incoming.telemetry.set(on_telemetry);
         let _ = self.running.on_fsync.set(on_fsync);
@@ -325,7 +329,8 @@ impl NodeParts {
             token: self.token.clone(),
             meta: Arc::new(cached.meta),
             save: Box::new(move |meta| {
-                // First: what is kept, and all that is written from now on, may be of it.
+                // Raise the directory's format first, because the cached metadata and all later writes may use the new
+                // format.
                 storage::data_dir::raise(&folder, meta.active).map_err(std::io::Error::other)?;
                 cached_meta::save(&folder, &keyring, &CachedMeta { floor, lost: false, meta: meta.clone() })
             }),
@@ -386,7 +391,7 @@ async fn found(
     meta::bootstrap(group, store, &meta, random.random(), now_ns).await
 }
 
-/// The cluster's key. A node that came in under the secret before goes the way of the others first.
+/// Decrypts the cluster's data key. A node that joined under the previous secret first catches up with the rotation.
 fn open_key(node_parts: &NodeParts, cached: &CachedMeta) -> Result<[u8; 32], AssemblyError> {
     let (keyring, key) = (&node_parts.keyring, &cached.meta.data_key);
     if let (Err(TrustError::OtherSecret(_)), Some(rotation)) = (key.open(keyring), &cached.meta.rotation) {
@@ -397,7 +402,8 @@ fn open_key(node_parts: &NodeParts, cached: &CachedMeta) -> Result<[u8; 32], Ass
     Ok(key.open(keyring)?)
 }
 
-/// Whoever starts a node alone finds it answering. If others joined meanwhile, this is no longer the point.
+/// Waits until a single node leads all of its groups, so that it answers as soon as it has started. That no longer
+/// matters if other nodes have joined in the meantime.
 async fn wait_alone(running: &Running, member: &Member) {
     let mut registered = member.registered();
     let all = async {

@@ -17,13 +17,13 @@ use wire::Error;
 use wire::error::reasons;
 use wire::ids::{GroupId, NodeId};
 
-/// For longer than this without a quorum, and a node is cut off (P22).
+/// A node that has been without a quorum for longer than this counts as cut off (P22).
 const CUT_OFF: Duration = Duration::from_secs(1);
 
 /// Answers another node's request for this node's traces, logs or load.
 pub type OnTelemetry = Box<dyn Fn(&[u8]) -> Result<Bytes, Error> + Send + Sync>;
 
-/// What comes in from other nodes. Its parts are there one after the other while the node starts.
+/// The handlers for messages from other nodes. They are set one after another while the node starts.
 #[derive(Default)]
 pub struct Incoming {
     pub driver: OnceLock<Arc<LoopDriver>>,
@@ -35,13 +35,15 @@ pub struct Incoming {
 }
 
 impl Incoming {
-    /// Whether the node was removed by force. Nothing that it sends may have any effect (P29).
+    /// Whether the node was removed by force, so that nothing that it sends may have any effect (P29). Every node is
+    /// refused until `member` is set.
     fn refuses(&self, node: NodeId) -> bool {
         self.member.get().is_none_or(|member| member.has_evicted(node))
     }
 }
 
-/// As the network holds it: its parts hold the network, and nothing would ever end if both held on.
+/// The network's reference to [`Incoming`]. It is weak because the handlers hold the network, and a cycle would never
+/// be freed.
 pub struct PeerHandler(pub Weak<Incoming>);
 
 impl PeerHandler {
@@ -70,7 +72,8 @@ impl Inbound for PeerHandler {
             kind::META => incoming.member.get().ok_or_else(starting)?.answer(from, &body).await,
             kind::BACKUP => incoming.backup.get().ok_or_else(starting)?.serve(&body).await,
             kind::OBSERVE => incoming.telemetry.get().ok_or_else(starting)?(&body),
-            // Whatever it is of the list of: no cluster is founded while there is one.
+            // Answer as a member whatever the sender's list is, so that no second cluster is created while this one
+            // exists.
             kind::FORM => formation::member(),
             other => Err(reasons::BAD_BODY.refuse(format!("no call of kind {other}: is this node older?"))),
         }
@@ -99,7 +102,7 @@ impl Inbound for PeerHandler {
     }
 }
 
-/// The router's way to other routers.
+/// The client through which the router calls the routers of other nodes.
 pub struct PeerClient {
     pub me: NodeId,
     pub network: Network,
@@ -160,7 +163,7 @@ impl Peers for PeerClient {
     }
 }
 
-/// What consensus says to other nodes, and how its snapshots get there.
+/// Returns the sender through which consensus sends its messages and snapshots to other nodes.
 pub fn outward(network: &Network, member: &Member, runtime: tokio::runtime::Handle) -> cluster::runtime::PeerSender {
     let (raft, bulk, meta) = (network.clone(), network.clone(), member.meta());
     let of = meta.clone();

@@ -14,11 +14,11 @@ use tokio::sync::watch;
 pub(crate) const RESTORE: &str = "restore a backup with `commons restore`, or put back a copy of the whole data directory. \
                                   Either loses the writes made since";
 
-/// For calls that met damage to be answered by others.
+/// The delay before the node stops, so that other nodes can answer the calls that found the damage.
 const STOP_DELAY: Duration = Duration::from_millis(500);
 
 thread_local! {
-    /// The engine reports damage on the thread that reads.
+    /// Whether damage is tolerated on this thread. The engine reports damage on the thread that made the read.
     static IS_TOLERATED: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -47,7 +47,7 @@ pub fn watch(engine: &dyn Engine, meta: watch::Receiver<Arc<Meta>>, on_fatal: On
         tracing::error!(%error, "a read met damage, so this node is stopping, and its next start copies the data from other nodes");
         let (on_fatal, fatal) = (on_fatal.clone(), Fatal::State(error.clone()));
         let end = move || {
-            // tidy: sleep because the calls that met it are being asked for elsewhere, by way of this node
+            // tidy: sleep because this node is still forwarding the calls that found the damage to other nodes
             std::thread::sleep(STOP_DELAY);
             on_fatal(fatal);
         };

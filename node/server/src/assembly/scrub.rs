@@ -23,7 +23,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 const ROW_COST_BYTES: usize = 64;
 /// The time between attempts to read a slice that has failed.
 const RETRY_WITHIN: Duration = Duration::from_secs(60);
-/// No key is this large.
+/// An upper bound that sorts after every key.
 const END: &[u8] = &[0xff; 64];
 
 /// The scrubber's results, for metrics.

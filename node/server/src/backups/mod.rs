@@ -26,7 +26,7 @@ use wire::Error;
 use wire::error::reasons;
 use wire::ids::{ClusterId, GroupId, NodeId};
 
-/// A node's part in backups.
+/// The backup component of a node.
 pub struct Backups {
     agent: Agent,
     meta: watch::Receiver<Arc<Meta>>,
@@ -35,7 +35,7 @@ pub struct Backups {
     tasks: [AbortHandle; 2],
 }
 
-/// Who a node is in its cluster, and the secrets that a backup holds.
+/// The node's and the cluster's ids, and the secrets that a backup holds.
 pub(crate) struct Identity {
     pub node: NodeId,
     pub cluster: ClusterId,
@@ -44,7 +44,8 @@ pub(crate) struct Identity {
     pub data_key: [u8; 32],
 }
 
-/// Creates the node's agent. It returns `groups` with a gate before each, and the router must use those.
+/// Creates the node's backup agent. Also returns `groups` with each handle wrapped in a `Gate`, and the router must use
+/// those handles.
 pub(crate) fn agent(
     Identity { node, cluster, token, keyring, data_key }: Identity,
     mut groups: BTreeMap<GroupId, GroupEntry>,

@@ -78,7 +78,7 @@ impl Schedule {
         }
     }
 
-    /// Returns the moment of the new backup.
+    /// Makes a backup and returns its timestamp.
     async fn back_up(&self) -> Result<i64, backup::Error> {
         let keep = NonZeroUsize::new(self.settings.number(&KEEP)? as usize).unwrap_or(NonZeroUsize::MAX);
         let http = |ca_file: &str| node_egress::for_backups(self.settings.clone(), ca_file);

@@ -11,20 +11,21 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use wire::ids::ReplicaId;
 
-/// Its name in the data folder.
+/// The file's name in the data directory.
 pub const FILE: &str = "meta";
 const VERSION: u8 = 2;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CachedMeta {
-    /// Replicas below it were never this folder's, or are lost: they are never opened here (Raft §4).
+    /// The lowest replica id that this node may open. Lower ones never belonged to this data directory, or are lost
+    /// (Raft §4).
     pub floor: ReplicaId,
     /// Whether the directory's data is damaged or gone, and the cluster does not know that yet.
     pub lost: bool,
     pub meta: Meta,
 }
 
-/// Why it cannot be used.
+/// The reason why the cached metadata cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum CachedMetaError {
     #[error("{}: {error}", path.display())]
@@ -37,7 +38,7 @@ pub enum CachedMetaError {
     Layout { path: PathBuf, why: String },
 }
 
-/// What was kept, if anything was.
+/// Reads the cached metadata, if there is any.
 pub fn load(dir: &Path, keyring: &Keyring) -> Result<Option<CachedMeta>, CachedMetaError> {
     let path = dir.join(FILE);
     let sealed = match fs::read(&path) {
@@ -57,7 +58,7 @@ pub fn load(dir: &Path, keyring: &Keyring) -> Result<Option<CachedMeta>, CachedM
     }
 }
 
-/// Keeps it. On disk when this returns.
+/// Writes the cached metadata. It is on disk when this returns.
 pub fn save(dir: &Path, keyring: &Keyring, cached: &CachedMeta) -> io::Result<()> {
     let mut plain = vec![VERSION];
     plain.extend(wire::codec::encode(cached).map_err(io::Error::other)?);

@@ -22,7 +22,7 @@ pub struct Settings<'a> {
     pub zone: String,
 }
 
-/// Starts gossip, at once or after the wait of a node that was started again and again.
+/// Starts gossip. The start is delayed if the node has been restarting repeatedly.
 pub fn begin(
     settings: Settings<'_>,
     identity: &storage::data_dir::Identity,

@@ -15,9 +15,9 @@ use std::time::{Duration, Instant};
 use storage::data_dir::Identity;
 use tokio::time::sleep_until;
 
-/// Others that do not answer within this time know nothing of a twin that matters now.
+/// How long to wait for each peer. A peer that does not answer in time is assumed to know of no duplicate.
 const ANSWER_WITHIN: Duration = Duration::from_millis(700);
-/// A node that was killed is taken for alive this long: one that comes back elsewhere waits it out.
+/// How long peers consider a killed node alive. A node that restarts at another address waits for this time to pass.
 const FORGOTTEN_AFTER: Duration = Duration::from_millis(3500);
 const EVERY: Duration = Duration::from_millis(300);
 
@@ -37,7 +37,7 @@ pub async fn find(identity: &Identity, cached: Option<&CachedMeta>, here: &str, 
     }
 }
 
-/// Where this node lives, as another sees it.
+/// Asks the peer at `address` for the address at which it sees this node alive, if any.
 async fn ask(address: &str, identity: &Identity, keyring: &Keyring) -> Option<String> {
     let body = wire::codec::encode(&MetaRequest::Lives(identity.node)).ok()?;
     let nobody = Me::asking(Some(identity.cluster), formats::known());

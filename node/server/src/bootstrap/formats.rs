@@ -3,10 +3,12 @@
 use std::sync::OnceLock;
 use wire::Formats;
 
-/// For tests of upgrades only: a program of another release is played by saying that it knows these (`2-3`).
+/// A variable for upgrade tests only. It imitates the binary of another release by overriding the known formats, as in
+/// `2-3`.
 const PLAYED: &str = "COMMONS_FORMATS";
 
-/// What it says to others, to meta, and holds its folder against.
+/// Returns the formats that this process announces to peers and to the meta group, and checks its data directory
+/// against.
 pub fn known() -> Formats {
     static KNOWN: OnceLock<Formats> = OnceLock::new();
     *KNOWN.get_or_init(|| {

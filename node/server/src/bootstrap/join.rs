@@ -24,7 +24,7 @@ const USUAL_WAIT: Duration = Duration::from_secs(20);
 const SAY_FIRST: Duration = Duration::from_secs(1);
 const SAY_EVERY: Duration = Duration::from_secs(5);
 
-/// Who this node is from now on.
+/// The identity and cluster state that a node receives when it joins.
 pub struct Joined {
     pub cluster: ClusterId,
     pub node: NodeId,
@@ -33,7 +33,7 @@ pub struct Joined {
     pub token: String,
 }
 
-/// It will never be let in like this.
+/// A permanent refusal. The node will never be admitted with its current configuration.
 #[derive(Debug, thiserror::Error)]
 #[error("{by} refused: {why}")]
 pub struct Refused {
@@ -41,7 +41,7 @@ pub struct Refused {
     pub why: String,
 }
 
-/// Asks until it is answered.
+/// Retries the join request until the node is admitted or refused.
 pub async fn join(seeds: &[String], keyring: &Keyring) -> Result<Joined, Refused> {
     let mut joiner = Joiner::new(seeds, keyring);
     loop {
@@ -57,7 +57,7 @@ pub async fn join(seeds: &[String], keyring: &Keyring) -> Result<Joined, Refused
     }
 }
 
-/// Whom it asks, since when, and when it last said so.
+/// The state of a join attempt: the addresses to ask, when it started, and when to log its progress next.
 pub struct Joiner<'a> {
     seeds: &'a [String],
     keyring: &'a Keyring,
@@ -73,7 +73,8 @@ impl<'a> Joiner<'a> {
         Joiner { seeds, keyring, addresses: seeds.to_vec(), started, say_at: started + SAY_FIRST }
     }
 
-    /// Asks all of them once, and whom they name. The inner error says what each of them is waited for.
+    /// Asks every address once, including those that the answers redirect to. The inner error lists the reason for
+    /// waiting on each.
     pub async fn ask(&mut self) -> Result<Result<Joined, Vec<String>>, Refused> {
         let body =
             wire::codec::encode(&MetaRequest::Join(formats::known())).map(bytes::Bytes::from).unwrap_or_default();
@@ -100,7 +101,7 @@ impl<'a> Joiner<'a> {
                 Err(why) => waits.push(format!("{address}: {why}")),
             }
         }
-        // A node that moved is looked for where it was told to be, first of all.
+        // Drop excess addresses that came from redirects. The configured addresses stay, and are tried first.
         self.addresses.truncate(self.seeds.len().max(4));
         Ok(Err(waits))
     }
@@ -135,7 +136,7 @@ impl<'a> Joiner<'a> {
     }
 }
 
-/// What a node answers to one question of somebody who has no cluster.
+/// Sends one request as a node that has no cluster, and returns the answer.
 pub async fn said_by<A: DeserializeOwned>(
     address: &str,
     keyring: &Keyring,

@@ -8,10 +8,10 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use wire::text_file;
 
-/// The file's name in the data folder.
+/// The file's name in the data directory.
 pub const FILE: &str = "token";
 
-/// The token of this folder; a new folder gets one.
+/// Returns the token of this data directory, and creates one if there is none.
 pub fn load_or_create(dir: &Path) -> io::Result<String> {
     let path = dir.join(FILE);
     match text_file::read(&path) {
@@ -46,7 +46,7 @@ pub(crate) fn load_for_start(dir: &Path, nodes: usize) -> io::Result<String> {
     Ok(token)
 }
 
-/// Makes the cluster's token this folder's.
+/// Stores the cluster's token in this data directory.
 pub fn adopt(dir: &Path, token: &str) -> io::Result<()> {
     let token = checked(token, &dir.join(FILE))?;
     match text_file::read(dir.join(FILE)) {
@@ -65,7 +65,7 @@ fn create(dir: &Path) -> io::Result<String> {
 }
 
 fn write(dir: &Path, token: &str) -> io::Result<()> {
-    // Written whole under another name, then renamed: a crash leaves the token or none, never half of one.
+    // Write a temporary file and rename it, so that a crash never leaves a partial token.
     let (path, draft) = (dir.join(FILE), dir.join("token.new"));
     let _ = fs::remove_file(&draft);
     let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&draft)?;
@@ -90,7 +90,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     #[test]
-    fn made_once_kept_and_only_its_owners() {
+    fn the_token_is_created_once_and_is_readable_only_by_its_owner() {
         let dir = std::env::temp_dir().join(format!("commons-token-{}", std::process::id()));
         fs::create_dir_all(&dir).unwrap();
         let token = load_or_create(&dir).unwrap();

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 const NAME: &str = "ballast";
 
-/// The file, there or not.
+/// The ballast file, which may or may not exist.
 #[derive(Debug)]
 pub struct Ballast {
     path: PathBuf,
@@ -16,12 +16,12 @@ pub struct Ballast {
 }
 
 impl Ballast {
-    /// Of `bytes`, once it is made.
+    /// Describes a ballast file of size `bytes`, without creating it.
     pub fn of(data: &Path, bytes: u64) -> Ballast {
         Ballast { path: data.join(NAME), bytes }
     }
 
-    /// How much more of the disk it will take once it is made.
+    /// Returns how many more bytes of the disk the file will take once it is created.
     pub fn missing(&self) -> u64 {
         self.bytes.saturating_sub(fs::metadata(&self.path).map_or(0, |there| there.len()))
     }
@@ -30,7 +30,7 @@ impl Ballast {
         self.path.exists()
     }
 
-    /// Really takes the blocks: a file with holes would keep nothing.
+    /// Creates the file and allocates its blocks, because a sparse file would reserve no space.
     pub fn make(&self) -> io::Result<()> {
         let file = OpenOptions::new().write(true).create(true).truncate(false).open(&self.path)?;
         if file.metadata()?.len() > self.bytes {
@@ -58,7 +58,7 @@ mod tests {
     use std::os::unix::fs::MetadataExt;
 
     #[test]
-    fn it_takes_blocks_and_gives_them_back() {
+    fn the_ballast_allocates_disk_blocks_and_releases_them() {
         let dir = std::env::temp_dir().join(format!("commons-ballast-{}", std::process::id()));
         fs::create_dir_all(&dir).unwrap();
         let ballast = Ballast::of(&dir, 1 << 20);

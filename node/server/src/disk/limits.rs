@@ -8,11 +8,14 @@ const MIB: u64 = 1 << 20;
 /// Thresholds of one disk, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Below: somebody should look. 5 % of the disk, 256 MiB to 8 GiB, a quarter of a small one.
+    /// Below this, the disk needs an operator's attention. It is 5 % of the disk, within 256 MiB to 8 GiB, and at most
+    /// a quarter of the disk.
     pub low: u64,
-    /// Below: what only grows is refused. 1 % of the disk, 64 MiB to 1 GiB, an eighth of a small one.
+    /// Below this, writes that only add data are refused. It is 1 % of the disk, within 64 MiB to 1 GiB, and at most an
+    /// eighth of the disk.
     pub full: u64,
-    /// Kept for deletes when the disk is full. 1 % of the disk, 64 to 256 MiB, a sixteenth of a small one.
+    /// The space that is reserved for deletes on a full disk. By default it is 1 % of the disk, within 64 to 256 MiB,
+    /// and at most a sixteenth of the disk.
     pub ballast: u64,
 }
 
@@ -25,17 +28,19 @@ impl Limits {
         }
     }
 
-    /// The disk is at its end: the ballast goes.
+    /// Returns whether so little space is free that the ballast must be deleted.
     pub fn is_end(&self, free: u64) -> bool {
         free < self.full / 4
     }
 
-    /// There is room for the ballast, and as much as a full disk needs to be full no more.
+    /// Returns whether the ballast can be created and still leave enough free space for the disk to stop counting as
+    /// full.
     pub fn has_room_for_ballast(&self, free: u64, missing: u64) -> bool {
         free.saturating_sub(missing) >= self.full / 2 * 3
     }
 
-    /// What `free` bytes mean where it was `before`; `missing` of them are the ballast's.
+    /// Returns the level of a disk with `free` bytes whose previous level was `before`. `missing` of those bytes are
+    /// needed to recreate the ballast.
     pub fn level(&self, before: DiskLevel, free: u64, missing: u64) -> DiskLevel {
         let room = free.saturating_sub(missing);
         let below = |limit: u64, level: DiskLevel, end: u64| room < if before >= level { end } else { limit };
@@ -57,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn limits_follow_the_disk_and_are_bounded() {
+    fn limits_scale_with_the_disk_size_within_bounds() {
         let of = |mib: u64| {
             let limits = Limits::of(mib * MIB, None);
             (limits.low / MIB, limits.full / MIB, limits.ballast / MIB)
@@ -69,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_ballast_gives_back_is_room_for_deletes_and_not_for_more() {
+    fn space_freed_by_the_ballast_allows_deletes_but_the_disk_stays_full() {
         let limits = Limits::of(320 * MIB, None);
         let level = |before, free: u64, missing: u64| limits.level(before, free * MIB, missing * MIB);
         assert_eq!(level(DiskLevel::Fine, 81, 0), DiskLevel::Fine);

@@ -20,22 +20,24 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use storage::state::{Engine, Stats};
 
-/// How often it is looked: what can be written in between must fit into what is left when the disk counts as full.
+/// The interval between checks. The data that can be written in one interval must fit into the space that is left when
+/// the disk counts as full.
 const EVERY: Duration = Duration::from_millis(100);
 /// How many checks pass between two compactions of deleted rows while the disk is full.
 const RECLAIM_EVERY: u32 = 30;
 /// How many checks pass before the engine is asked again whether it has garbage to collect.
 const COLLECT_EVERY: u64 = 20;
-/// Both engines, which may be mounts of their own.
+/// The directories of the two engines, which may be separate mounts.
 const PARTS: [&str; 2] = ["log", "state"];
 
-/// Before the folder is opened: on a disk at its end the ballast goes first, since opening writes.
+/// Deletes the ballast if the disk is full. Call it before opening the data directory, because opening writes to it.
 pub fn make_way(data: &Path) {
     let Ok(disk) = Disk::of(data) else { return };
     if disk.free >= Limits::of(disk.bytes, None).full {
         return;
     }
-    // The state engine's own too, which it makes anew when it is open: the folder is written to before that.
+    // Also delete the state engine's own ballast, because the directory is written to before that engine opens and
+    // recreates it.
     for ballast in [Ballast::of(data, 0), Ballast::of(&data.join("state"), 0)].into_iter().filter(Ballast::is_there) {
         match ballast.give_back() {
             Ok(()) => tracing::warn!(free = disk.free, "the disk is full, so the ballast file was deleted"),
@@ -44,12 +46,12 @@ pub fn make_way(data: &Path) {
     }
 }
 
-/// Bytes this process may still write to the disk a folder is on.
+/// Returns how many bytes this process may still write to the disk that holds `folder`.
 pub fn free(folder: &Path) -> io::Result<u64> {
     Ok(Disk::of(folder)?.free)
 }
 
-/// Looks until it is dropped; nothing here holds the engine after that.
+/// Monitors the disk until it is dropped. After that, this module no longer holds the engine.
 pub struct Watch {
     stop: Option<Sender<()>>,
     thread: Option<JoinHandle<()>>,
@@ -64,7 +66,7 @@ impl Drop for Watch {
     }
 }
 
-/// Begins to look; what it finds is known when this returns.
+/// Starts monitoring the disk. The first check is complete when this returns.
 pub fn watch(
     data: &Path,
     ballast: Option<u64>,
@@ -94,7 +96,7 @@ pub fn watch(
 
 struct Monitor {
     data: PathBuf,
-    /// Its size, if the operator says one.
+    /// The ballast's size, if the operator has set one.
     ballast: Option<u64>,
     engine: Arc<dyn Engine>,
     room: DiskPressure,
@@ -115,7 +117,7 @@ impl Monitor {
         let limits = Limits::of(home.bytes, self.ballast);
         let ballast = Ballast::of(&self.data, limits.ballast);
         self.trim(&limits, &ballast, home.free);
-        // What the ballast holds by now.
+        // Read the free space again, because the ballast may have just been created or deleted.
         let home = Disk::of(&self.data).unwrap_or(home);
         let (mut level, mut free) = (limits.level(before, home.free, ballast.missing()), home.free);
         for part in PARTS {
@@ -202,12 +204,12 @@ fn say(before: DiskLevel, level: DiskLevel, free: u64, data: &Path) {
     }
 }
 
-/// The file system a folder is on.
+/// The file system that holds a directory.
 #[derive(Clone, Copy, Debug)]
 struct Disk {
     id: u64,
     bytes: u64,
-    /// For this process: what the system keeps for root is not counted.
+    /// The bytes that are free for this process, which excludes the space reserved for root.
     free: u64,
 }
 

@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_guests_calls_are_kept_as_long_as_its_reply_and_older_nodes_get_no_tag() {
+    fn guest_calls_share_the_invocations_retention_and_are_untagged_before_format_5() {
         for invoker in [Invoker::Caller, Invoker::Session, Invoker::Trigger] {
             assert_eq!(origin(invoker, Format::V5).retention(), invoker.retention());
             assert_eq!(origin(invoker, Format::V4), Origin::Guest);

@@ -35,7 +35,8 @@ use wire::ids::{ClusterId, NodeId};
 use wire::rpc::REQUEST_ID_BYTES_MAX;
 use wire::{Endpoint, Error, Key, Kind, Outcome, Reason};
 
-/// The longest request as text, unless its endpoint takes larger ones: JSON is wordier than what it says.
+/// The size limit of a request as text, unless its endpoint allows more. JSON is larger than the binary encoding of the
+/// same data.
 pub const TEXT_BYTES_MAX: usize = 8 << 20;
 /// How long the calls in flight may take once the node stops.
 pub const DRAIN: Duration = Duration::from_secs(5);
@@ -65,19 +66,19 @@ pub struct IngressState {
     pub dispatch: Arc<dyn Dispatch>,
     pub status: Arc<dyn Status>,
     pub calls: Arc<crate::telemetry::Calls>,
-    /// Scopes of the endpoints that are MCP tools; none: there is no `/mcp`.
+    /// The scopes of the endpoints that are offered as MCP tools. If it is empty, `/mcp` is not served.
     pub mcp: Vec<String>,
 }
 
 /// The successful result of a call.
 pub enum IngressResponse {
     Reply(Bytes),
-    /// Of rows that may be behind.
+    /// A reply that was read from rows that may be out of date.
     Stale(Bytes),
     Items(Items),
 }
 
-/// Items of a live stream, which counts as one while this is held.
+/// The items of a live stream. The stream counts against the limits for as long as this is held.
 pub struct Items {
     items: RawItems,
     caller: Caller,
@@ -86,7 +87,8 @@ pub struct Items {
 }
 
 impl Items {
-    /// The next item, or how the stream ended: also by its token's end. Cancel-safe.
+    /// Returns the next item or the end of the stream. The stream also ends when its token is no longer valid. It is
+    /// cancel-safe.
     pub async fn recv(&mut self) -> Option<Result<Bytes, Error>> {
         let item = self.recv_while_trusted().await?;
         Some(item.map_err(|error| end_users::with_public_id(error, &self.endpoint)))
@@ -105,13 +107,13 @@ impl Items {
         }
     }
 
-    /// One that is there already.
+    /// Returns the next item if one is available without waiting.
     pub fn ready(&mut self) -> Option<Result<Bytes, Error>> {
         let item = self.caller.check_now().ok().and_then(|()| self.items.ready())?;
         Some(item.map_err(|error| end_users::with_public_id(error, &self.endpoint)))
     }
 
-    /// For saying what the reader has taken.
+    /// Returns a handle for reporting how many items the reader has taken.
     pub fn taker(&self) -> Taker {
         self.items.taker()
     }
@@ -200,12 +202,12 @@ pub fn check_size(endpoint: &Endpoint, bytes: usize) -> Result<(), Error> {
     }
 }
 
-/// How long a request of this endpoint may be as text.
+/// Returns the size limit of this endpoint's requests as text.
 pub fn text_bytes_max(endpoint: &Endpoint) -> usize {
     TEXT_BYTES_MAX.max(2 * endpoint.body_bytes_max)
 }
 
-/// A request holds more than that.
+/// Returns the error for a request that is larger than `bytes_max`.
 pub fn too_large(bytes_max: usize) -> Error {
     reasons::TOO_LARGE.refuse(format!("this request holds at most {} MiB", bytes_max >> 20))
 }

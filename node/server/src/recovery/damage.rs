@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use storage::data_dir::DataDir;
 use tokio::time::sleep_until;
 
-/// Says for the next start why this one ended.
+/// The name of the file that tells the next start which damage stopped the node.
 const NOTE: &str = "damaged";
 const EVERY: Duration = Duration::from_millis(300);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
@@ -38,18 +38,18 @@ pub fn note(data: &Path, fatal: &Fatal) {
     tracing::error!("{}", super::remedy::after_stop(data));
 }
 
-/// The note of the life before.
+/// Returns the damage that the node's previous run recorded, if any.
 pub fn noted(data: &Path) -> Option<String> {
     std::fs::read_to_string(data.join(NOTE)).ok().map(|note| note.trim().to_string())
 }
 
-/// What was noted is over: the node has opened what it holds.
+/// Deletes the record of damage, once the node has opened its engines successfully.
 pub fn forget(data: &Path) {
-    // None there, mostly. One that stays says at the next start what was true at this one.
+    // The file usually does not exist. If it cannot be removed, the next start sees the same damage report again.
     let _ = std::fs::remove_file(data.join(NOTE));
 }
 
-/// Sets the engines aside and has the cluster replace what was in them; waits for a quorum to say so.
+/// Moves the engines aside and asks the cluster to replace their replicas. Waits until a quorum has confirmed that.
 pub async fn replace(
     folder: &mut DataDir,
     before: &CachedMeta,
@@ -60,7 +60,7 @@ pub async fn replace(
     let keep = |cached: &CachedMeta| {
         cached_meta::save(data, keyring, cached).map_err(|e| StartError::File("what is known of the cluster", e))
     };
-    // From here on the old replicas are never opened again, however often this is interrupted.
+    // Once this is saved, the old replicas are never opened again, even if the replacement is interrupted repeatedly.
     keep(before)?;
     let aside = folder.set_aside()?;
     let identity = folder.identity().expect("it was settled").clone();

@@ -124,7 +124,7 @@ async fn copy(
 fn renew(meta: &mut Meta, backup: &Unlocked) -> NodeId {
     let former = meta.nodes.first().map_or(NodeId(1), |row| row.node);
     let node = meta::recover::alone(meta, former);
-    // The node takes over nothing from the machine of a former one, least of all its addresses.
+    // The new node inherits no machine-specific settings from a former node, in particular not its addresses.
     for NodeRow { listen, http, zone, weight, services, .. } in &mut meta.nodes {
         (*listen, *http, *zone, *weight, *services) = (String::new(), String::new(), String::new(), 1, Services::All);
     }

@@ -12,7 +12,8 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error};
 
-/// The checks end this long before the call does, so that a silent provider does not hide the other results.
+/// The checks time out this long before the call does, so that an unresponsive provider does not hide the other
+/// results.
 const REPLY_TIME: Duration = Duration::from_millis(500);
 
 pub async fn run(

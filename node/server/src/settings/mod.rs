@@ -148,7 +148,8 @@ impl SettingsAdmin {
         let value = value.map_err(|why| api::BAD_SETTING.refuse(format!("{key}: {why}")))?;
         let request = WriteSettingRequest { key: key.into(), value: value.clone() };
         let updated = ask_for(&*self.router, &request, call).await?.updated;
-        // The next call to this node sees the change. If this read fails, the periodic one brings it.
+        // Refresh now, so that the next call to this node sees the change. If this read fails, the periodic read picks
+        // the change up.
         let _ = self.replica.refresh(&*self.router).await;
         Ok(declared.info(value.map(|value| StoredSetting { key: key.into(), value, updated }).as_ref()))
     }

@@ -18,7 +18,7 @@ pub static REPLACE_AFTER: Setting = Setting::duration(
     _ => Err("the delay must be at least 5s".into()),
 });
 
-/// Makes the member follow the setting. No node is replaced until the settings have been read.
+/// Makes `member` take its replacement delay from the setting. No node is replaced until the settings have been read.
 pub fn follow(member: &Member, settings: Arc<Settings>) {
     member.set_replace_after(move || settings.duration(&REPLACE_AFTER).unwrap_or(Duration::MAX));
 }

@@ -21,7 +21,7 @@ fn values_are_encrypted_and_sent_only_when_they_have_changed() {
 }
 
 #[test]
-fn a_value_typed_into_the_key_is_not_repeated() {
+fn a_value_typed_as_part_of_the_key_is_not_printed() {
     assert_eq!(printable_key(" ai.key=sk-private"), "ai.key");
 }
 

@@ -14,10 +14,10 @@ use std::sync::Arc;
 use storage::state::rocks;
 
 const MIB: u64 = 1 << 20;
-/// With less, the parts that cannot shrink may not fit.
+/// The minimum memory budget. With less, the parts that cannot shrink may not fit.
 pub const MEMORY_MIN: u64 = 512 * MIB;
 
-/// What the process may use.
+/// The memory and open files that the process may use.
 #[derive(Clone, Copy, Debug)]
 pub struct Budget {
     pub memory_bytes: u64,
@@ -42,7 +42,7 @@ impl Budget {
         budget
     }
 
-    /// Returns one part in `parts` of the memory, within limits.
+    /// Returns the memory budget divided by `parts`, clamped between `min` and `max`.
     fn share(&self, parts: u64, min: u64, max: usize) -> usize {
         (self.memory_bytes / parts).max(min).min(max as u64) as usize
     }
@@ -60,7 +60,8 @@ impl Budget {
     pub fn admission(&self) -> Bounds {
         let usual = Bounds::default();
         Bounds {
-            // The largest request counts as text and in binary at once. Each request is copied a few times.
+            // The limit must fit the largest request in both its text and its binary form. Each request is copied a few
+            // times.
             bytes: self.share(16, 48 * MIB, usual.bytes),
             calls: self.share(128 << 10, 256, usual.calls),
             streams: self.share(128 << 10, 256, usual.streams),
@@ -69,7 +70,7 @@ impl Budget {
         }
     }
 
-    /// Gives the services their shares.
+    /// Sets the services' shares of the budget: work memory, the provider cache and outbound calls.
     pub fn provide(&self, resources: &Resources) {
         let inputs = self.share(16, 32 * MIB, usize::MAX) as u64;
         resources.insert(Arc::new(WorkMemory::new(self.memory_bytes / 8 * 3, inputs)));

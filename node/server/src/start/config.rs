@@ -15,36 +15,38 @@ pub struct Config {
     pub data: PathBuf,
     pub http: SocketAddr,
     pub listen: SocketAddr,
-    /// Where others reach `listen`, if not there.
+    /// The address that others use to reach this node, if it differs from `listen`.
     pub advertise: Option<String>,
-    /// Where browsers reach the cluster, if not at `http`: `https://example.com`.
+    /// The URL at which browsers reach the cluster, such as `https://example.com`, if it differs from `http`.
     pub public_url: Option<String>,
-    /// With them `http` speaks TLS, and nothing else.
+    /// The TLS certificate and key files. If they are set, the `http` listener accepts only TLS.
     pub tls: Option<http::tls::Files>,
-    /// Groups of a cluster that is founded now.
+    /// The number of groups, if this node creates a new cluster.
     pub groups: u16,
-    /// Replicas of each group in a cluster that is founded now, once it has as many nodes.
+    /// The number of replicas of each group, if this node creates a new cluster. It is reached once the cluster has
+    /// that many nodes.
     pub replication: u8,
-    /// Told to the registry; placement goes by it.
+    /// The node's zone, which is recorded in the cluster's metadata and used to place replicas.
     pub zone: String,
-    /// Its share of replicas against others' shares, at least 1.
+    /// The node's share of replicas relative to other nodes, at least 1.
     pub weight: u32,
-    /// Whose handlers and jobs it runs.
+    /// The services whose handlers and jobs this node runs.
     pub services: Services,
-    /// Whom its handlers may call.
+    /// The addresses that this node's handlers may connect to.
     pub outbound: Reach,
     pub observe: telemetry::Settings,
-    /// Scopes of the endpoints that are MCP tools; none: there is no `/mcp`.
+    /// The scopes of the endpoints that are offered as MCP tools. If this is empty, `/mcp` is not served.
     pub mcp: Vec<String>,
-    /// Nodes of the cluster to join. Whoever has any never founds one.
+    /// The addresses of nodes of the cluster to join. If any are given, this node never creates a cluster by itself.
     pub join: Vec<String>,
-    /// Found a cluster with so many nodes, whose addresses are those of `join`, once all of them are there.
+    /// Creates a cluster of this many nodes once all of them are running. `join` lists their addresses.
     pub expect: Option<u16>,
-    /// The cluster's secret, if not the one in the folder.
+    /// The file with the cluster secret, if it is not the one in the data directory.
     pub secret_file: Option<PathBuf>,
-    /// Bytes kept for deletes on a full disk; by the size of the disk if not said.
+    /// The bytes of disk space that are reserved so that deletes work on a full disk. The default depends on the size
+    /// of the disk.
     pub ballast: Option<u64>,
-    /// Bytes a second that it sends for joins and drains.
+    /// The most bytes per second that this node sends to move replicas for joins and drains.
     pub move_rate: u64,
     pub access: Mode,
 }
@@ -86,12 +88,12 @@ impl Options {
     }
 }
 
-/// Who may call.
+/// How callers are authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
-    /// Whoever shows the token in `DIR/token` (P23).
+    /// Callers must present the token in `DIR/token` (P23).
     Token,
-    /// Dev mode: on loopback, without a token (P21).
+    /// Dev mode, in which the node listens on loopback and needs no token (P21).
     Dev,
 }
 

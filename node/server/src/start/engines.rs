@@ -14,8 +14,9 @@ use storage::disk::RealDisk;
 use storage::state::rocks::{Presence, Rocks, Settings};
 use wire::ids::NodeId;
 
-/// Opens the folder. One whose engines are damaged, in a cluster of several, is set aside: its peers have what it had,
-/// and the cluster gives it new replicas (P17). `None`: stopped while it waited for that.
+/// Opens the engines of the data directory. If they are damaged and other nodes hold the same data, they are moved
+/// aside and the cluster gives this node new replicas (P17). Returns `None` if the node is stopped while it waits for
+/// that.
 pub async fn open_or_replace(
     mut folder: DataDir,
     config: &Config,
@@ -73,7 +74,8 @@ fn open(
 ) -> Result<Opened, StartError> {
     let identity = folder.identity().expect("settled above").clone();
     if cached.is_none() && identity.node != NodeId(1) {
-        // Only the founder has ever been without: anybody else would take an empty folder for a new cluster.
+        // Only the first node can lack cached metadata. Any other node would mistake its empty engines for a new
+        // cluster.
         return Err(StartError::KeptLost(config.data.join(cached_meta::FILE)));
     }
     let presence = if identity.complete { Presence::MustExist } else { Presence::MayCreate };
@@ -102,7 +104,7 @@ fn open(
         move_rate: config.move_rate,
         keyring,
     })?;
-    // Founded and on disk: from now on a missing engine is a loss, never a beginning.
+    // The engines now exist on disk. From here on, a missing engine means lost data and is never created anew.
     folder.complete()?;
     Ok(opened)
 }

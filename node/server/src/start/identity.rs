@@ -19,7 +19,8 @@ use storage::data_dir::DataDir;
 use tokio::net::TcpListener;
 use wire::ids::{ClusterId, NodeId};
 
-/// The cluster's secret: made by whoever founds a cluster, given to everybody else.
+/// Returns the keyring of the cluster secret. The node that creates a cluster generates the secret, and all others must
+/// be given it.
 pub fn keyring(config: &Config, settled: bool, founds: bool) -> Result<Keyring, StartError> {
     let fresh = if founds { secrets::Fresh::MayCreate } else { secrets::Fresh::MustExist };
     if let Some(given) = config.secret_file.as_ref().filter(|_| !settled) {
@@ -30,7 +31,7 @@ pub fn keyring(config: &Config, settled: bool, founds: bool) -> Result<Keyring, 
     Ok(secrets.keyring()?)
 }
 
-/// Gives an empty folder its node: the first of a new cluster, or one more of a cluster that is there.
+/// Gives an empty data directory a node identity, either by creating a new cluster or by joining an existing one.
 pub async fn establish(
     folder: &mut DataDir,
     cached: Option<CachedMeta>,
@@ -61,7 +62,8 @@ pub async fn establish(
     let cached = CachedMeta { floor, lost: false, meta };
     // All nodes of a cluster accept the same token.
     token::adopt(&config.data, &token).map_err(|e| StartError::File("the token", e))?;
-    // Before the identity: whoever has one knows its cluster.
+    // The metadata is saved before the identity, so that a joined node with an identity always has its cluster's
+    // metadata.
     cached_meta::save(&config.data, keyring, &cached)
         .map_err(|e| StartError::File("what is known of the cluster", e))?;
     folder.settle(active, cluster, node)?;

@@ -55,7 +55,7 @@ pub type OnReady = Box<dyn FnOnce(&IngressState) + Send>;
 /// The node's bound ports.
 struct Listeners {
     http: TcpListener,
-    /// With it, `http` speaks TLS only.
+    /// If this is set, the `http` listener accepts only TLS.
     tls: Option<http::tls::Tls>,
     rpc: TcpListener,
     http_limits: http::Limits,
@@ -65,7 +65,7 @@ struct Listeners {
 /// The result of the first stage. No engine is open yet.
 struct Prepared {
     folder: DataDir,
-    /// The nodes of `--expect`, if the data directory is empty.
+    /// The nodes that `--expect` waits for, if the data directory is empty.
     expected: Option<List>,
     keyring: Keyring,
     cached: Option<CachedMeta>,
@@ -99,7 +99,8 @@ pub async fn run_with(
     removed::refuse_start(&config.data, identity.node)?;
     let nodes = match &cached {
         Some(cached) => cached.meta.nodes.len(),
-        // The cached metadata is lost too. Any node but the first has had a peer.
+        // The cached metadata is missing too. Any node but the first has joined a cluster, which therefore had at least
+        // two nodes.
         None if identity.node != NodeId(1) => 2,
         None => identity.complete.into(),
     };
@@ -135,7 +136,7 @@ async fn prepare(config: &mut Config, options: &Options, budget: Budget) -> Resu
     disk::make_way(&config.data);
     let folder = DataDir::open(&config.data, formats::known())?;
     let has_identity = folder.identity().is_some();
-    // A directory that has an identity ignores --join and --expect: it only ever is that node.
+    // A directory that has an identity ignores --join and --expect, because its identity never changes.
     let expect = config.expect.filter(|_| !has_identity);
     let expected = expect.map(|nodes| List::of(nodes, &config.join, &config.advertised())).transpose()?;
     let creates_cluster = !has_identity && expected.as_ref().map_or(config.join.is_empty(), List::is_alone);
@@ -214,7 +215,7 @@ fn write_pid(data: &Path) -> std::io::Result<()> {
     std::fs::write(data.join("pid"), format!("{}\n", std::process::id()))
 }
 
-/// Half a node would answer from the past, or never: the process ends, and says why.
+/// Returns a handler that logs a fatal error and exits. A partly failed node would give stale answers or none at all.
 fn on_fatal(data: &Path) -> OnFatal {
     let data = data.to_path_buf();
     Arc::new(move |fatal| {

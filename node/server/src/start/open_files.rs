@@ -40,7 +40,7 @@ impl Shares {
     }
 }
 
-/// Raises the limit as far as the system allows, and returns it. Shells set 1,024.
+/// Raises the limit of open files as far as the system allows, and returns it. Shells usually set it to only 1,024.
 pub fn raise() -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     // `None` is no limit at all.
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn connections_never_take_more_than_half() {
+    fn connections_never_take_more_than_half_of_the_open_files() {
         for limit in [64, 256, 1_000, 1_024, 4_096, 20_000, 1 << 20, usize::MAX] {
             let Shares { engine, outbound, http, rpc, excess } = Shares::of(limit);
             assert!(http + rpc + 3 * excess <= limit / 2 && engine + outbound <= limit / 8 * 3 + 1, "{limit}");

@@ -16,7 +16,7 @@ pub(crate) fn refuse_start(data: &Path, node: NodeId) -> Result<(), StartError> 
     }
 }
 
-/// Ends this process once the cluster has removed the node, or refuses it for good.
+/// Ends this process once the cluster has removed the node or permanently rejects it.
 pub async fn watch(member: Member, node: NodeId, data: PathBuf) {
     let (mut meta, mut registered) = (member.meta(), member.registered());
     loop {

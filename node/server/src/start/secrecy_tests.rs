@@ -18,7 +18,7 @@ fn cached(data: &Path) -> CachedMeta {
     cached_meta::load(data, &keyring(data)).unwrap().expect("it was kept")
 }
 
-/// Changes the secret at once, and waits until the old one is given up.
+/// Rotates the cluster secret without a grace period, and waits until the node has discarded the old one.
 async fn rotate(data: &Path, listen: String) {
     let (keyring, new) = (keyring(data), Secret::random());
     let begin = MetaRequest::Rotate(Begin::new(&keyring, &new, Duration::ZERO));
@@ -41,7 +41,7 @@ fn files(folder: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
-/// Looks through the whole folder.
+/// Returns all files in the data directory that contain `bytes`.
 fn lies_in(data: &Path, bytes: &[u8]) -> Vec<PathBuf> {
     let mut all = vec![];
     files(data, &mut all);
@@ -50,7 +50,7 @@ fn lies_in(data: &Path, bytes: &[u8]) -> Vec<PathBuf> {
 }
 
 #[test]
-fn the_key_lies_nowhere_in_the_clear_whatever_the_secret() {
+fn the_data_key_is_never_stored_in_plain_text_before_or_after_a_rotation() {
     let dir = TempDir(std::env::temp_dir().join(format!("commons-secrecy-{}", std::process::id())));
     let data = dir.0.join("data");
     live(&data, async |_| {});

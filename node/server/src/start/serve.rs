@@ -144,7 +144,8 @@ async fn hand_over(listeners: shutdown::Stopper, mut stop: shutdown::Stop, readi
     listeners.stop();
 }
 
-/// Who may speak to this node as what.
+/// Returns the RPC listener's trust settings: the keyring that authenticates peers, and the handler for connections
+/// from nodes.
 pub fn trust(keyring: Keyring, network: &Network) -> rpc::Trust {
     let network = network.clone();
     let nodes: rpc::Nodes = Arc::new(move |stream, peer| {
@@ -158,7 +159,8 @@ pub fn trust(keyring: Keyring, network: &Network) -> rpc::Trust {
     rpc::Trust { keyring, nodes: Some(nodes) }
 }
 
-/// Says when the node is ready, and while it is not, what it waits for. It then keeps the node's gossip current.
+/// Reports when the node is ready and, until then, what it is waiting for. Afterwards it keeps the node's gossip
+/// current.
 async fn report_readiness(ingress: Arc<IngressState>, status: Arc<NodeStatus>, ready: OnReady) {
     /// One round of gossip.
     const ANNOUNCE: Duration = Duration::from_millis(200);

@@ -23,12 +23,13 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error};
 
-/// Calls a second that are traced because their callers ask: any account may, and none may slow the node down by it.
+/// The most calls per second that are traced at their caller's request. Any account may request tracing, so the limit
+/// keeps it from slowing the node down.
 const ASKED_PER_SECOND: u32 = 1000;
-/// When everything is slow, the log must not be the next thing that is.
+/// The most calls that are logged per second, so that logging does not add to the load when all calls are slow.
 const LOGGED_PER_SECOND: u32 = 10;
 const SLOW_CALLS_KEPT: usize = 1000;
-/// As nginx counts a caller that hung up.
+/// The status that is counted for a caller that disconnected. nginx uses the same one.
 const ABANDONED_CODE: u16 = 499;
 
 /// Service and endpoint.
@@ -37,7 +38,7 @@ type Name = (&'static str, &'static str);
 /// The call statistics that all listeners of a node share.
 pub struct Calls {
     pub(super) tracer: Arc<Tracer>,
-    /// Calls that were slow or failed. Apart from other spans, so that they stay longer.
+    /// Calls that were slow or failed. They are stored separately from other spans, so that they are retained longer.
     pub(super) slow: Ring<Span>,
     slow_from: Duration,
     sampled: PerSecond,
@@ -50,7 +51,7 @@ pub struct Calls {
     responses: Family<[(&'static str, u16); 1], Counter>,
 }
 
-/// An endpoint's series, at hand without building labels.
+/// The metric series of one endpoint, cached so that a call need not build labels.
 struct Tally {
     count: Counter,
     duration: Histogram,
@@ -69,7 +70,7 @@ pub struct Observed {
     began: Instant,
     deadline: Instant,
     span: Option<Box<Span>>,
-    /// Code and reason.
+    /// The status code and the reason with which the call ended.
     ended: Option<(u16, Cow<'static, str>)>,
 }
 
@@ -123,7 +124,8 @@ impl Calls {
         }
     }
 
-    /// Counts an HTTP response. A request with a wrong key, path or body shows only here: it never becomes a call.
+    /// Counts an HTTP response. A request with a wrong token, path or body is counted only here, because it never
+    /// becomes a call.
     pub fn responded(&self, code: u16) {
         self.responses.get_or_create(&[("code", code)]).inc();
     }
@@ -196,12 +198,12 @@ impl Tally {
 }
 
 impl Observed {
-    /// The call has its answer.
+    /// Records the result of the call.
     pub fn end(mut self, error: Option<&Error>) {
         self.ended = Some(error.map_or((200, "".into()), |error| (error.code, error.reason.clone())));
     }
 
-    /// The reason and never the detail: that may quote the request.
+    /// Logs the call with its error reason. The error detail is never logged, because it may quote the request.
     fn log(&self, span: &Span, code: u16) {
         tracing::warn!(
             account = &*self.account,
@@ -244,7 +246,8 @@ impl Drop for Observed {
     }
 }
 
-/// Left out where an operator who watches would mostly see their own calls.
+/// Returns whether this is a call of the system service. Such calls are omitted where an operator would otherwise see
+/// mostly their own calls.
 fn is_own((service, _): Name) -> bool {
     service == actors::system::SERVICE
 }
@@ -253,11 +256,12 @@ fn new_trace() -> Trace {
     Trace { trace: rand::random(), span: [0; 8] }
 }
 
-/// Admits the first so many in each second. Saying no writes nothing, so busy threads do not contend.
+/// A rate limiter that admits the first `most` requests in each second. A rejection writes nothing, so busy threads do
+/// not contend.
 struct PerSecond {
     most: u64,
     since: Instant,
-    /// Second `s` owns the tickets from `s * most` up to the next second's.
+    /// The next unused ticket. Second `s` owns the tickets from `s * most` up to, but not including, `(s + 1) * most`.
     next_ticket: AtomicU64,
 }
 
@@ -278,7 +282,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn so_many_a_second_and_nothing_is_saved_up() {
+    fn the_limit_applies_per_second_and_unused_capacity_does_not_carry_over() {
         for most in [0, 3] {
             let limit = PerSecond::new(most);
             let taken = |ms| (0..9).filter(|_| limit.take(limit.since + Duration::from_millis(ms))).count() as u32;

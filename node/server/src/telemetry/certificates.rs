@@ -8,7 +8,8 @@ use wire::ids::NodeId;
 pub(crate) struct CertificateCheck(pub Box<dyn Fn(NodeId) -> Option<Finding> + Send + Sync>);
 
 impl Observer {
-    /// Asks every node. A node that does not answer is already a finding.
+    /// Collects the certificate findings of every node. A node that does not answer is already reported by another
+    /// check.
     pub(crate) async fn certificate_findings(&self) -> Vec<Finding> {
         self.ask(self.nodes(), &Question::Certificate).await.0
     }

@@ -25,10 +25,11 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use wire::frame::Trace;
 use wire::ids::NodeId;
 
-/// Enough for some tenths of a second of the busiest log. A traced entry is announced within milliseconds.
+/// How many recent entries are remembered. This covers a few tenths of a second of the busiest log, and a traced entry
+/// is announced within milliseconds.
 const ENTRIES_KEPT: usize = 8192;
 const EXPECTED_MAX: usize = 4096;
-/// A replica that is further behind shows no fsync in the trace.
+/// How long to wait for a traced entry to reach the disk. A replica that lags by more shows no fsync in the trace.
 const EXPECTED_FOR: Duration = Duration::from_secs(10);
 /// The shortest interval between two announcements to the replicas.
 const TELL_EVERY: Duration = Duration::from_millis(20);
@@ -46,7 +47,7 @@ pub(super) struct Traced {
 pub(super) struct Fsyncs {
     tracer: Arc<Tracer>,
     recent: Ring<(ProposalId, Arc<Fsync>)>,
-    /// Traced entries that have not reached this node's disk yet, and since when that is known.
+    /// Traced entries that have not reached this node's disk yet, each with the time at which it was announced.
     expected: Mutex<BTreeMap<ProposalId, (Instant, Vec<Traced>)>>,
     count: Counter,
     duration_us: Counter,
@@ -69,7 +70,7 @@ impl Fsyncs {
         }
     }
 
-    /// Runs on the log's thread.
+    /// Records an fsync. This runs on the log's thread.
     pub fn record(&self, fsync: Fsync) {
         self.count.inc();
         self.duration_us.inc_by(fsync.took.as_micros() as u64);
@@ -80,7 +81,7 @@ impl Fsyncs {
         fsync.proposals.iter().for_each(|proposal| self.recent.push((*proposal, fsync.clone())));
     }
 
-    /// How many there were, and their microseconds together.
+    /// Returns the number of fsyncs and their total duration in microseconds.
     pub fn totals(&self) -> (u64, u64) {
         (self.count.get(), self.duration_us.get())
     }
@@ -122,7 +123,7 @@ impl Fsyncs {
         expected.retain(|_, (since, _)| since.elapsed() < EXPECTED_FOR);
     }
 
-    /// Tells the replicas of this node's traced commits, for ever. Word that is lost costs a span, no more.
+    /// Announces this node's traced commits to the replicas, in an endless loop. A lost announcement only loses a span.
     pub async fn run(self: Arc<Fsyncs>, me: NodeId, network: Network, meta: watch::Receiver<Arc<Meta>>) {
         let (mut position, mut pace) = (0, interval(TELL_EVERY));
         pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -157,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_entry_gets_its_own_fsync_once_whether_word_comes_before_or_after() {
+    fn an_entry_gets_one_fsync_span_whether_it_is_announced_before_or_after_the_fsync() {
         let fsyncs = Fsyncs::new(Arc::new(Tracer::new(NodeId(1), Default::default())));
         let proposal = |n: u8| ProposalId { epoch: 7, n: n.into() };
         let write = |n: u8| {

@@ -13,17 +13,18 @@ use wire::error::reasons;
 use wire::ids::NodeId;
 use wire::{Error, Rfc3339};
 
-/// From the least severe to the most.
+/// The log levels, from the least severe to the most severe.
 pub const LEVELS: [&str; 5] = ["trace", "debug", "info", "warn", "error"];
 const LINES_KEPT: usize = 2000;
-/// Of a message or a field; stderr has all of it.
+/// The most characters that are kept of a message or a field. The full text goes to stderr.
 const CHARS_MAX: usize = 1000;
 
-/// A layer of the log that keeps its last lines. Clones share them.
+/// A logging layer that keeps the most recent lines in memory. Clones share the same lines.
 #[derive(Clone)]
 pub struct Logs(Arc<Ring<LogLine>>);
 
-/// For each node the time of the last line that a reader has: one time for all would lose lines of a slower clock.
+/// For each node, the time of the last line that a reader has received. A single time for all nodes would skip lines
+/// from a node whose clock is behind.
 type Positions = BTreeMap<u64, i64>;
 
 impl Default for Logs {
@@ -42,7 +43,7 @@ impl<S: tracing::Subscriber> Layer<S> for Logs {
     fn on_event(&self, event: &tracing::Event<'_>, _: Context<'_, S>) {
         let mut line = LogLine { level: event.metadata().level().as_str().to_lowercase(), ..LogLine::default() };
         event.record(&mut line);
-        // Times only grow, so that they can serve as positions, over restarts too.
+        // Timestamps strictly increase, so that they can serve as read positions, even across restarts.
         self.0.push_after(|last| LogLine {
             at: Rfc3339(SystemEnv.wall_ns().max(last.map_or(0, |last| last.at.0 + 1))),
             ..line
@@ -65,7 +66,7 @@ impl Visit for LogLine {
 }
 
 impl Logs {
-    /// The part of node `me`.
+    /// Returns the lines of this node, `me`, that match the request.
     pub(super) fn select(&self, me: NodeId, asked: &LogsRequest) -> Result<Vec<LogLine>, Error> {
         let (levels, after) = (levels(&asked.level)?, positions(&asked.after)?.remove(&me.0).unwrap_or(0));
         let wanted = |line: &LogLine| {
@@ -93,7 +94,8 @@ impl Observer {
     }
 }
 
-/// The last lines for a new reader, the next ones for one that follows.
+/// Merges the nodes' lines. A new reader gets the most recent ones, and a reader with a cursor gets the next ones after
+/// it.
 fn merge(mut lines: Vec<LogLine>, asked: &LogsRequest) -> Result<LogsResponse, Error> {
     let (limit, mut positions) = (page(asked.limit), positions(&asked.after)?);
     lines.sort_by_key(|line| line.at);
@@ -103,7 +105,7 @@ fn merge(mut lines: Vec<LogLine>, asked: &LogsRequest) -> Result<LogsResponse, E
     positions.extend(lines.iter().map(|line| (line.node, line.at.0)));
     lines.drain(..lines.len().saturating_sub(limit));
     let pairs: Vec<String> = positions.iter().map(|(node, at)| format!("{node}:{at}")).collect();
-    // Never empty: a reader that has seen nothing yet follows all the same.
+    // The cursor is never empty, so that a reader that has received no lines yet can still follow the log.
     Ok(LogsResponse { lines, after: format!("@{}", pairs.join(",")), unreachable: vec![] })
 }
 
@@ -113,7 +115,7 @@ fn positions(after: &str) -> Result<Positions, Error> {
     pairs.ok_or_else(|| reasons::BAD_FIELD.refuse("after: not one that this endpoint gave"))
 }
 
-/// That one and all that are worse.
+/// Returns the level `least` and all more severe levels.
 fn levels(least: &str) -> Result<&'static [&'static str], Error> {
     let first = LEVELS.iter().position(|level| least.is_empty() || *level == least);
     let wrong = || reasons::BAD_FIELD.refuse(format!("level: must be one of {}", LEVELS.join(", ")));
@@ -125,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reader_that_follows_gets_each_line_once_though_clocks_differ() {
+    fn a_following_reader_gets_each_line_once_even_if_node_clocks_differ() {
         let nodes = [Logs::default(), Logs::default()];
         let write = |node: usize, times: &[i64]| {
             times.iter().for_each(|at| {

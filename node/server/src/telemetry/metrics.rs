@@ -23,12 +23,13 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// What needs the disk or another node is left out after this long: a scrape is wanted most when those are in trouble.
+/// Metrics that need the disk or another node are omitted after this long, because a scrape matters most when those are
+/// failing.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) type Labels = Vec<(&'static str, String)>;
 
-/// For durations from a fast disk's fsync to a call's usual deadline.
+/// Returns a histogram for durations that range from an fsync on a fast disk to a call's usual deadline.
 pub(super) fn seconds() -> Histogram {
     Histogram::new([0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0])
 }
@@ -46,7 +47,7 @@ impl NodeGauge {
     }
 }
 
-/// A registry that takes plain numbers.
+/// A wrapper that adds plain numbers to a registry as metrics.
 struct Sheet<'a>(&'a mut Registry);
 
 impl Sheet<'_> {
@@ -196,7 +197,8 @@ impl Observer {
     }
 }
 
-/// The same on every node that reaches the leader of meta: aggregate with `max`, not `sum`.
+/// Adds the cluster-wide metrics. They are the same on every node that reaches the meta leader, so aggregate them with
+/// `max`, not `sum`.
 fn cluster(sheet: &mut Sheet, overview: &Overview) {
     let (nodes, groups) = (admin::nodes::nodes(overview).nodes, admin::groups::groups(overview).groups);
     let count = |state| (state, nodes.iter().filter(|node| node.state == state).count() as f64);
@@ -214,7 +216,7 @@ fn cluster(sheet: &mut Sheet, overview: &Overview) {
     );
 }
 
-/// Of the groups that this node leads, so that sums over nodes count nothing twice.
+/// Adds the backlog metrics of only the groups that this node leads, so that a sum over nodes counts nothing twice.
 fn backlog(sheet: &mut Sheet, services: &BTreeMap<&str, Backlog>) {
     let mut by_service = |name, help, value: fn(&Backlog) -> f64| {
         sheet.gauges(name, help, "service", services.iter().map(|(service, one)| (*service, value(one))).collect());
@@ -227,7 +229,7 @@ fn backlog(sheet: &mut Sheet, services: &BTreeMap<&str, Backlog>) {
     });
 }
 
-/// Under the names that every Prometheus client gives them.
+/// Adds the process metrics, under the names that all Prometheus clients use.
 fn process(sheet: &mut Sheet) {
     if let Some(usage) = process::usage() {
         sheet.0.register("cpu_seconds", "Processor time, user and system", ConstCounter::new(usage.cpu.as_secs_f64()));

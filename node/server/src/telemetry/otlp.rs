@@ -27,7 +27,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(30);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
 const MESSAGE_CHARS_MAX: usize = 500;
 const SPANS_AT_ONCE: usize = 512;
-/// By OTLP's specification; any other refusal is final.
+/// The statuses that the OTLP specification says to retry. Any other error status is final.
 const RETRYABLE: [u16; 4] = [429, 502, 503, 504];
 /// The reasons for which a step inside the cluster is marked as an error.
 const FAILURES: [Reason; 12] = [
@@ -48,21 +48,21 @@ const KIND_INTERNAL: u8 = 1;
 const KIND_SERVER: u8 = 2;
 const STATUS_ERROR: u8 = 2;
 
-/// Where spans go.
+/// The OpenTelemetry collector to which spans are sent.
 #[derive(Clone)]
 pub struct Collector {
     request: Fetch,
     url: Url,
 }
 
-/// Spans by what became of them.
+/// Counts spans by the outcome of their export.
 #[derive(Clone, Default)]
 pub(super) struct Counters {
     pub sent: Counter,
     pub dropped: Counter,
 }
 
-/// Without the headers: they hold keys.
+/// Omits the headers, because they hold credentials.
 impl fmt::Debug for Collector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.request.url)
@@ -70,7 +70,8 @@ impl fmt::Debug for Collector {
 }
 
 impl Collector {
-    /// From its URL, with or without `/v1/traces`, and the environment.
+    /// Builds the collector's configuration from the environment and from its URL, which may end in `/v1/traces` or
+    /// omit it.
     pub fn parse(url: &str) -> Result<Collector, String> {
         let url = format!("{}{PATH}", url.trim_end_matches('/').trim_end_matches(PATH));
         let mut request = Fetch::post(url, "").header("content-type", "application/json");
@@ -82,9 +83,9 @@ impl Collector {
         Ok(Collector { url: request.check().map_err(|error| error.detail)?, request })
     }
 
-    /// Sends what `tracer` records, for ever.
+    /// Exports the spans that `tracer` records, in an endless loop.
     pub(super) async fn export(self, tracer: Arc<Tracer>, cluster: ClusterId, node: NodeId, counters: Counters) {
-        // The operator named it: `--outbound`, which is about what callers name, does not apply.
+        // The operator chose this URL. `--outbound` restricts only URLs that callers choose, so it does not apply.
         let client = node_egress::of(Reach::Private, Arc::new(Vec::new));
         let (mut position, mut backoff, mut turns) = (0, EVERY, interval(EVERY));
         let mut last_complaint = None;
@@ -163,7 +164,7 @@ fn is_failure(span: &SpanInfo) -> bool {
     }
 }
 
-/// An `ExportTraceServiceRequest`.
+/// Builds an OTLP `ExportTraceServiceRequest` from the spans.
 fn document(spans: &[Span], cluster: ClusterId, node: NodeId) -> Value {
     let resource = [
         attribute("service.name", "commons"),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Linux reports processor time in hundredths of a second, whatever its kernel ticks in.
+/// Linux reports CPU time in hundredths of a second, regardless of the kernel's tick rate.
 const TICK_MS: u64 = 10;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -12,10 +12,10 @@ pub(super) struct Usage {
     pub threads: u64,
 }
 
-/// `None` where there is no `/proc`.
+/// Returns the resource usage of this process, or `None` on a system without `/proc`.
 pub(super) fn usage() -> Option<Usage> {
     let stat = std::fs::read_to_string("/proc/self/stat").ok()?;
-    // Numbered as in proc(5); the second field is a name in brackets that may hold blanks.
+    // Fields are numbered as in proc(5). The second field is a name in parentheses, which may contain spaces.
     let field = |number: usize| stat.rsplit_once(')')?.1.split_whitespace().nth(number - 3)?.parse::<u64>().ok();
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let resident_kib: u64 = status.split_once("VmRSS:")?.1.split_whitespace().next()?.parse().ok()?;

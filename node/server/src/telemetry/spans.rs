@@ -13,7 +13,7 @@ use wire::{Error, Reason, Rfc3339};
 
 /// No node that answered has a span of this trace.
 const NO_SUCH_TRACE: Reason = Reason::not_found("no_such_trace");
-/// Of one trace on one node: a caller may send any number of calls under one id.
+/// The most spans of one trace that a node returns. A caller may send any number of calls under one trace id.
 const SPANS_MAX: usize = 1000;
 
 impl Observer {
@@ -57,7 +57,7 @@ impl Observer {
     }
 }
 
-/// With ids as text and the time of day.
+/// Converts spans to their API form, with ids as text and with wall-clock times.
 pub(super) fn shown(spans: &[Span], node: NodeId) -> Vec<SpanInfo> {
     let (now, now_ns) = (Instant::now(), SystemEnv.wall_ns());
     let shown = spans.iter().map(|span| SpanInfo {

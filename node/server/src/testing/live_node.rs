@@ -26,8 +26,8 @@ pub fn keyring(data: &Path) -> Keyring {
     file::load(&data.join(file::FILE)).unwrap().keyring().unwrap()
 }
 
-/// Starts a node on the folder, has `work` done at its address, and stops it.
-/// On a runtime of its own, as a process has: when that is gone, so is all that held the folder's engines.
+/// Starts a node on the data directory, runs `work` with its address, and stops it. The node has its own async runtime,
+/// like a separate process, so dropping the runtime releases everything that holds the engines open.
 pub fn live(data: &Path, work: impl AsyncFnOnce(String)) {
     let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     runtime.block_on(run_node(data, work));

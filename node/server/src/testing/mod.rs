@@ -24,7 +24,7 @@ pub enum Reaction {
     Fail(Error),
     /// Items and how the stream ends; with `None` it stays open.
     Items(Vec<Value>, Option<Result<(), Error>>),
-    /// Answers when told, or never.
+    /// Replies with the value that the test sends on this channel, and waits until then.
     Later(tokio::sync::oneshot::Receiver<Value>),
     Panic,
 }
@@ -67,7 +67,7 @@ pub fn credited(balance: i64) -> Value {
 impl Dispatch for Fake {
     fn call(&self, call: Call) -> Pending {
         let endpoint = call.endpoint;
-        // A read that may be behind is: the fake looks no further than its own rows.
+        // The fake marks every query that allows stale rows as stale, as if it had read only its local rows.
         let stale = call.stale_ok && endpoint.kind == wire::Kind::Query;
         let seen = Seen {
             endpoint: endpoint.name,

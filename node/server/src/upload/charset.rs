@@ -38,7 +38,8 @@ fn utf_16(encoding: &'static Encoding, file: &[u8]) -> Option<String> {
     (!text.contains(is_binary)).then(|| text.into_owned())
 }
 
-/// Takes the byte order that yields more ASCII, because text in any script has separators and line ends.
+/// Decodes UTF-16 without a byte order mark. It picks the byte order that yields more ASCII, because text in any script
+/// has separators and line ends.
 fn unmarked_utf_16(file: &[u8]) -> Option<String> {
     let ascii = |text: &String| text.bytes().filter(u8::is_ascii).count();
     let text = [UTF_16BE, UTF_16LE].into_iter().filter_map(|encoding| utf_16(encoding, file)).max_by_key(ascii)?;

@@ -8,7 +8,7 @@ use wire::Kind;
 
 pub fn path(service: &Described, endpoint: &DescribedEndpoint, names: &Names, schemas: &mut Schemas) -> Value {
     let mut out = Map::new();
-    // GET is for what changes nothing: a link, a browser, a cache may repeat it.
+    // GET is offered only for endpoints that change nothing, because a link, a browser or a cache may repeat it.
     if matches!(endpoint.kind, Kind::Query | Kind::Gather | Kind::Local) && !endpoint.sensitive {
         let mut get = operation(service, endpoint, Method::Get, names, schemas);
         let query = query(names, endpoint);
@@ -114,12 +114,13 @@ fn body(endpoint: &DescribedEndpoint, request: Value) -> Value {
     json!({"required": is_needed, "content": {"application/json": content}})
 }
 
-/// `example1`: names of examples have a narrow alphabet.
+/// Returns a name such as `example1`, because OpenAPI allows only a few characters in the names of examples.
 pub fn example_name(n: usize) -> String {
     format!("example{}", n + 1)
 }
 
-/// A GET has only its query: each field a parameter, `a.b` for what is inside.
+/// Returns the query parameters of a GET, which has no body. Each field is one parameter, and `a.b` names a nested
+/// field.
 fn query(names: &Names, endpoint: &DescribedEndpoint) -> Vec<Value> {
     let required = schema::required(&endpoint.request);
     let fields = endpoint.request["properties"].as_object().into_iter().flatten();
@@ -140,7 +141,7 @@ fn query(names: &Names, endpoint: &DescribedEndpoint) -> Vec<Value> {
                 out["style"] = json!("form");
                 out["explode"] = json!(false);
             }
-            // JSON in a parameter is read as JSON where the field is no plain value.
+            // The parameter of any other field is parsed as JSON.
             _ => out["content"] = json!({"application/json": {"schema": schema}}),
         }
         out
@@ -148,7 +149,7 @@ fn query(names: &Names, endpoint: &DescribedEndpoint) -> Vec<Value> {
     fields.map(one).collect()
 }
 
-/// The JSON type of a field, a list of words being text: in a query it goes without quotes.
+/// Returns the JSON type of a field. An enum of string constants counts as a string, so it needs no quotes in a query.
 fn kind<'a>(request: &'a Value, raw: &'a Value) -> Option<&'a str> {
     let named = raw["$ref"].as_str().and_then(|path| path.strip_prefix("#/$defs/"));
     let raw = named.map_or(raw, |name| &request["$defs"][name]);
@@ -156,12 +157,12 @@ fn kind<'a>(request: &'a Value, raw: &'a Value) -> Option<&'a str> {
     if words { Some("string") } else { raw["type"].as_str() }
 }
 
-/// One value, that text can say.
+/// Returns whether this JSON type is a scalar, which can be written as plain text.
 fn is_plain(kind: &str) -> bool {
     matches!(kind, "string" | "integer" | "number" | "boolean")
 }
 
-/// `components.parameters`
+/// Returns `components.parameters`.
 pub fn parameters() -> Value {
     json!({
         "Idempotency-Key": {

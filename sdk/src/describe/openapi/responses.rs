@@ -31,7 +31,7 @@ pub enum Method {
     Post,
 }
 
-/// `responses` of an operation. `reply`: a reference to the schema of the reply or item.
+/// Returns the `responses` of an operation. `reply` is a reference to the schema of the reply or of a stream's item.
 pub fn of(endpoint: &DescribedEndpoint, method: Method, reply: &Value) -> Value {
     let mut all = Map::new();
     all.insert("200".into(), done(endpoint, method, reply));
@@ -60,7 +60,8 @@ fn done(endpoint: &DescribedEndpoint, method: Method, reply: &Value) -> Value {
         .collect();
     let is_stream = endpoint.kind == Kind::Stream;
     let mut content = match is_stream {
-        // One object a line is no JSON value, so it has no schema in 3.1: that of each line stands beside it.
+        // Newline-delimited JSON is not one JSON value, so OpenAPI 3.1 has no schema for it. An extension field gives
+        // the schema of each line.
         true => json!({"x-commons-item-schema": reply}),
         false => json!({"schema": reply}),
     };
@@ -100,7 +101,7 @@ pub fn takes_request_id(endpoint: &DescribedEndpoint) -> bool {
 
 fn can_be(code: u16, endpoint: &DescribedEndpoint, method: Method) -> bool {
     let refuses = |code: u16| endpoint.errors.iter().any(|error| error.code == code);
-    // A service that does not list what it refuses may have any of the usual ones.
+    // A service that does not list its errors may return any of the usual statuses.
     let unlisted = !endpoint.lists_errors && endpoint.kind != Kind::Gather;
     match code {
         400 | 401 | 403 | 429 | 431 | 500 | 503 | 504 => true,

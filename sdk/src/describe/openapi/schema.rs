@@ -5,21 +5,22 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use wire::limits::{self, keyword};
 
-/// Which way a value goes.
+/// Whether a value is part of a request or of a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
     Request,
     Reply,
 }
 
-/// What the types of a service are called.
+/// Gives the types of a service their component names.
 pub struct Names<'a> {
     service: &'a str,
-    /// Types that go both ways: the request's has a name of its own, since it takes what the reply never shows.
+    /// The types that occur in both requests and replies. The request form gets its own name, because it accepts values
+    /// that a reply never contains.
     both: BTreeSet<String>,
 }
 
-/// `components.schemas`
+/// Collects the entries of `components.schemas`.
 #[derive(Default)]
 pub struct Schemas {
     known: Map<String, Value>,
@@ -42,7 +43,7 @@ impl Names<'_> {
 }
 
 impl Schemas {
-    /// Registers a root schema with all it refers to; returns a reference to it.
+    /// Registers a root schema and all types that it refers to, and returns a reference to it.
     pub fn add(&mut self, names: &Names, schema: &Value, side: Side) -> Value {
         let title = title(schema);
         let schema = &standard(schema.clone());
@@ -54,7 +55,7 @@ impl Schemas {
         json!({"$ref": format!("#/components/schemas/{}", names.component(&title, side))})
     }
 
-    /// All of them by name.
+    /// Adds one more schema, and returns all schemas sorted by name.
     pub fn with(mut self, name: &str, schema: Value) -> Value {
         self.known.insert(name.to_string(), schema);
         self.known.sort_keys();
@@ -70,25 +71,25 @@ fn inner(schema: &Value) -> impl Iterator<Item = (&str, &Value)> {
     schema["$defs"].as_object().into_iter().flatten().map(|(name, part)| (name.as_str(), part))
 }
 
-/// A top-level field on its own, for a query parameter.
+/// Returns the standalone schema of a top-level field, for a query parameter.
 pub fn field(names: &Names, schema: &Value, name: &str) -> Value {
     Seen { names, side: Side::Request, root: &title(schema) }.schema(&standard(schema["properties"][name].clone()))
 }
 
-/// Fields that an empty request leaves at a value their own limits refuse.
+/// Returns the required fields, which are those whose default value breaks their own limits.
 pub fn required(schema: &Value) -> Vec<String> {
     let fields = schema["properties"].as_object().into_iter().flatten();
     fields.filter(|(_, part)| limits::is_required(part)).map(|(name, _)| name.clone()).collect()
 }
 
-/// Limits in the words of the standard; what it has none for goes into the description.
+/// Converts limits to standard JSON Schema keywords. Limits that have no keyword go into the description.
 fn standard(mut schema: Value) -> Value {
     say_bytes(&mut schema);
     limits::open_api(&mut schema);
     schema
 }
 
-/// JSON Schema counts characters: a limit in bytes has to be said.
+/// Adds limits in bytes to the description, because JSON Schema can only limit the number of characters.
 fn say_bytes(schema: &mut Value) {
     let rules = limits::describe(schema).join(", ");
     match schema {
@@ -117,7 +118,7 @@ impl Seen<'_> {
         let mut out = Map::new();
         for (keyword, part) in fields {
             let part = match keyword.as_str() {
-                // Titles are in the component's name; a zero default goes without saying.
+                // The component's name replaces the title, and a default of zero is implied.
                 "$schema" | "$defs" | "title" | "default" | "required" | wire::GROWABLE => continue,
                 "$ref" => self.reference(part),
                 "properties" | "patternProperties" => {
@@ -159,7 +160,8 @@ impl Seen<'_> {
         }
     }
 
-    /// Decimal strings in replies; in requests numbers as well, and only those can be compared with limits.
+    /// Describes a 64-bit integer, which is a decimal string in replies and may also be a number in requests. Minimum
+    /// and maximum apply only to numbers, so replies omit them.
     fn wide_integer(&self, out: &mut Map<String, Value>) {
         let format = out.get("format").and_then(Value::as_str).unwrap_or_default();
         let digits = match format {
@@ -190,7 +192,8 @@ fn bytes(out: &mut Map<String, Value>) {
     }
 }
 
-/// An enum whose words have docs is a list of constants to schemars: here it is an enum, its docs in the description.
+/// schemars describes an enum with documented variants as a list of constants. This turns it into an `enum`, and moves
+/// the variants' docs into the description.
 fn words(out: &mut Map<String, Value>) {
     let Some(parts) = out.get("oneOf").and_then(Value::as_array) else { return };
     let Some(words) = parts.iter().map(|part| part["const"].as_str()).collect::<Option<Vec<_>>>() else { return };

@@ -9,21 +9,22 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub(crate) struct TableType {
     pub(super) values: &'static dyn Values,
-    /// A row's key for people.
+    /// Converts a row's key to readable JSON.
     pub(super) key: fn(&[u8]) -> Option<serde_json::Value>,
-    /// Its rows are pieces of blobs.
+    /// Whether the table's rows are pieces of blobs.
     pub(crate) pieces: bool,
     pub(super) hand_over: Option<Arc<HandOver>>,
 }
 
-/// Whose a shared row is, and the row as it would be of another owner.
+/// A function that returns the current owner of a shared row, and a copy of the row with the given new owner.
 type HandOver = dyn Fn(&Value, Owner) -> Result<(Owner, Value)> + Send + Sync;
 
 pub(super) trait Values: Sync {
     fn name(&self) -> &'static str;
-    /// `None`: JSON cannot say it.
+    /// Returns the row as JSON, or `None` if it does not decode or JSON cannot represent it.
     fn json(&self, stored: &Value) -> Option<String>;
-    /// Name and sort key of each order of entities that it stands in; an error if it does not decode.
+    /// Returns the name of each entity index that contains the row, with the row's sort key. Fails if the row does not
+    /// decode.
     fn orders(&self, stored: &Value) -> Result<Vec<(&'static str, Vec<u8>)>>;
 }
 

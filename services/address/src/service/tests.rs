@@ -11,7 +11,7 @@ fn lines(sandbox: &Sandbox, postcode: &str) -> Result<Vec<String>> {
 }
 
 #[test]
-fn only_a_well_formed_postcode_is_paid_for_and_only_once() {
+fn only_well_formed_postcodes_reach_the_provider_and_replies_are_cached() {
     let sandbox = Sandbox::new(service());
     let error = lines(&sandbox, "SW1A 2AA").unwrap_err();
     assert!(error.code == 503 && error.detail.contains("address.key") && error.detail.contains("commons data add"));
@@ -25,7 +25,7 @@ fn only_a_well_formed_postcode_is_paid_for_and_only_once() {
 }
 
 #[test]
-fn a_data_set_lists_each_address_once_by_number_and_the_provider_has_the_rest() {
+fn a_data_set_lists_unique_addresses_by_number_and_other_postcodes_use_the_provider() {
     let sale = |postcode: &str, house: &str, flat: &str| {
         format!(
             "\"{{A1}}\",\"1\",\"2020-01-01 00:00\",\"{postcode}\",\"F\",\"N\",\"L\",\"{house}\",\"{flat}\",\"HIGH ST\",\"\",\"LEEDS\",\"LEEDS\",\"YORKS\",\"A\",\"A\"\r\n"

@@ -43,7 +43,7 @@ impl Prompt {
             return Err(TOO_LONG.because(format!("max_tokens: must be at most {most}, the value of ai.max_tokens")));
         }
         let mut body = json!({"model": provider::model(cx, &model, &provider::MODEL)?, "messages": messages});
-        // OpenAI's newer models refuse the old name, and some other servers ignore the new one.
+        // OpenAI's newer models reject `max_tokens`, and some other servers ignore `max_completion_tokens`.
         body[if provider::is_openai(cx)? { "max_completion_tokens" } else { "max_tokens" }] = max_tokens.into();
         if let Some(temperature) = temperature {
             body["temperature"] = temperature.into();

@@ -44,7 +44,8 @@ pub async fn stream(cx: Cx, req: StreamRequest, mut out: Sink<StreamResponse>) -
     out.live();
     let mut whole = StreamResponse::default();
     let relayed = relay(&cx, response, &mut out, &mut whole).await;
-    // A stream that broke off or lost its reader has no usage. Servers send about one token in each piece.
+    // An interrupted or abandoned stream reports no usage, so its pieces are counted instead. Servers send about one
+    // token in each piece.
     provider::settle(&cx, prompt.tokens, whole.usage.as_ref(), whole.words.len() as u64).await;
     relayed.map_err(|error| error.with_outcome(Outcome::Unknown))?;
     // The reader may be gone.

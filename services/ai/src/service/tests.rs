@@ -142,7 +142,7 @@ fn a_broken_stream_ends_with_an_error() {
 }
 
 #[test]
-fn events_may_be_split_anywhere_and_a_silent_server_is_given_up() {
+fn events_may_be_split_anywhere_and_an_unresponsive_server_times_out() {
     let bytes = ": ping\r\n\r\ndata:é\r\n\r\ndata: b\n".bytes().map(|byte| Ok(vec![byte].into()));
     let body = futures::stream::iter(bytes).chain(futures::stream::pending()).boxed();
     let mut events = Events { response: Streamed::new(Fetched::default(), body, 100), buffer: vec![], start: 0 };

@@ -26,7 +26,7 @@ fn points(sandbox: &Sandbox, name: &str, step: Step, from: i64, to: i64) -> Vec<
 }
 
 #[test]
-fn what_is_refused_counts_nothing() {
+fn rejected_requests_do_not_change_any_count() {
     let sandbox = Sandbox::new(service());
     for property in 0..10 {
         sandbox.call(with(property, "x")).unwrap();
@@ -60,7 +60,7 @@ fn what_is_refused_counts_nothing() {
 }
 
 #[test]
-fn a_count_stays_at_its_limit() {
+fn a_count_saturates_instead_of_overflowing() {
     let nearly_full = |tx: &mut sdk::Tx, req| {
         tx.put(&commands::TOTAL, &commands::Total { created: Time(0), value: u64::MAX - 1 })?;
         commands::track(tx, req)
@@ -72,7 +72,7 @@ fn a_count_stays_at_its_limit() {
 }
 
 #[test]
-fn buckets_hold_their_time_and_go_when_old() {
+fn buckets_count_the_events_of_their_period_and_expire_when_old() {
     let sandbox = Sandbox::new(service());
     sandbox.advance(Duration::from_millis(3_600_500));
     for secs in [59, 60, 119, 0] {
@@ -119,7 +119,7 @@ fn totals_and_buckets_are_the_sum_of_what_was_tracked() {
 }
 
 #[test]
-fn a_frequent_value_is_found_though_it_comes_late() {
+fn a_frequent_value_is_found_even_if_it_first_appears_late() {
     let sandbox = Sandbox::new(service());
     for n in 1..=400 {
         sandbox.call(with("page", if n > 200 && n % 10 == 0 { 0 } else { n })).unwrap();

@@ -17,7 +17,7 @@ fn answering(wiki: Value, duckduckgo: Value) -> Sandbox {
 }
 
 #[test]
-fn examples_are_true() {
+fn examples_match_the_actual_replies() {
     let sandbox = Sandbox::new(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();

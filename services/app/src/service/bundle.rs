@@ -11,7 +11,8 @@ const MODULES: [&str; 6] = ["app.wasm", "app.js", "app.mjs", "app.ts", "index.js
 const MODULE_FOLDERS: [&str; 2] = ["dist/", "target/wasm32-wasip2/release/"];
 const SITE_FOLDERS: [&str; 2] = ["dist", "public"];
 const HEALTH_BYTES_MAX: usize = 256;
-/// Types that follow from the name alone. Browsers insist on them, and the files may be in any encoding.
+/// Content types that are chosen by file name alone. Browsers require exactly these types, and the files may be in any
+/// encoding.
 const TYPES: [(&str, &str); 11] = [
     ("css", "text/css"),
     ("htm", "text/html"),

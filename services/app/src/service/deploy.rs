@@ -30,7 +30,7 @@ async fn create(cx: &Cx, name: String, req: RunRequest) -> Result<App> {
         return Err(BAD_SOURCE.because("missing repo: give repo, upload or source"));
     }
     let region = checked_region(req.region)?;
-    // Anybody can make an app run, so it gets no scope that was not asked for.
+    // Any visitor can trigger an app's code, so the app gets only the scopes that were explicitly requested.
     let scopes = if req.scopes.is_empty() { vec![] } else { scopes_for(&req.scopes, &req.context) };
     let mut change = StoreRequest {
         name,
@@ -82,7 +82,7 @@ pub async fn rollback(cx: Cx, req: RollbackRequest) -> Result<RollbackResponse> 
     inner::call(&cx, SwitchRequest { name: load.name, version, revision: current.revision, request_id }).await
 }
 
-/// Checks a change, and completes it with what follows from the caller.
+/// Validates a change, and fills in the fields that depend on the caller.
 fn check(cx: &Cx, caller: &Context, change: &mut StoreRequest) -> Result<()> {
     let origin = &mut change.origin;
     if !origin.repo.is_empty() {

@@ -48,7 +48,7 @@ pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<
     send(cx, loaded, &file, (!is_missing).then_some(request)).await.map(Some)
 }
 
-/// Sends a file. Without a request it is the page for status 404, to which no condition applies.
+/// Sends a file. If no request is given, the file is the 404 page, and conditional headers do not apply.
 async fn send(cx: &Cx, loaded: &Loaded, file: &File, request: Option<&HttpRequest>) -> Result<HttpResponse> {
     let (etag, asked) = (format!("\"{}\"", file.digest), |name: &str| header(request?, name));
     let mut headers = vec![

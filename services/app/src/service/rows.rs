@@ -9,7 +9,7 @@ use service_support_guest::settings::Settings;
 
 pub static APP: Row<Record> = Row::new("app");
 pub static VERSIONS: Table<u32, StoredVersion> = Table::new("versions");
-/// The static files, under the number of the version that built them, like their content.
+/// The static files. Like their content, they are keyed by the number of the version that built them.
 pub static FILES: Table<(u32, String), File> = Table::new("files");
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -80,7 +80,7 @@ fn stored(sandbox: &Sandbox) -> usize {
 }
 
 #[test]
-fn the_examples_are_true() {
+fn examples_match_the_actual_replies() {
     let sandbox = sandbox();
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();
@@ -116,7 +116,7 @@ fn a_site_has_index_pages_ranges_and_no_hidden_files() {
 }
 
 #[test]
-fn files_come_before_the_module_which_is_not_served() {
+fn static_files_take_precedence_over_the_module_whose_source_is_not_served() {
     let sandbox = sandbox();
     let manifest = "\u{feff}module = \"./server.js\"\r\nstatic = \".\"\r\nspa = true\r\n";
     deploy(&sandbox, &[("app.toml", manifest), ("server.js", "code"), ("index.html", "home")]);
@@ -128,7 +128,7 @@ fn files_come_before_the_module_which_is_not_served() {
 }
 
 #[test]
-fn an_update_switches_only_once_it_answers_and_a_failed_one_leaves_nothing() {
+fn an_update_goes_live_only_if_healthy_and_a_failed_one_stores_nothing() {
     let sandbox = sandbox();
     deploy(&sandbox, &[("app.js", "one")]);
     let before = stored(&sandbox);

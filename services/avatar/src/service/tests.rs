@@ -28,7 +28,7 @@ fn the_pictures_are_frozen() {
 }
 
 #[test]
-fn what_is_unknown_is_a_man_in_a_jpeg() {
+fn an_unknown_gender_defaults_to_male_and_an_unknown_format_to_jpeg() {
     let (picture, format) =
         Picture::decode(&file(GenerateRequest { format: "x".into(), size: 0, ..small("a") })).unwrap();
     assert_eq!((picture.width, picture.height, format), (400, 400, "jpeg"));
@@ -38,14 +38,14 @@ fn what_is_unknown_is_a_man_in_a_jpeg() {
 }
 
 #[test]
-fn names_differ_by_case_and_none_is_another_each_time() {
+fn names_are_case_sensitive_and_an_empty_name_gives_a_random_picture() {
     let sandbox = Sandbox::new(service());
     let all = ["ada", "ada", "Ada", "", ""].map(|name| sandbox.call(small(name)).unwrap().base64);
     assert_eq!((&all[0], BTreeSet::from_iter(&all).len()), (&all[1], 4));
 }
 
 #[test]
-fn initials_are_of_the_first_and_last_word() {
+fn initials_come_from_the_first_and_last_word() {
     let of = |style, name| file(GenerateRequest { style, background: "#102030".into(), ..small(name) });
     assert_eq!(of(Style::Initials, "Émile de Zola"), of(Style::Initials, "e.z@example.com"));
     assert_ne!(of(Style::Initials, "e z"), of(Style::Initials, "z e"));
@@ -53,7 +53,7 @@ fn initials_are_of_the_first_and_last_word() {
 }
 
 #[test]
-fn any_name_is_uploaded_to_an_address_of_its_own() {
+fn each_name_is_uploaded_to_its_own_url() {
     let images = Sandbox::new(image::service());
     let sandbox = Sandbox::new(service()).beside(&images);
     assert_eq!((sandbox.call(small("a")).unwrap().url, images.row_count()), (String::new(), 0));
@@ -67,7 +67,7 @@ fn any_name_is_uploaded_to_an_address_of_its_own() {
 }
 
 #[test]
-fn refusals() {
+fn invalid_requests_and_failed_uploads_return_their_reasons() {
     let refuse = |_, _: image::UploadRequest| async { Err(image::TOO_LARGE.because("no")) };
     let sandbox = Sandbox::new(service()).beside(&Sandbox::new(Service::new("image", "").handler(refuse)));
     for (request, reason) in [
@@ -81,7 +81,7 @@ fn refusals() {
 }
 
 #[test]
-fn an_address_shows_what_the_call_does() {
+fn the_public_url_serves_the_same_picture_as_the_call() {
     let visit = |rest: &str| Sandbox::new(service()).public_get(&format!("http://localhost:8080/avatar/{rest}"));
     let served = visit("a.b%20c.png?size=16&style=rings").unwrap();
     assert_eq!(served.content.0, file(GenerateRequest { style: Style::Rings, ..small("a.b c") }));

@@ -6,7 +6,7 @@ use service_support_markets::examples::{response, sandbox};
 const ADDRESS: &str = "bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4";
 
 #[test]
-fn examples_are_true() {
+fn examples_match_the_actual_replies() {
     let sandbox = sandbox(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();

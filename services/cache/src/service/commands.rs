@@ -8,7 +8,7 @@ use service_support_common::versions;
 
 /// The value under a key.
 pub static ENTRY: Row<Entry> = Row::new("entry").expiring().large();
-/// The version of a key that changed at the instant when it was removed. See [`versions`].
+/// The last version of a removed key, which is kept until the clock has passed it. See [`versions`].
 pub static FLOOR: Row<i64> = Row::new("floor").expiring();
 
 /// A stored value. Its expiry time is stored with the row.
@@ -86,7 +86,8 @@ fn next_version(tx: &Tx, held: Option<&Entry>) -> Result<i64> {
 }
 
 fn keep(tx: &mut Tx, entry: Entry, due: Option<Time>) -> Result<()> {
-    // The key may have changed so shortly before it expires that the clock will not have passed its version by then.
+    // If the key changes just before it expires, its version may still be ahead of the clock at expiry, and must then
+    // be remembered.
     if let Some(due) = due {
         versions::ends(tx, &FLOOR, entry.version, due.0)?;
     }

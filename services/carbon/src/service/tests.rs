@@ -16,7 +16,7 @@ fn statuses(sandbox: &Sandbox) -> Vec<String> {
 }
 
 #[test]
-fn examples_are_true() {
+fn examples_match_the_actual_replies() {
     let sandbox = recorded();
     sandbox.run_examples();
     assert!(statuses(&sandbox.account("other")).is_empty());
@@ -53,7 +53,7 @@ fn a_lost_node_never_orders_twice() {
 }
 
 #[test]
-fn only_a_certain_refusal_counts_as_failed() {
+fn only_a_definite_refusal_counts_as_failed() {
     for (status, body, code, outcome, stored) in [
         (401, "", 503, Outcome::Ran, "failed"),
         (500, "", 504, Outcome::Unknown, "unknown"),

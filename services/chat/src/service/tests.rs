@@ -111,7 +111,7 @@ fn a_removed_member_receives_no_more_messages() {
 }
 
 #[test]
-fn a_message_that_is_sent_again_is_the_first_one() {
+fn resending_with_the_same_client_id_returns_the_original_message() {
     let (chat, group) = chat(&["ann", "bob"]);
     let send = |user: &str, text: &str| {
         let (client, group_id) = ("c1".to_string(), group.clone());
@@ -125,7 +125,7 @@ fn a_message_that_is_sent_again_is_the_first_one() {
 }
 
 #[test]
-fn members_come_and_go() {
+fn members_can_be_added_and_removed() {
     let (chat, group) = chat(&["ann"]);
     let of = |group: Group| group.user_ids.into_iter().collect::<Vec<_>>().concat();
     let (group_id, user_id) = (group.clone(), "bob".to_string());

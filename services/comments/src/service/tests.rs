@@ -25,7 +25,7 @@ fn listed(on: &Sandbox, mut request: ListRequest) -> Vec<Comment> {
 }
 
 #[test]
-fn what_is_refused_changes_nothing() {
+fn rejected_requests_change_nothing() {
     let on = Sandbox::new(service());
     let comment = create(&on, CreateRequest::default());
     let rows = on.dump();
@@ -66,7 +66,7 @@ fn a_user_has_one_vote() {
 }
 
 #[test]
-fn pages_and_counts_agree_with_what_was_done() {
+fn pages_and_counts_match_the_commands_that_ran() {
     const TOPICS: [&str; 3] = ["", "post-1", "post-10"];
     for seed in 0..10 {
         let (on, mut random) = (Sandbox::new(service()), SmallRng::seed_from_u64(seed));

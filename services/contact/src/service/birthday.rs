@@ -20,7 +20,7 @@ pub struct BirthDate {
 
 impl BirthDate {
     fn new(year: i16, month: i8, day: i8) -> Option<BirthDate> {
-        // Both unknown years are leap years, so they have every day.
+        // Both placeholders for an unknown year are leap years, so 29 February is valid in them.
         Date::new(year, month, day).ok()?;
         Some(BirthDate { year: Some(year).filter(|year| *year > 0 && !UNKNOWN_YEARS.contains(year)), month, day })
     }

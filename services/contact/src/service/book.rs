@@ -143,7 +143,7 @@ pub struct Book {
     /// The first line and the count of each warning, by property and message.
     warnings: BTreeMap<(String, &'static str), (u32, u32)>,
     bytes: usize,
-    /// Kept so that the limits of `Create` are compiled once.
+    /// The `Create` endpoint, cached so that its limits are compiled only once.
     create: Option<Endpoint>,
 }
 

@@ -24,7 +24,8 @@ pub async fn import(cx: Cx, req: ImportRequest) -> Result<ImportResponse> {
 pub async fn import_v2(cx: Cx, req: ImportV2Request) -> Result<ImportV2Response> {
     let book = cx.compute(move || read(&req)).await?.map_err(|why| BAD_IMPORT.because(format!("content: {why}")))?;
     let (contacts, mut response) = book.into_parts();
-    // The first contact goes alone, so that a request id that was used for another file fails before the rest is added.
+    // The first contact is created on its own. If the request id was already used for another file, the call then fails
+    // before the other contacts are added.
     let (first, rest) = contacts.split_at(contacts.len().min(1));
     for batch in std::iter::once(first).chain(rest.chunks(CONCURRENT_CREATES)) {
         for created in cx.call_all(batch).await {

@@ -13,9 +13,9 @@ use wire::error::reasons::UPGRADE_PENDING;
 
 /// The timer of the next run.
 const TIMER: &str = "fire";
-/// A recurring run that could not start on time is made up for at most this much later.
+/// The longest delay after which a recurring run that could not start on time is still started.
 const CATCH_UP: Duration = Duration::from_secs(3600);
-/// What the `interval` of a one-off job begins with. Its time follows.
+/// The prefix of a one-off job's `interval`. The time of the run follows the prefix.
 const ONE_OFF_PREFIX: &str = "@at ";
 /// How long a one-off run waits if a triggered run is still in progress.
 const POSTPONEMENT: Duration = Duration::from_secs(10);

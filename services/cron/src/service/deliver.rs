@@ -15,7 +15,8 @@ const NOT_NOW: Reason = Reason::unavailable("not_now");
 /// The call failed in a way that a retry would not change.
 const REFUSED: Reason = Reason::conflict("refused");
 const ERROR_BYTES_MAX: usize = 1024;
-/// So much of a reply's body is read and dropped, because some servers cancel their work when the client disconnects.
+/// Up to this many bytes of a reply's body are read and discarded, because some servers cancel their work when the
+/// client disconnects.
 const DRAINED_BYTES_MAX: usize = 64 << 10;
 
 /// Makes one attempt and reports its result, whether it succeeded or not.
@@ -69,7 +70,7 @@ async fn call(job: &Job, req: &AttemptRequest, content: Content) -> AttemptedReq
     }
 }
 
-/// Sends the request and returns the status and headers of its reply, whatever becomes of the body.
+/// Sends the request and returns the status and headers of the reply, even if reading the body fails.
 async fn head(job: &Job, fetch: Fetch) -> Result<Fetched> {
     let mut reply = job.open(Fetch { max_body: DRAINED_BYTES_MAX, ..fetch }, FetchOptions::default()).await?;
     while let Ok(Some(_)) = reply.next_piece().await {}

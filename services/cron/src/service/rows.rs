@@ -13,11 +13,11 @@ pub static CONTENT: Row<Bytes> = Row::new("content").large();
 pub static SALTS: Row<Salts> = Row::new("salts");
 pub static ACTIVE_RUN: Row<ActiveRun> = Row::new("active_run");
 
-/// What the job's signing secrets are derived from. A job without this row has the empty salt.
+/// The salts from which the job's signing secrets are derived. A job without this row has the empty salt.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Salts {
     pub current: String,
-    /// The salt before the last rotation, and the time until which it also signs.
+    /// The salt before the last rotation, and the time until which calls are also signed with its secret.
     pub previous: Option<(String, Time)>,
 }
 

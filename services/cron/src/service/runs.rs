@@ -33,7 +33,8 @@ pub fn is_running(tx: &Tx) -> Result<bool> {
 /// Starts the run that was due at `fire`. `next` is the time of the following run.
 pub fn start(tx: &mut Tx, job: &mut StoredJob, fire: Time, missed: u32, next: Option<Time>) -> Result<()> {
     record(tx, job, StoredRun { fire_ns: fire.0, missed, ..StoredRun::default() })?;
-    // A new leader may briefly not know that format 4 is active. Only a job from that format has salts.
+    // A new leader may briefly not know that format 4 is active. Only format 4 writes salts, so a job with salts proves
+    // that it is.
     if tx.is_active(sdk::Format::V4) || tx.get(&SALTS)?.is_some() {
         let active = ActiveRun { run: job.runs, fire, attempts: 0, retries: 0 };
         tx.put(&ACTIVE_RUN, &active)?;

@@ -14,7 +14,7 @@ pub fn secret(tx: &Tx) -> Result<String> {
     Ok(hex(&derive(tx, &tx.get_or_default(&SALTS)?.current)))
 }
 
-/// Gives the job a new secret. The old one also signs for `overlap`.
+/// Gives the job a new secret. Calls are also signed with the old secret for the duration of `overlap`.
 pub fn rotate(tx: &mut Tx, overlap: Duration) -> Result<()> {
     let old = tx.get_or_default(&SALTS)?.current;
     let previous = (!overlap.is_zero()).then(|| (old, tx.now().plus(overlap)));

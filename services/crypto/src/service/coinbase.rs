@@ -16,7 +16,7 @@ static API: Setting = Setting::url("crypto.api", "The base URL of Coinbase Excha
     .default("https://api.exchange.coinbase.com");
 pub static COINBASE: Provider = Provider::new("coinbase", &API).public_rate(10, Duration::from_secs(1));
 
-/// The second currencies of pairs, longest first.
+/// The quote currencies, with which a pair's symbol can end, longest first.
 const QUOTES: &[&str] =
     &["USDT", "USDC", "AUD", "BRL", "BTC", "CAD", "CHF", "DAI", "ETH", "EUR", "GBP", "INR", "JPY", "SGD", "USD"];
 
@@ -41,7 +41,8 @@ impl Typed {
         QUOTES.iter().find_map(|quote| Some((self.plain.strip_suffix(quote).filter(|base| !base.is_empty())?, *quote)))
     }
 
-    /// Starts a request about the pair. An old reply is used for ten times as long as it was fresh.
+    /// Starts a request about the pair. A cached reply is fresh for `fresh`, and may be used as a stale reply for ten
+    /// times as long.
     fn request(&self, resource: &str, fresh: Duration) -> Result<ProviderRequest> {
         let (base, quote) =
             self.pair().ok_or_else(|| INVALID_SYMBOL.because("invalid symbol: expected a pair such as BTCUSD"))?;

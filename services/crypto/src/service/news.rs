@@ -66,7 +66,7 @@ fn spaced(text: &str) -> String {
 }
 
 fn read(response: &Fetched) -> Result<Vec<(Option<Time>, Article)>> {
-    // The default generator of ids is random.
+    // The parser's default id generator is random, so it is replaced.
     let parser = feed_rs::parser::Builder::new().id_generator(|_, _, _| String::new()).build();
     let feed = parser.parse(&response.body[..]).map_err(|_| bad_reply("a feed's server", "is not a feed"))?;
     let source = plain(feed.title);

@@ -3,7 +3,7 @@ use serde_json::json;
 use service_support_markets::examples::{response, sandbox};
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     let sandbox = sandbox(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();

@@ -12,7 +12,7 @@ fn offline() -> Sandbox {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     let sandbox = sandbox(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();

@@ -51,7 +51,7 @@ const SEARCH_ERRORS: &[Reason] = &[
 ];
 const EXPLAIN_ERRORS: &[Reason] = &[BAD_PAGE, BAD_QUERY, BAD_ORDER, BAD_TABLE, NO_TABLE, NEEDS_INDEX, INDEX_DROPPED];
 
-/// What `commons services` lists as `db`.
+/// Returns the definition of the `db` service.
 pub fn service() -> Service {
     let service = Service::new("db", "Tables of JSON records with queries, no schema needed")
         .category("storage")

@@ -49,7 +49,7 @@ async fn ask(cx: &Cx, server: Target, query: &str) -> Result<String> {
     };
     match within(cx, WAIT, exchange).await.unwrap_or_else(|| Err(NO_ANSWER.refuse("the WHOIS server did not answer"))) {
         Ok(reply) if reply.trim().is_empty() => Err(PROVIDER_FAILED.refuse("the WHOIS server sent an empty reply")),
-        // A server that cannot be found must not read as a domain that is not registered.
+        // A WHOIS server that cannot be found must not be reported as an unregistered domain.
         Err(Error { code: 403 | 404, .. }) => Err(PROVIDER_FAILED.refuse("the WHOIS server cannot be reached")),
         result => result,
     }

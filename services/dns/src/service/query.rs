@@ -26,7 +26,7 @@ const CACHE_SECONDS_MAX: u32 = 3600;
 const NEGATIVE_CACHE_SECONDS_MAX: u32 = 300;
 
 pub async fn query(cx: Cx, req: QueryRequest) -> Result<QueryResponse> {
-    // Clients of Micro Services know this endpoint's errors by that id.
+    // Clients of Micro Services expect this endpoint's errors to have the id `dns.resolve`.
     resolve(&cx, &req).await.map_err(|error| Error { id: "dns.resolve".into(), ..error })
 }
 

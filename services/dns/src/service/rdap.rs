@@ -27,7 +27,7 @@ struct Bootstrap {
 /// Returns the base URL of the server for the longest listed suffix of the domain.
 pub async fn server(cx: &Cx, domain: &str) -> Result<Option<String>> {
     let bootstrap = RDAP.get("/dns.json").cache(7 * DAY, 90 * DAY).json::<Bootstrap>(cx).await;
-    // A missing list must not read as a domain that is not registered.
+    // A missing list of servers must not be reported as an unregistered domain.
     let missing = || PROVIDER_FAILED.refuse("there is no dns.json at dns.rdap_bootstrap");
     let services = bootstrap.map_err(|error| if error.code == 404 { missing() } else { error })?.value.services;
     let covers = |suffix: &&String| domain.strip_suffix(suffix.as_str()).is_some_and(|rest| rest.ends_with('.'));

@@ -63,7 +63,7 @@ fn whois(domain: &str) -> Result<WhoisResponse> {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     sandbox().0.run_examples();
 }
 
@@ -141,7 +141,7 @@ fn the_second_resolver_answers_when_the_first_does_not() {
 }
 
 #[test]
-fn a_server_failure_is_an_answer_and_silence_is_not() {
+fn servfail_is_returned_as_a_status_and_no_reply_is_an_error() {
     let sandbox = Sandbox::new(service());
     Scripted::provide(&sandbox, |_, _| Reaction::Silence);
     assert!(query(&sandbox, "a.test", "").unwrap_err().is(&NO_ANSWER));
@@ -170,7 +170,7 @@ fn a_truncated_answer_is_fetched_over_tcp() {
 }
 
 #[test]
-fn a_name_is_reduced_to_what_a_registry_knows() {
+fn a_name_is_reduced_to_its_registrable_domain() {
     for (name, domain) in [
         ("a.b.example.co.uk", Some("example.co.uk")),
         ("me.github.io", Some("github.io")),

@@ -21,7 +21,7 @@ pub fn not_found() -> Error {
     NOT_FOUND.because("domain not found")
 }
 
-/// Gives the values of all registries one form.
+/// Normalises a response, so that its values have the same form for every registry.
 fn normalized(mut response: WhoisResponse) -> WhoisResponse {
     for time in [&mut response.created, &mut response.updated, &mut response.expiry] {
         *time = utc(time).unwrap_or_default();

@@ -9,7 +9,8 @@ use std::time::UNIX_EPOCH;
 
 /// The bytes of text in one encoded word, so that a line stays within the 76 characters of RFC 2047.
 const WORD_BYTES: usize = 39;
-/// A longer word could not be folded into a line of the recommended length.
+/// The longest word that is written without encoding. A longer word could not be folded into a line of the recommended
+/// length.
 const PLAIN_WORD_MAX: usize = 76;
 
 /// Returns the headers and body of a mail that has been validated. `Bcc` is left out.

@@ -23,7 +23,8 @@ pub static SPAM_CHECK: Setting =
 pub static RECIPIENTS: Allowance = Allowance::per(Duration::from_secs(3600), "email", &PER_HOUR);
 
 const SEND_WAIT: Duration = Duration::from_secs(5);
-/// Less than a call's default deadline, which leaves the calling service time to record the result.
+/// How long `Submit` waits for the result. It is shorter than a call's default deadline, which leaves the calling
+/// service time to record the result.
 const SUBMIT_WAIT: Duration = Duration::from_secs(8);
 
 #[derive(Clone, Debug, Default)]

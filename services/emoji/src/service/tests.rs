@@ -42,7 +42,7 @@ fn only_real_flags_are_made() {
 }
 
 #[test]
-fn print_goes_once_from_the_left() {
+fn print_replaces_aliases_in_one_pass_from_left_to_right() {
     let rows = [
         (":nope:beer:", ":nope🍺"),
         (":x:beer:", "❌beer:"),
@@ -60,7 +60,7 @@ fn print_goes_once_from_the_left() {
 }
 
 #[test]
-fn every_emoji_goes_to_its_aliases_and_back() {
+fn every_emoji_survives_a_round_trip_through_its_aliases() {
     for emoji in names::all() {
         let text = call(DemojizeRequest { text: emoji.to_string() }).unwrap().text;
         assert!(text.is_ascii() && text.matches(':').count() == 2, "{text}");
@@ -70,7 +70,7 @@ fn every_emoji_goes_to_its_aliases_and_back() {
 }
 
 #[test]
-fn search_puts_the_very_alias_first() {
+fn search_ranks_an_exact_alias_first() {
     let found = |query: &str| call(SearchRequest { query: query.into(), limit: 0 }).unwrap().emojis;
     assert_eq!(found("Cat")[0].emoji, "🐱");
     assert_eq!(found("mug clink")[0].emoji, "🍻");
@@ -85,7 +85,7 @@ fn pages_hold_each_emoji_once() {
 }
 
 #[test]
-fn refusals() {
+fn invalid_requests_are_rejected_with_their_reason() {
     let find = |alias: &str| call(FindRequest { alias: alias.into(), tone: 0 }).unwrap_err();
     assert!(find("").is(&MISSING_ALIAS));
     assert_eq!((find(":nope:").code, find(":nope:").detail), (404, ":nope: not found".into()));

@@ -10,7 +10,8 @@ use service_support_common::inner;
 use service_support_markets::ethereum::{self, RPC_URL, answer, call, result};
 use wire::Outcome;
 
-/// Writes no row. The call is stored under the request id, so the runtime refuses that id with another hash.
+/// Binds the request id to a transaction hash without writing a row. The runtime stores the call under the request id,
+/// and so rejects that id with another hash.
 pub fn claim(_: &mut Tx, _: ClaimRequest) -> Result<ClaimResponse> {
     Ok(ClaimResponse {})
 }
@@ -31,7 +32,8 @@ pub async fn broadcast(cx: Cx, request: BroadcastRequest) -> Result<BroadcastRes
         Err(error) if error.outcome == Outcome::NotRun => return Err(error),
         Err(error) => unknown(error, &hash),
     };
-    // Nodes also refuse a transaction that they already have, each in its own words.
+    // Ethereum nodes also reject a transaction that they already have. Their messages differ, so look the transaction
+    // up.
     let known = call("eth_getTransactionByHash", json!([hash])).safe().decode(&cx, result::<Option<IgnoredAny>>).await;
     match known.map(|reply| reply.value) {
         Ok(Some(_)) => Ok(BroadcastResponse { hash }),
@@ -45,7 +47,7 @@ fn unknown(error: Error, hash: &str) -> Error {
     Error { detail, ..error }.with_outcome(Outcome::Unknown)
 }
 
-/// Shortens the node's message and hides the parts of its URL, which may be a key.
+/// Shortens the Ethereum node's message and hides the parts of the node's URL in it, because they may hold an API key.
 fn without_key(message: &str, url: &str) -> String {
     let parts = url.split('/').skip(2).filter(|part| part.len() >= 8);
     parts.fold(message.to_string(), |message, part| message.replace(part, "…")).chars().take(300).collect()

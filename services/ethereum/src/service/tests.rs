@@ -24,7 +24,7 @@ fn refusal(code: i64, message: &str) -> Result<Fetched> {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     let sandbox = sandbox(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();
@@ -69,7 +69,7 @@ fn the_outcome_of_a_broadcast_is_known_or_reported_as_unknown() {
 }
 
 #[test]
-fn bad_input_costs_no_call() {
+fn invalid_input_is_rejected_without_calling_the_ethereum_node() {
     let sandbox = node(result(Value::Null), result(Value::Null));
     for (endpoint, request) in [
         ("Balance", json!({"address": "0x70997970c51812dc3A010C7d01b50e0d17dc79C8"})),

@@ -27,7 +27,7 @@ fn find(request: Value) -> Result<Vec<String>> {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     with_sites(include_bytes!("../../fixtures/evchargers.json")).run_examples();
     let error = Sandbox::new(service()).call(SearchRequest::default()).unwrap_err();
     assert!(error.code == 503 && error.detail.contains("commons data add evchargers"));

@@ -134,7 +134,8 @@ impl Member {
                 }
             }
             let change = self.wait_for_change(&state, full);
-            // With manual acknowledgement, a taken event is not worth a commit of its own unless that frees capacity.
+            // With manual acknowledgement, reporting that the client took an event is worth a separate commit only if
+            // that frees capacity.
             let waited = match self.ack_wait > 0 && self.held.len() < GIVEN_MAX {
                 true => out.unless_closed(change).await.map_or(Waited::Closed, Waited::Done),
                 false => out.wait(change).await,
@@ -201,7 +202,7 @@ impl Member {
         Ok(answer)
     }
 
-    /// Sends an event, and renews the lease for as long as the client takes.
+    /// Sends an event, and keeps renewing the lease while it waits for the client.
     async fn send_event<T: Item>(&mut self, event: T, out: &mut Sink<T>) -> Result<Result<(), Closed>> {
         let lease = async {
             loop {

@@ -43,7 +43,7 @@ pub static KEYS: Table<(String, String), (String, u32)> = Table::new("keys");
 pub struct Progress {
     /// The first event that the group has not read.
     pub next: u64,
-    /// How often events, or capacity for them, have become available again.
+    /// A counter that increases whenever events, or capacity for events, become available again.
     pub freed: u64,
     /// The number of the group's rows in [`FREE`].
     pub free: u64,
@@ -96,7 +96,8 @@ pub struct GroupTx<'t, 'a> {
     pub group: String,
     pub progress: Progress,
     pub log: Log,
-    /// It has its default value, and no row, until the group is configured or an attempt fails in format 4.
+    /// The group's queue state. It has the default value, and no stored row, until the group is configured or an
+    /// attempt fails in format 4.
     pub queue: Queue,
     /// The stored value of `progress`.
     stored: Option<Progress>,
@@ -116,8 +117,8 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         self.stored.is_some()
     }
 
-    /// Also opens a group that does not exist. Deleting a topic deletes its groups, whose consumers continue with the
-    /// first event of the new topic.
+    /// Like `on`, but also opens a group that does not exist. Deleting a topic deletes its groups, whose consumers
+    /// continue with the first event of the new topic.
     pub fn on_any(tx: &'t mut Tx<'a>, topic: &str, group: &str) -> Result<Self> {
         let (log, group) = (tx.get_or_default(&TOPIC)?, group.to_string());
         let stored = tx.get_at(&GROUPS, &group)?;
@@ -171,7 +172,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
 
     /// Deletes the group's rows of a table.
     pub fn clear<K: TableKey + Default, V: Stored>(&mut self, table: &Table<(String, K), V>) {
-        // No name sorts between these two.
+        // No other name sorts between the group's name and `following`, so the range covers only this group.
         let (group, following) = (self.group.clone(), format!("{}\0", self.group));
         self.tx.delete_range(table, &(group, K::default()), &(following, K::default()));
     }

@@ -9,7 +9,7 @@ use sdk::prelude::*;
 use service_support_common::numbered::{first_not, moment, new_id, read_id, show_id};
 use std::time::Duration;
 
-/// The retention period. An event is deleted within an hour after it ends.
+/// The retention period. An event is deleted within an hour after its retention ends.
 const KEPT_FOR: Duration = Duration::from_secs(7 * 86_400);
 const TRIMMED_EVERY: Duration = Duration::from_secs(3600);
 /// A larger topic loses its oldest events until it has seven eighths of this size. Tests use a smaller limit.
@@ -24,7 +24,8 @@ const TRIM: &str = "trim";
 
 pub static TOPIC: Row<Log> = Row::new("topic");
 pub static EVENTS: Table<u64, Event> = Table::new("events").large();
-/// The sequence numbers of the events that were delayed. Their ids are older than their places in the log.
+/// The sequence numbers of the events that were delayed, by id. Their ids are older than their positions in the log
+/// would suggest.
 pub static PLACES: Table<u128, u64> = Table::new("places").expiring();
 
 /// The extent of a topic: the events `first..next` are stored.
@@ -114,8 +115,8 @@ pub fn event_bytes(message: &JsonObject, key: &str) -> u64 {
 }
 
 impl Event {
-    /// Returns the [`moment`] of an id that is made when this event is appended. Unlike that of a delayed event's own
-    /// id, it never falls along the log.
+    /// Returns the [`moment`] (the time bits) of an id generated when this event was appended. This value never
+    /// decreases along the log, unlike the time in a delayed event's own id.
     fn moment(&self) -> u128 {
         let ns = u128::try_from(self.at.0).unwrap_or(0);
         (ns / 1_000_000) << 16 | 7 << 12 | ((ns % 1_000_000) * 4096 / 1_000_000)
@@ -251,7 +252,7 @@ pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
 }
 
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
-    // The functions watch the topic again when they find nothing in it.
+    // Wake the functions that watch the topic. They register their watch again when they find the topic empty.
     super::watch::wake_all(tx)?;
     tx.delete_all()?;
     Ok(DeleteResponse {})

@@ -9,12 +9,12 @@ use super::webhook::Webhook;
 use crate::api::*;
 use sdk::prelude::*;
 
-/// What format 4 adds to the rows of [`GROUPS`].
+/// The state that format 4 adds to each row of [`GROUPS`].
 pub static QUEUES: Table<String, Queue> = Table::new("queues");
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Queue {
-    /// It is `None` until the group is configured.
+    /// The retry policy, which is `None` until the group is configured.
     pub policy: Option<Policy>,
     pub webhook: Option<Webhook>,
     /// Whether `ConfigureGroup` created the group and nothing has read from it yet.

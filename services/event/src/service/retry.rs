@@ -15,7 +15,7 @@ use sdk::Format;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// Stands in the place of a consumer's id for a waiting event.
+/// The placeholder that is used as the consumer id of a waiting event.
 pub const NOBODY: &str = "~waiting";
 
 const DAY_SECS: u64 = 86_400;
@@ -80,7 +80,8 @@ impl GroupTx<'_, '_> {
     /// Counts a failed attempt of an event that `member` holds, and schedules the next one or gives up.
     pub fn failed(&mut self, member: &str, mut open: Open, failure: Failure) -> Result<()> {
         open.tries += 1;
-        // A new leader may not know yet that format 4 is active. Only a group of that format has a queue.
+        // A new leader may not know yet that format 4 is active. Only format 4 writes queue state, so a group with such
+        // state proves that it is.
         if !self.tx.is_active(Format::V4) && self.queue == Queue::default() {
             return self.failed_in_format_3(member, open);
         }
@@ -128,7 +129,8 @@ impl GroupTx<'_, '_> {
         self.tx.cancel_timer(&retry_timer(&self.group, seq))
     }
 
-    /// A timer makes the copy at once. One command could not hold the copies of all events that a `Nack` may name.
+    /// Sets a timer that copies the event immediately. The copy is made in a separate command, because one command
+    /// could not hold the copies of all events that a `Nack` may name.
     fn keep_copy(&mut self, seq: u64) -> Result<()> {
         let (topic, group, now) = (self.topic.clone(), self.group.clone(), self.tx.now());
         if self.tx.due_at(&COPIES, &(group.clone(), seq))?.is_some_and(|until| until >= now.plus(COPY_NEEDED)) {

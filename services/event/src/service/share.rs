@@ -11,7 +11,8 @@ use crate::api::*;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// The most free events, which wait for their key or for a consumer. Past that, the group reads no new events.
+/// The most free events that may wait for their key or for a consumer. Beyond this limit, the group reads no new
+/// events.
 const FREE_MAX: usize = 1000;
 
 pub fn state(view: &View, req: StateRequest) -> Result<StateResponse> {
@@ -90,8 +91,8 @@ impl Delivery {
 }
 
 impl GroupTx<'_, '_> {
-    /// Sets the position of a group that is new or is reset. A group that was only configured so far keeps the position
-    /// that it got then, unless another is given.
+    /// Sets the position of a group that is new or is reset. A group that has been configured but never read keeps the
+    /// position from its configuration, unless the caller gives another.
     pub fn start_at(&mut self, offset: Time, after: &str, reset: bool) -> Result<()> {
         let is_given = offset != Time::default() || !after.is_empty();
         if !self.exists() || reset || (self.queue.is_unread && is_given) {

@@ -20,7 +20,7 @@ mod function {
         }
     }
 
-    // Only the request is used.
+    // Only the request type is needed here. This line marks the generated `endpoints` function as used.
     const _: fn() -> Vec<wire::Endpoint> = endpoints;
 }
 

@@ -171,7 +171,7 @@ pub fn upload(tx: &mut Tx, req: UploadRequest) -> Result<UploadResponse> {
     Ok(UploadResponse { received: bytes as i64, digest: hex(&upload.blob.digest), version })
 }
 
-/// Returns whether a finished upload is remembered, for a caller who lost the last response.
+/// Returns whether an upload with this name is remembered after it finishes, for a caller who lost the last response.
 fn is_remembered(name: &str) -> bool {
     !name.is_empty() && !name.starts_with(' ')
 }

@@ -49,7 +49,7 @@ pub fn folder(project: &str, path: &str) -> Result<Folder> {
         true => (None, path),
         false => (Some(path.clone()), format!("{path}/")),
     };
-    // This is the character that follows the slash in ASCII.
+    // `0` is the character that follows the slash in ASCII.
     let end = format!("{}0", &first[..first.len() - 1]);
     Ok(Folder { name, first, end })
 }
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_are_made_one_way() {
+    fn paths_are_normalised() {
         let paths = [("a", "/a"), ("/a", "/a"), ("//a///b", "/a/b"), ("a/b c/é.txt", "/a/b c/é.txt")];
         for (given, kept) in paths {
             assert_eq!(file("", given).unwrap().0, kept);
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_holds_whole_segments() {
+    fn a_folder_matches_only_whole_path_segments() {
         let within = |folder: &Folder, path: &str| folder.first.as_str() <= path && path < folder.end.as_str();
         for path in ["/doc", "/doc/"] {
             let folder = folder("", path).unwrap();

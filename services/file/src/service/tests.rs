@@ -37,12 +37,12 @@ fn refused<T: std::fmt::Debug>(what: Result<T>, id: &str, reason: Reason) {
 }
 
 #[test]
-fn the_examples() {
+fn the_documented_examples_pass() {
     Sandbox::check_examples(service());
 }
 
 #[test]
-fn a_file_is_read_as_it_was_saved_last() {
+fn reading_a_file_returns_its_latest_saved_content() {
     let files = files();
     files.advance(Duration::from_secs(1));
     save(&files, "a.txt", "one").unwrap();
@@ -63,7 +63,7 @@ fn a_file_is_read_as_it_was_saved_last() {
 }
 
 #[test]
-fn what_is_no_text_travels_as_base64() {
+fn binary_content_is_transferred_as_base64() {
     let files = files();
     let file = Record { path: "a".into(), content: "AP8=".into(), encoding: Encoding::Base64, ..Default::default() };
     files.call(SaveRequest { file: file.clone(), ..Default::default() }).unwrap();
@@ -98,7 +98,7 @@ fn folders_are_listed_and_deleted_by_whole_segments() {
 }
 
 #[test]
-fn a_large_file_comes_in_parts_and_appears_whole() {
+fn a_large_file_is_uploaded_in_parts_and_appears_only_when_complete() {
     let files = files();
     let content: Vec<u8> = (0..2 * PIECE_BYTES + 100).map(|n| (n / 7) as u8).collect();
     let part = |n: usize| &content[n * PIECE_BYTES..content.len().min((n + 1) * PIECE_BYTES)];
@@ -139,7 +139,7 @@ fn the_same_content_has_the_same_digest() {
 }
 
 #[test]
-fn what_is_sent_again_under_the_same_name_never_mixes() {
+fn parts_of_different_uploads_with_the_same_name_are_never_mixed() {
     let files = files();
     let (ours, theirs) = ([1; PIECE_BYTES], [2; PIECE_BYTES]);
     upload(&files, 0, &ours, false).unwrap();
@@ -158,7 +158,7 @@ fn what_is_sent_again_under_the_same_name_never_mixes() {
 }
 
 #[test]
-fn an_upload_goes_when_it_is_cancelled_or_its_file_is_deleted() {
+fn an_upload_is_removed_when_it_is_cancelled_or_its_file_is_deleted() {
     let files = files();
     for name in ["u", ""] {
         upload(&files, 0, &[7; PIECE_BYTES], false).unwrap();
@@ -170,7 +170,7 @@ fn an_upload_goes_when_it_is_cancelled_or_its_file_is_deleted() {
 }
 
 #[test]
-fn a_write_may_say_over_which_version() {
+fn a_write_can_be_conditional_on_the_current_version() {
     let files = files();
     let path = || "big".to_string();
     let send = |if_version| {
@@ -193,7 +193,7 @@ fn a_write_may_say_over_which_version() {
 }
 
 #[test]
-fn an_upload_that_nobody_ends_is_dropped() {
+fn an_abandoned_upload_is_dropped() {
     let files = files();
     upload(&files, 0, &[7; PIECE_BYTES], false).unwrap();
     files.advance(Duration::from_secs(86_399));
@@ -222,7 +222,7 @@ fn publish(files: &Sandbox, path: &str) -> Result<String> {
 }
 
 #[test]
-fn what_takes_a_public_files_place_is_private() {
+fn a_file_that_replaces_a_public_file_is_private() {
     for deleted in ["other", "big", "/"] {
         for is_uploaded in [false, true] {
             let files = files();

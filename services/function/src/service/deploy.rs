@@ -17,7 +17,7 @@ use service_support_guest::gateway::Context;
 use service_support_guest::run::Guest;
 use service_support_guest::settings::{Settings, language, scopes_for};
 
-/// A function with a topic reads its events.
+/// The scope that a function with a topic trigger needs, because it reads the topic's events.
 const TOPIC_SCOPE: &str = "event:Consume";
 
 pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
@@ -96,14 +96,14 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
     }
     authorize(cx, caller, &change.settings, &triggers.topic)?;
     if !source.is_empty() || !change.upload.is_empty() {
-        // Otherwise the next update would replace this code with the repository's.
+        // Forget the repository, because the next update would otherwise replace this code with the repository's code.
         change.origin = Origin::default().region(change.origin.region);
     }
     let code = match change.origin.repo.as_str() {
         "" => decode(source, language)?,
         _ => repo::code(cx, caller, &mut change, language).await?,
     };
-    // Scripts compile in milliseconds, so their errors can be the reply.
+    // Scripts compile in milliseconds, so they are checked now and their errors are returned in the reply.
     change.is_checked = language != Language::Wasm && change.upload.is_empty();
     match old {
         _ if !change.is_checked => {}

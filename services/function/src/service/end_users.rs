@@ -1,4 +1,4 @@
-//! `Call` as an end user makes it. The function learns who the user is from a header that only the node can set: `Call`
+//! Handles `Call` for end users. The function learns who the user is from a header that only the node can set: `Call`
 //! takes no headers, and the public URL drops those that start with `commons-`.
 
 use super::invoke;
@@ -19,7 +19,8 @@ pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallRespons
         _ => return Err(NOT_ALLOWED.because("no function with this name is open to end users")),
     };
     let mut context = req.context;
-    // The ids of the function's own calls derive from this one, and one user must never get another's stored replies.
+    // Add the user to the request id. The ids of the function's own calls derive from it, and one user must never get
+    // another user's stored replies.
     if !context.request_id.is_empty() {
         context.request_id = format!("{} of user {}", context.request_id, user.id);
     }

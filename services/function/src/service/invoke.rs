@@ -16,7 +16,7 @@ use std::sync::Arc;
 /// How much of an error response's body is quoted.
 const QUOTED_CHARS_MAX: usize = 1000;
 
-/// Names this service in the internal endpoints of stored replies.
+/// A marker type that supplies this service's name to the internal endpoints that store replies.
 #[derive(Clone, Default)]
 pub struct Functions;
 

@@ -11,7 +11,7 @@ pub static VERSIONS: Table<u32, StoredVersion> = Table::new("versions");
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Record {
-    /// What `List` shows.
+    /// The description of the function that `List` returns.
     pub shown: Func,
     pub revision: String,
     pub request_id: String,

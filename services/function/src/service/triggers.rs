@@ -29,7 +29,8 @@ const BATCH_MAX: usize = 32;
 /// The wait after the function could not be started.
 const BLOCKED_WAIT: Duration = Duration::from_secs(3);
 
-/// Makes `new` the function's triggers. One that is unchanged keeps its phase or position.
+/// Makes `new` the function's triggers. An unchanged schedule keeps its timing, and an unchanged topic keeps its
+/// position.
 pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
     let (is_first, shown) = (record.shown.version == 0, &mut record.shown);
     shown.private = new.private;

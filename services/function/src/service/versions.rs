@@ -44,7 +44,8 @@ pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<Done> {
     let (name, number) = (req.name, record.add_version(tx, &version, req.request_id, &note)?);
     tx.send(BindRequest { id: req.id, name: name.clone(), account: req.account, is_used: true })?.or_parked();
     if record.shown.version == 0 {
-        // If this version fails, the next `Update` starts from what is shown.
+        // Show the triggers now. If this first version fails to compile, the next `Update` starts from the values in
+        // `shown`.
         let Triggers { schedule, topic, private, .. } = req.triggers.clone();
         (record.shown.schedule, record.shown.topic, record.shown.private) = (schedule, topic, private);
     }
@@ -92,7 +93,7 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
 }
 
 pub fn append(tx: &mut Tx, req: AppendRequest) -> Result<Done> {
-    // Only the router repeats this call, so its record need not last as long as a caller's.
+    // Only the router retries this call, so its stored reply can expire sooner than the reply to a client's call.
     tx.keep_reply_until(tx.now().plus(std::time::Duration::from_secs(600)));
     Record::append_log(tx, req.lines).map(|()| Done {})
 }

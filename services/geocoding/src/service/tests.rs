@@ -14,7 +14,7 @@ fn reverse(sandbox: &Sandbox, latitude: f64, longitude: f64) -> Result<LookupRes
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     recorded().run_examples();
 }
 

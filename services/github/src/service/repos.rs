@@ -14,7 +14,7 @@ pub async fn list_repos(cx: Cx, _: ListReposRequest) -> Result<ListReposResponse
             client::all(&cx, GITHUB.get("/user/repos"), &link.token, |page| page).await?
         } else {
             let token = match installation::token(&cx, &link.id, None).await {
-                // The app has been uninstalled there.
+                // The GitHub App has been uninstalled from this link's GitHub account.
                 Err(error) if error.is(&NOT_FOUND) => continue,
                 token => token?,
             };

@@ -19,7 +19,7 @@ fn branches(repo: &str) -> ListBranchesRequest {
 }
 
 #[test]
-fn the_examples_are_true() {
+fn the_documented_examples_pass() {
     sandbox().run_examples();
 }
 
@@ -44,7 +44,7 @@ fn a_collaborator_reaches_only_the_repositories_that_they_could_read() {
     let sandbox = sandbox();
     sandbox.call(installation("7", "good")).unwrap();
     assert!(sandbox.call(branches("company/payroll")).unwrap_err().is(&NOT_FOUND));
-    // The allowed repository gets as far as the app's missing key.
+    // The allowed repository passes the access check, and fails only because the app's key is not configured.
     assert!(sandbox.call(branches("Company/Site")).unwrap_err().is(&sdk::settings::NOT_CONFIGURED));
 }
 
@@ -66,7 +66,7 @@ fn a_token_is_sealed_stays_in_its_account_and_is_not_repeated_in_errors() {
 }
 
 #[test]
-fn a_repository_cannot_change_the_path() {
+fn a_repository_name_cannot_change_the_request_path() {
     for repo in ["", "a", "a/..", "../user", "a/b/c", "a/b?x"] {
         assert!(sandbox().call(branches(repo)).unwrap_err().is(&BAD_REPO), "{repo}");
     }

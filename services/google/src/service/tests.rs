@@ -18,7 +18,7 @@ fn search(sandbox: &Sandbox, query: &str) -> Result<Vec<SearchResult>> {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     let sandbox = Sandbox::new(service());
     assert!(search(&sandbox, "a").unwrap_err().detail.contains("commons config set google.api"));
     sandbox.replay(include_str!("../../fixtures/examples.json"));
@@ -26,7 +26,7 @@ fn examples_are_true() {
 }
 
 #[test]
-fn a_query_stays_text_and_is_cached_for_its_account() {
+fn a_query_cannot_inject_commands_and_is_cached_per_account() {
     let sandbox = answering(SEARXNG, 200, json!({"results": []}));
     assert!([" ", "!!"].iter().all(|query| search(&sandbox, query).unwrap_err().is(&MISSING_QUERY)));
     for query in ["!!g :de A&b OR c", " g de a&B  OR c"] {

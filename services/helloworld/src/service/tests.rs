@@ -31,7 +31,7 @@ fn greets_by_name() {
 }
 
 #[test]
-fn an_empty_name_leaves_the_space() {
+fn an_empty_name_is_greeted_with_a_trailing_space() {
     assert_eq!(greet("", Language::En).unwrap(), "Hello ");
 }
 
@@ -64,7 +64,7 @@ fn a_stream_greets_as_often_as_asked_then_ends() {
 }
 
 #[test]
-fn no_number_asks_for_one_greeting() {
+fn a_count_of_zero_gives_one_greeting() {
     assert_eq!(greetings("John", 0).unwrap(), ["Hello John"]);
 }
 
@@ -78,7 +78,7 @@ fn the_number_of_greetings_is_bounded_on_both_sides() {
 }
 
 #[test]
-fn an_interval_lies_between_two_greetings() {
+fn a_stream_waits_for_the_interval_between_greetings() {
     let request = |interval_ms| StreamRequest { messages: 3, interval_ms, ..Default::default() };
     for (interval_ms, waited) in [(0, 0), (250, 500), (10_000, 20_000)] {
         let sandbox = Sandbox::new(service());

@@ -7,7 +7,7 @@ use service_support_common::embedded;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{LazyLock, OnceLock};
 
-/// This stands for the whole country in place of a region.
+/// The region code that stands for the whole country.
 pub const NATIONWIDE: &str = "";
 
 /// The countries, sorted by code.

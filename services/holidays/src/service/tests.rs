@@ -61,9 +61,9 @@ fn every_country_has_a_calendar() {
     }
 }
 
-/// The source's lunar tables end before its years do.
+/// The source's tables of lunar holidays end before its range of years does, so `last_year` must not promise too much.
 #[test]
-fn no_feast_ends_before_its_country_says_so() {
+fn yearly_holidays_continue_until_the_countrys_last_year() {
     for Country { code, last_year, .. } in call(CountriesRequest::default()).unwrap().countries {
         let place = place::Place::of(&code, "").unwrap();
         let names = |n: i32| -> BTreeSet<_> {
@@ -78,7 +78,7 @@ fn no_feast_ends_before_its_country_says_so() {
 }
 
 #[test]
-fn britain_in_2022() {
+fn the_british_holidays_of_2022_are_correct() {
     let days = call(year("gb", 2022)).unwrap().holidays;
     let rows = [
         ("2022-01-04", "New Year Holiday (observed)", "GB-SCT"),
@@ -94,7 +94,7 @@ fn britain_in_2022() {
 }
 
 #[test]
-fn two_feasts_of_one_day_keep_their_local_names() {
+fn two_holidays_on_the_same_day_keep_their_local_names() {
     let days =
         call(ListRequest { from: "2008-05-01".into(), to: "2008-05-01".into(), ..year("NO", 2008) }).unwrap().holidays;
     let names: Vec<_> = days.iter().map(|day| [&day.name, &day.local_name]).collect();
@@ -102,7 +102,7 @@ fn two_feasts_of_one_day_keep_their_local_names() {
 }
 
 #[test]
-fn dates_by_the_moon_are_estimates() {
+fn lunar_dates_are_marked_as_estimates() {
     let days = call(year("SA", 2040)).unwrap().holidays;
     let is_estimated = |name| days.iter().find(|day| day.name.contains(name)).unwrap().estimated;
     assert!(is_estimated("Eid") && !is_estimated("National Day"));
@@ -115,7 +115,7 @@ fn long_names_are_escaped_and_folded() {
 }
 
 #[test]
-fn refusals() {
+fn invalid_requests_are_rejected_with_their_reason() {
     let rows = [
         (year("", 0), MISSING_YEAR),
         (year("", 2022), MISSING_COUNTRY),
@@ -140,7 +140,7 @@ fn refusals() {
 
 proptest! {
     #[test]
-    fn adding_and_counting_agree(country in "GB|CN|SA|IL|US", start in 12_000..24_000_i64, days in 1..200) {
+    fn adding_and_counting_working_days_agree(country in "GB|CN|SA|IL|US", start in 12_000..24_000_i64, days in 1..200) {
         let date = |after| Day(start + after).to_string();
         let (later, earlier) = (add(&country, &date(0), days)?, add(&country, &date(0), -days)?);
         prop_assert_eq!(worked(&country, "", &date(1), &later)?, days);

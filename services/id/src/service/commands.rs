@@ -9,7 +9,7 @@ use sdk::prelude::*;
 /// The last number of a sequence.
 pub static LAST: Row<i64> = Row::new("last");
 
-/// Each call makes new ids, under the same request id too.
+/// Generates new ids on every call, even if the call repeats a request id.
 pub fn generate(here: &NodeContext, req: GenerateRequest) -> Result<GenerateResponse> {
     let kind = match req.r#type.as_str() {
         "" => Kind::Uuid,

@@ -36,7 +36,7 @@ pub const KINDS: [Kind; 13] = [
 ];
 
 impl Kind {
-    /// As callers write it.
+    /// Returns the name of the type as callers write it.
     pub fn name(self) -> &'static str {
         match self {
             Kind::Uuid => "uuid",

@@ -12,7 +12,8 @@ use std::time::Duration;
 const TICK: Duration = Duration::from_nanos(100);
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
-/// Counters of 24 bits begin anywhere and go round once.
+/// The number of values of a 24-bit counter. The counter starts at a random value and may use each value once per
+/// second.
 const COUNTS: u64 = 1 << 24;
 
 /// The options of a nanoid.
@@ -21,7 +22,7 @@ pub struct NanoidOptions<'a> {
     pub len: usize,
 }
 
-/// A new id; 503 when the clock, or the lease of the worker number, does not give one.
+/// Generates a new id. It fails with 503 if the clock or the lease of the worker number does not allow one.
 pub fn mint(here: &NodeContext, kind: Kind, nanoid: &NanoidOptions) -> Result<String> {
     let failed = || format!("failed to mint {} id", kind.name());
     match make(here, kind, nanoid) {
@@ -31,7 +32,7 @@ pub fn mint(here: &NodeContext, kind: Kind, nanoid: &NanoidOptions) -> Result<St
     }
 }
 
-/// `None`: the format cannot write this moment.
+/// Generates an id, or returns `None` if the format cannot represent the current time.
 fn make(here: &NodeContext, kind: Kind, nanoid: &NanoidOptions) -> Result<Option<String>> {
     let below = |bound| here.below(bound);
     Ok(match kind {
@@ -88,7 +89,7 @@ fn unix_secs(here: &NodeContext) -> u64 {
     (here.now().0.max(0) / 1_000_000_000) as u64
 }
 
-/// Begins anywhere in each second; the format keeps its lowest 24 bits.
+/// Returns a counter that starts at a random value in each second. The format keeps only its lowest 24 bits.
 fn counter(stamp: sdk::Stamp) -> u64 {
     (stamp.random as u64 % COUNTS) + stamp.n
 }

@@ -45,7 +45,8 @@ fn detection_order() -> impl Iterator<Item = Kind> {
     firm.chain(vague)
 }
 
-/// `named`: the caller says that it is of this type, so that only impossible ones are refused.
+/// Parses `text` as an id of the type `kind`. If `named` is set, the caller has stated the type, so only impossible ids
+/// are rejected and unlikely ones are accepted.
 fn read(kind: Kind, text: &str, named: bool) -> Option<Parts> {
     let of_version = |version| uuid::decode(text).filter(|(found, _)| *found == version).map(|(_, parts)| parts);
     let without_parts = |is: bool| is.then(Parts::default);
@@ -58,7 +59,8 @@ fn read(kind: Kind, text: &str, named: bool) -> Option<Parts> {
         Kind::Xid => xid::decode(text),
         Kind::ObjectId => objectid::decode(text),
         Kind::Shortid => shortid::decode(text),
-        // Those of real clocks have 17 to 19 digits; an 11-digit one would be of 2012's first second.
+        // Snowflakes from real clocks have 17 to 19 digits. One with 11 digits would date from the first seconds of
+        // 2012.
         Kind::Snowflake => flake::decimal(text).filter(|_| named || text.len() > 14).and_then(flake::of_snowflake),
         Kind::Bigflake => flake::decimal(text).filter(|_| named || text.len() > 20).map(flake::of_bigflake),
         Kind::Sqid => sqid::decode(text).and_then(flake::of_snowflake),
@@ -67,7 +69,7 @@ fn read(kind: Kind, text: &str, named: bool) -> Option<Parts> {
     }
 }
 
-/// Our times end in 2262, and begin in 1677.
+/// Formats a time. It fails outside the range of `Time`, which is from 1677 to 2262.
 fn text_of(time_ns: i128) -> Result<String> {
     let time = i64::try_from(time_ns).ok().and_then(|ns| serde_json::to_value(Time(ns)).ok());
     let text = time.as_ref().and_then(|value| value.as_str()).map(str::to_string);

@@ -10,7 +10,8 @@ use service_support_common::lifetime;
 use std::time::Duration;
 
 pub static KEPT: Row<Kept> = Row::new("kept").expiring();
-/// This row is separate and does not expire, because the content must still be found in order to be deleted.
+/// The reference to the picture's content. This row is separate and does not expire, because the content must still be
+/// found in order to be deleted.
 pub static BLOB: Row<Blob> = Row::new("blob");
 pub static CONTENT: Blobs<u8> = Blobs::new("pieces", "uploads");
 

@@ -7,7 +7,7 @@ use service_support_picture::{Color, Decoded, Footprint, Picture, WorkMemory};
 use std::collections::BTreeMap;
 use std::f64::consts::PI;
 
-/// The side of the thumbnail that both are computed from.
+/// The side length of the thumbnail from which the dominant colour and the BlurHash are computed.
 const SIDE: u32 = 64;
 /// The number of horizontal and vertical cosine components.
 const COMPONENTS: (u32, u32) = (4, 3);

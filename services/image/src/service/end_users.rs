@@ -36,7 +36,8 @@ impl Permit {
         Ok(Permit { terms: rights.write(name)?, may_read: rights.read(name).is_ok() })
     }
 
-    /// A URL shows whichever picture has the name later, so a user who may only write gets none.
+    /// Returns the URL only if the user may read. A URL also shows any later picture with that name, so a user who may
+    /// only write gets an empty string.
     fn reveal(&self, url: String) -> String {
         if self.may_read { url } else { String::new() }
     }
@@ -60,7 +61,7 @@ pub async fn convert(cx: Cx, user: EndUser, req: ConvertRequest) -> Result<Conve
     Ok(ConvertResponse { url: permit.reveal(made.url), ..made })
 }
 
-/// `name_in` is also the key of the command, so the checked name is the deleted one.
+/// `name_in` also computes the command's entity key, so the name that is checked is the name that is deleted.
 pub async fn delete(cx: Cx, user: EndUser, req: DeleteRequest) -> Result<DeleteResponse> {
     rights(&cx, user).await?.write(&name_in(&req.url))?;
     call(&cx, req).await

@@ -89,7 +89,7 @@ pub async fn upload_as(cx: &Cx, req: UploadV2Request, terms: Option<Writable>) -
 }
 
 fn strip_metadata(file: &[u8], memory: &WorkMemory) -> Result<Vec<u8>> {
-    // Only a TIFF is decoded and encoded for this.
+    // Only a TIFF has to be decoded and re-encoded to strip its metadata, so only a TIFF reserves memory.
     let tiff = Footprint::of(file).ok().filter(|footprint| footprint.format == "tiff");
     let _reserved = tiff.map(|tiff| tiff.reserve(memory, tiff.to_edit(1, tiff.size))).transpose()?;
     picture::strip_metadata(file)
@@ -166,7 +166,8 @@ async fn keep(cx: &Cx, mut name: String, encoded: Encoded, ttl: i64, terms: Opti
     Ok(public::address(cx, &name, &details))
 }
 
-/// Only a name that a rule covers may contain slashes, because programs without rules may rely on their refusal.
+/// Validates a name. It may contain slashes only if a rule covers it, because programs without rules may rely on such
+/// names being rejected.
 async fn check_name(cx: &Cx, name: &str, terms: Option<Writable>) -> Result<()> {
     let has_slash = name.contains('/');
     if name.contains('\\') || !Route::carries(name) || (has_slash && name.split('/').any(str::is_empty)) {

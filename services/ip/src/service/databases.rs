@@ -56,7 +56,7 @@ pub fn built(reader: &Reader<impl AsRef<[u8]>>) -> Time {
     Time::default().plus(Duration::from_secs(reader.metadata().build_epoch))
 }
 
-/// A database in memory. The parameter gives each data set a type, and so a copy, of its own.
+/// A database in memory. `IS_CITY` gives each data set its own type, and therefore its own copy in memory.
 pub struct Database<const IS_CITY: bool>(pub Reader<Vec<u8>>);
 
 impl<const IS_CITY: bool> Database<IS_CITY> {

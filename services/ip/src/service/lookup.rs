@@ -27,7 +27,8 @@ pub async fn lookup(cx: Cx, LookupRequest { ip }: LookupRequest) -> Result<Looku
     Ok(response.ip(ip))
 }
 
-/// Looks an address up in the operator's database, and takes what its record lacks from the record's country.
+/// Looks an address up in the operator's database. Fields that the record lacks are filled in from the embedded data on
+/// its country.
 fn locate(cities: &Database<true>, address: IpAddr) -> Result<Option<LookupResponse>> {
     let Some(record) = cities.find::<City>(address)? else { return Ok(None) };
     let Some(code) = record.country.iso_code else { return Ok(None) };

@@ -18,7 +18,7 @@ fn public_addresses_have_their_country() {
 }
 
 #[test]
-fn reserved_addresses_are_named_and_have_no_place() {
+fn reserved_addresses_are_named_and_have_no_location() {
     for (ip, kind) in
         [("10.1.2.3", "private"), ("100.64.0.1", "private"), ("::1", "loopback"), ("2001:db8::1", "documentation")]
     {
@@ -27,14 +27,14 @@ fn reserved_addresses_are_named_and_have_no_place() {
 }
 
 #[test]
-fn other_text_is_refused() {
+fn text_that_is_not_an_ip_address_is_rejected() {
     for ip in ["", "1.2.3", "1.2.3.4:80", "[::1]:80", "example.com", "010.1.1.1"] {
         assert!(lookup(ip).unwrap_err().is(&INVALID_IP), "{ip}");
     }
 }
 
 #[test]
-fn a_file_that_is_no_database_is_refused_by_name() {
+fn a_file_that_is_not_a_database_is_rejected_with_its_name() {
     let store = service_support_data::sandbox();
     assert!(
         CITY_DATA.add_to(&store, &[("a.mmdb", b"text")]).unwrap_err().starts_with("a.mmdb: this is not a MaxMind DB")

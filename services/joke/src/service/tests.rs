@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 #[test]
-fn the_collection_is_large_and_holds_nothing_twice() {
+fn the_collection_is_large_and_has_no_duplicates() {
     let ids: BTreeSet<_> = JOKES.iter().map(|joke| &joke.shown.id).collect();
     let texts: BTreeSet<_> = JOKES.iter().map(|joke| (&joke.shown.title, &joke.shown.body)).collect();
     assert_eq!((ids.len(), texts.len()), (JOKES.len(), JOKES.len()));
@@ -14,7 +14,7 @@ fn the_collection_is_large_and_holds_nothing_twice() {
 }
 
 #[test]
-fn excluding_what_was_heard_uses_a_language_up() {
+fn excluding_the_returned_jokes_eventually_exhausts_a_language() {
     let sandbox = Sandbox::new(service());
     let mut req = RandomRequest { count: 10, lang: "FR".into(), ..Default::default() };
     for want in [10, 10, 1] {
@@ -26,7 +26,7 @@ fn excluding_what_was_heard_uses_a_language_up() {
 }
 
 #[test]
-fn each_day_of_a_year_has_another_joke() {
+fn each_day_of_a_year_has_a_different_joke() {
     let (sandbox, mut told) = (Sandbox::new(service()), BTreeSet::new());
     let ahead =
         sandbox.account("other").call(DailyRequest { date: "1971-01-01".into(), ..Default::default() }).unwrap();
@@ -38,7 +38,7 @@ fn each_day_of_a_year_has_another_joke() {
 }
 
 #[test]
-fn refusals() {
+fn invalid_requests_are_rejected_with_their_reason() {
     let sandbox = Sandbox::new(service());
     let random = |category: &str| RandomRequest { category: category.into(), lang: "de".into(), ..Default::default() };
     assert!(sandbox.call(random("lawyers")).unwrap_err().is(&UNKNOWN_CATEGORY));

@@ -15,7 +15,7 @@ fn events(on: &Sandbox) -> Vec<EventsResponse> {
 }
 
 #[test]
-fn what_is_refused_changes_nothing() {
+fn rejected_requests_change_nothing() {
     let on = Sandbox::new(service());
     let list = create(&on, "", vec!["a".into()]);
     let (rows, id) = (on.dump(), || list.id.clone());
@@ -49,7 +49,7 @@ fn the_largest_list_fits_its_row_and_the_feed() {
 }
 
 #[test]
-fn lists_are_listed_as_they_were_made_and_filtered() {
+fn lists_are_listed_in_creation_order_and_can_be_filtered() {
     let on = Sandbox::new(service());
     let [_, away, ..] = ["ad", "ac", "b", "ab", "aa"].map(|name| create(&on, name, vec![]));
     on.call(ArchiveRequest { id: away.id, restore: false }).unwrap();
@@ -60,7 +60,7 @@ fn lists_are_listed_as_they_were_made_and_filtered() {
 }
 
 #[test]
-fn any_edits_do_what_they_do_to_a_deque() {
+fn random_edits_match_a_deque_model() {
     for seed in 0..20 {
         let (on, mut random) = (Sandbox::new(service()), SmallRng::seed_from_u64(seed));
         let (mut list, mut model) = (create(&on, "a", vec![]), VecDeque::<(String, String)>::new());

@@ -1,5 +1,5 @@
-//! Fences, which are circles that an entity is watched entering and leaving. A crossing is sent to `event` in the
-//! commit of the report, so it is published once and in order.
+//! Geofences, which are circles that report when an entity enters or leaves them. A crossing is sent to `event` in the
+//! same commit as the position report, so it is published once and in order.
 
 use super::commands::POSITION;
 use super::globe;
@@ -18,7 +18,7 @@ pub struct Fence {
     center: Point,
     radius: f64,
     topic: String,
-    /// This is stored with the fence, because the position may expire.
+    /// Whether the entity was last inside the fence. This is stored with the fence, because the position may expire.
     inside: bool,
 }
 

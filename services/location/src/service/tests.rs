@@ -67,7 +67,7 @@ fn a_refusal_names_its_field_and_saves_nothing() {
 }
 
 #[test]
-fn a_late_report_joins_the_track_and_moves_nothing() {
+fn a_late_report_is_added_to_the_track_but_does_not_change_the_position() {
     let sandbox = Sandbox::new(service());
     sandbox.advance(Duration::from_secs(50));
     for (latitude, timestamp, then) in [(1.0, 0, 1.0), (2.0, 49, 1.0), (3.0, 50, 3.0)] {
@@ -83,7 +83,7 @@ fn a_late_report_joins_the_track_and_moves_nothing() {
 }
 
 #[test]
-fn what_is_silent_or_deleted_leaves_nothing() {
+fn expired_and_deleted_entities_leave_no_rows() {
     let sandbox = Sandbox::new(service());
     let entities = vec![entity("a", at(0.0, 0.0)), entity("b", at(0.0, 0.0))];
     sandbox.call(SaveBatchRequest { entities, ttl: 10 }).unwrap();
@@ -114,7 +114,7 @@ fn somewhere(random: &mut SmallRng) -> Point {
 }
 
 #[test]
-fn a_search_finds_what_looking_at_all_would() {
+fn a_search_finds_the_same_entities_as_a_full_scan() {
     for seed in 0..4 {
         let (sandbox, mut random, mut model) =
             (Sandbox::new(service()), SmallRng::seed_from_u64(seed), BTreeMap::new());
@@ -150,7 +150,7 @@ fn cells_are_geohashes() {
 }
 
 #[test]
-fn boxes_and_polygons() {
+fn a_search_can_be_limited_to_a_box_or_a_polygon() {
     let sandbox = Sandbox::new(service());
     for (id, north, east) in [("in", 1.0, 1.0), ("corner", 3.0, 3.0), ("east", 0.0, 179.0), ("west", 0.0, -179.5)] {
         save(&sandbox, id, at(north, east));
@@ -166,7 +166,7 @@ fn boxes_and_polygons() {
 }
 
 #[test]
-fn a_fence_tells_each_crossing_once() {
+fn a_fence_publishes_each_crossing_once() {
     let sandbox = Sandbox::new(service());
     let fence = |n: u8| FenceRequest {
         id: "a".into(),
@@ -189,7 +189,7 @@ fn a_fence_tells_each_crossing_once() {
 }
 
 #[test]
-fn a_follower_hears_of_its_entity_alone() {
+fn a_follower_receives_updates_only_for_its_entity() {
     let sandbox = Sandbox::new(service());
     for (id, latitude) in [("a", 1.0), ("b", 2.0), ("a", 3.0)] {
         sandbox.meanwhile(move |sandbox| save(sandbox, id, at(latitude, 0.0)));

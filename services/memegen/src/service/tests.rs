@@ -30,7 +30,7 @@ fn text_bounds(picture: &Picture) -> [u32; 4] {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     Sandbox::new(service()).run_examples();
 }
 

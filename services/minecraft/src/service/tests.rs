@@ -49,7 +49,7 @@ fn ping(sandbox: &Sandbox, address: &str) -> Result<PingResponse> {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     sandbox(Reaction::Sends(status_packet())).0.run_examples();
 }
 

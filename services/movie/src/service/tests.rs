@@ -18,7 +18,7 @@ fn query(text: &str) -> SearchRequest {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     let sandbox = Sandbox::new(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();

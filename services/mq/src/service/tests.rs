@@ -13,7 +13,7 @@ fn subscribe(mq: &Sandbox, topic: &str) -> Result<Vec<usize>> {
 }
 
 #[test]
-fn the_examples() {
+fn the_documented_examples_pass() {
     Sandbox::check_examples(service());
 }
 

@@ -19,7 +19,7 @@ static LIST: Setting = Setting::text(
 )
 .default(include_str!("feeds.txt").trim_ascii())
 .validated(|list| parse_list(list).map(drop));
-/// Every request names its own URL, so the list takes the place of a base URL.
+/// Every request has its own full URL, so the list of feeds is this provider's setting instead of a base URL.
 pub static FEEDS: Provider = Provider::new("feeds", &LIST);
 
 const FRESH: Duration = Duration::from_secs(600);

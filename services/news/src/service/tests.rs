@@ -30,7 +30,7 @@ fn with_feeds() -> Sandbox {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     let sandbox = Sandbox::new(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();

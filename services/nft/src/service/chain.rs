@@ -59,7 +59,8 @@ fn is_of_contract(message: &str) -> bool {
     ["opcode", "gas", "jump"].iter().any(|word| message.to_ascii_lowercase().contains(word))
 }
 
-/// Decodes a string in the contract ABI: a word with its offset, and there a word with its length and then its bytes.
+/// Decodes a string in the contract ABI. The first word holds an offset, at which there is a word with the length,
+/// followed by the bytes.
 fn string(data: &[u8]) -> Option<String> {
     let number = |at: usize| {
         let (high, low) = data.get(at..)?.get(..32)?.split_at(28);

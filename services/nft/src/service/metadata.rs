@@ -1,4 +1,5 @@
-//! The metadata of a token. Its contract names the URL, so a request to it passes the address guard.
+//! The metadata of a token. The token's contract chooses the URL, so requests to that URL go through the guard against
+//! forbidden addresses.
 
 use crate::api::Asset;
 use base64::Engine;

@@ -7,7 +7,7 @@ use service_support_markets::examples::{response, sandbox};
 const CONTRACT: &str = "0xb47e3cd837ddf8e4c57f05d70ab865de6e193bbb";
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     let sandbox = sandbox(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     // Waiting for the public rate limit would advance the clock.
@@ -72,7 +72,7 @@ fn metadata_is_read_from_each_kind_of_url() {
 }
 
 #[test]
-fn bad_metadata_leaves_the_owner_and_says_why() {
+fn bad_metadata_still_returns_the_owner_and_reports_the_cause() {
     for uri in ["", "data:,[", "ftp://example.com/1", "ipfs://../api", "ipfs://a%2F..%2F..%2Fapi"] {
         let (sandbox, found) = token_with(uri);
         assert!(!found.metadata_error.is_empty() && sandbox.fetches().len() == 4, "{uri}");

@@ -20,7 +20,7 @@ fn events(on: &Sandbox, id: &str, after: &str) -> Result<Vec<EventsResponse>> {
 }
 
 #[test]
-fn what_is_refused_changes_and_publishes_nothing() {
+fn rejected_requests_change_nothing_and_publish_nothing() {
     let on = Sandbox::new(service());
     let note = create(&on, &"é".repeat(256), &"\0".repeat(256 << 10)).unwrap();
     refused(create(&on, "", ""), EMPTY);
@@ -61,7 +61,7 @@ fn an_update_replaces_title_and_text_and_keeps_ten_versions() {
 }
 
 #[test]
-fn notes_are_listed_as_they_were_made_and_filtered() {
+fn notes_are_listed_in_creation_order_and_can_be_filtered() {
     let on = Sandbox::new(service());
     let [a, b, ..] = ["A", "B", "C", "D", "E"].map(|title| create(&on, title, "Öl").unwrap());
     update(&on, Note { pinned: true, tags: vec![], ..a }, &["pinned", "tags"], 0).unwrap();
@@ -119,7 +119,7 @@ fn a_feed_begins_now_resumes_for_ten_minutes_and_never_skips_silently() {
 }
 
 #[test]
-fn editors_with_stale_copies_lose_no_update_and_the_feed_has_each() {
+fn editors_with_stale_copies_lose_no_update_and_the_feed_has_every_update() {
     for seed in 0..20 {
         let (on, mut random) = (Sandbox::new(service()), SmallRng::seed_from_u64(seed));
         let mut told = vec![create(&on, "a", "").unwrap()];

@@ -12,16 +12,16 @@ const PENDING: Duration = Duration::from_secs(3600);
 const RECOVERY_CODES: usize = 10;
 /// A recovery code has 50 bits, so attempts at it need no limit.
 const RECOVERY_CHARS: usize = 10;
-/// This many wrong codes in a row lock the app for 30 seconds. Each further one doubles the time.
+/// This many wrong codes in a row lock the app for 30 seconds. Each further wrong code doubles the time.
 const WRONG_MAX: u32 = 5;
 const LOCK: Duration = Duration::from_secs(30);
 const LOCK_MAX: Duration = Duration::from_secs(3600);
-/// Wrong codes are forgotten after a day without another.
+/// The count of wrong codes is reset after a day without a wrong code.
 const WRONG_CODES_KEPT: Duration = Duration::from_secs(86_400);
 
 /// The app in use.
 pub static APP: Row<App> = Row::new("app");
-/// The one that Enroll prepared.
+/// The app that `Enroll` prepared. It becomes the app in use when its first code is verified.
 pub static NEXT: Row<App> = Row::new("next").expiring();
 /// Wrong codes in a row.
 pub static WRONG: Row<Wrong> = Row::new("wrong").expiring();
@@ -30,7 +30,7 @@ pub static WRONG: Row<Wrong> = Row::new("wrong").expiring();
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct App {
     pub salt: [u8; 16],
-    /// Codes of this step and before are used.
+    /// The last time step that was used. Codes of this step and of earlier steps are no longer accepted.
     pub used: u64,
     /// Digests of the recovery codes left.
     pub recovery: Vec<[u8; 32]>,
@@ -51,7 +51,7 @@ pub fn enroll(tx: &mut Tx, req: EnrollRequest) -> Result<EnrollResponse> {
     let recovery = codes.iter().map(|code| recovery_digest(tx, &salt, code)).collect();
     let due = tx.now().plus(PENDING);
     tx.put_until(&NEXT, &App { salt, used: 0, recovery }, due)?;
-    // The reply has the secret in it.
+    // The reply contains the secret, so it is stored only until the pending enrolment expires.
     tx.keep_reply_until(due);
     let secret = totp::base32(&secret(tx, &salt));
     let account = if req.account.is_empty() { tx.key() } else { &req.account };
@@ -63,7 +63,8 @@ pub fn enroll(tx: &mut Tx, req: EnrollRequest) -> Result<EnrollResponse> {
     })
 }
 
-/// Unknown id, wrong, used and locked answer the same and cost the same; see `codes.rs`.
+/// Verifies a code. An unknown id, a wrong code, a used code and a locked app all get the same reply and take the same
+/// work; see `codes.rs`.
 pub fn verify(tx: &mut Tx, req: VerifyRequest) -> Result<VerifyResponse> {
     need_id(tx)?;
     let code: String = need_code(&req.code)?.chars().filter(|sign| !matches!(sign, ' ' | '-')).collect();
@@ -109,7 +110,8 @@ fn use_step(tx: &mut Tx, mut app: App, step: Option<u64>) -> Result<i32> {
     Ok(app.recovery.len() as i32)
 }
 
-/// Counts a wrong code. Without an app it deletes a row that does not exist, which also writes one log entry.
+/// Counts a wrong code. If there is no app, it deletes a row that does not exist, so that both cases write one log
+/// entry.
 fn fail(tx: &mut Tx, known: bool, mut wrong: Wrong, locked: bool) -> Result<()> {
     if !known || locked {
         let due = tx.due(&WRONG)?;
@@ -138,7 +140,7 @@ fn step_of(tx: &Tx, app: Option<&App>, code: &str) -> Option<u64> {
     found
 }
 
-/// Which of the recovery codes it is. All are compared.
+/// Returns the index of the recovery code that matches. All codes are compared, so that the timing reveals nothing.
 fn recovery_of(tx: &Tx, app: Option<&App>, code: &str) -> Option<usize> {
     let digest = recovery_digest(tx, &app.map_or([0; 16], |app| app.salt), code);
     let all = app.map(|app| app.recovery.as_slice()).unwrap_or_default();

@@ -15,7 +15,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 
 /// The current code for each purpose.
 pub static CODES: Table<String, Code> = Table::new("codes").expiring();
-/// When codes were made, within the last minute.
+/// The times at which codes were generated within the last minute.
 pub static MADE: Row<Made> = Row::new("made").expiring();
 
 /// A code that is still valid.
@@ -26,7 +26,7 @@ pub struct Code {
     pub wrong: u8,
 }
 
-/// Oldest first, [`PER_MINUTE`] at most.
+/// The times at which recent codes were generated, oldest first. There are at most [`PER_MINUTE`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Made {
     pub at: Vec<Time>,
@@ -44,7 +44,7 @@ pub fn store(tx: &mut Tx, purpose: &String, code: &str, due: Time) -> Result<()>
     tx.put_at_until(&CODES, purpose, &Code { digest, wrong: 0 }, due)
 }
 
-/// Draws a code and counts it, without making it valid.
+/// Generates a code and counts it towards the rate limit, without making it valid.
 pub fn new_code(tx: &mut Tx, req: &GenerateRequest) -> Result<GenerateResponse> {
     need_id(tx)?;
     let size = given(req.size, 4, 10, || BAD_SIZE.because(BAD_SIZE_DETAIL))?.map_or(SIZE_DEFAULT, |size| size as usize);
@@ -56,7 +56,7 @@ pub fn new_code(tx: &mut Tx, req: &GenerateRequest) -> Result<GenerateResponse> 
 
     let code = draw::code(tx, alphabet, size);
     let due = tx.now().plus(Duration::from_secs(expiry));
-    // What is kept of this reply under the call's request id has the code in it.
+    // The reply that is stored under the request id contains the code, so it expires together with the code.
     tx.keep_reply_until(due);
     Ok(GenerateResponse { code, expires_at: due, attempts_left: ATTEMPTS.into() })
 }
@@ -74,7 +74,7 @@ pub fn validate(tx: &mut Tx, req: ValidateRequest) -> Result<ValidateResponse> {
         Some(held) if !success && held.wrong + 1 < ATTEMPTS => {
             tx.put_at_until(&CODES, &req.purpose, &Code { wrong: held.wrong + 1, ..held }, due)?;
         }
-        // Used, void, or never there.
+        // The code has just been used, has had too many wrong attempts, or never existed.
         _ => tx.delete_at(&CODES, &req.purpose)?,
     }
     Ok(ValidateResponse { success })
@@ -88,7 +88,7 @@ fn count(tx: &mut Tx) -> Result<()> {
     if let Some(oldest) = made.at.first().filter(|_| made.at.len() >= PER_MINUTE) {
         let wait = now.until(oldest.plus(MINUTE)).as_nanos();
         let error = TOO_MANY.because(format!("too many codes: retry after {} s", wait.div_ceil(1_000_000_000)));
-        // Nothing was decided: under the same request id the call may be made again.
+        // The error is marked as not run, so that the call can be retried under the same request id.
         let error = error.with_outcome(wire::Outcome::NotRun);
         return Err(error.retry_after_ms(wait.div_ceil(1_000_000) as u32));
     }
@@ -96,17 +96,17 @@ fn count(tx: &mut Tx) -> Result<()> {
     tx.put_until(&MADE, &made, now.plus(MINUTE))
 }
 
-/// Bound to the purpose as well; to account and id by its key.
+/// Returns the digest of a code and its purpose. The digest's key also binds it to the account and the id.
 fn digest(tx: &Tx, purpose: &str, code: &str) -> [u8; 32] {
     tx.keyed_digest(&[b"code\0", purpose.as_bytes(), b"\0", code.as_bytes()].concat())
 }
 
-/// The key is the id, trimmed.
+/// Fails if the id is empty. The entity key is the trimmed id.
 pub fn need_id(tx: &Tx) -> Result<()> {
     if tx.key().is_empty() { Err(MISSING_ID.because("missing id")) } else { Ok(()) }
 }
 
-/// Without spaces around it, in capitals.
+/// Returns the code trimmed and in upper case, or fails if it is empty.
 pub fn need_code(code: &str) -> Result<String> {
     match code.trim() {
         "" => Err(MISSING_CODE.because("missing code")),
@@ -114,7 +114,7 @@ pub fn need_code(code: &str) -> Result<String> {
     }
 }
 
-/// `None`: 0 or less, so the default.
+/// Checks that a value is within its range. Returns `None` for 0 or less, which means that the default applies.
 fn given(value: i64, min: i64, max: i64, out_of_range: impl FnOnce() -> Error) -> Result<Option<u64>> {
     match value {
         ..=0 => Ok(None),

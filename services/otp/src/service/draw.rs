@@ -2,7 +2,7 @@
 
 use sdk::Tx;
 
-/// Decimal.
+/// The decimal digits.
 pub const DIGITS: &[u8] = b"0123456789";
 pub const LETTERS: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 /// Crockford's alphabet, which has no characters that look alike.

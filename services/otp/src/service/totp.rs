@@ -11,7 +11,7 @@ pub const SECRET_BYTES: usize = 20;
 /// Everything except the unreserved characters of RFC 3986.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// The code of a step: Unix seconds divided by the period.
+/// Returns the code for a time step. A step is the Unix time in seconds divided by the period.
 pub fn code(secret: &[u8], step: u64, digits: u32) -> String {
     let mut mac = Hmac::<Sha1>::new_from_slice(secret).expect("HMAC takes keys of any length");
     mac.update(&step.to_be_bytes());
@@ -21,7 +21,7 @@ pub fn code(secret: &[u8], step: u64, digits: u32) -> String {
     format!("{:0width$}", u64::from(bits) % 10_u64.pow(digits), width = digits as usize)
 }
 
-/// RFC 4648 base 32 without padding, which apps do not want.
+/// Encodes bytes in base 32 (RFC 4648). The padding is omitted, because apps do not expect it.
 pub fn base32(bytes: &[u8]) -> String {
     data_encoding::BASE32_NOPAD.encode(bytes)
 }

@@ -34,7 +34,8 @@ impl Classes {
         self.placed(length, below)
     }
 
-    /// One of each class, the rest from the union, shuffled. `length` has room for them.
+    /// Picks one character from each class and the rest from their union, and shuffles them. `length` must be at least
+    /// the number of classes.
     pub(super) fn placed(&self, length: usize, mut below: impl FnMut(u64) -> u64) -> String {
         let mut drawn: Vec<char> = self.classes.iter().map(|class| pick(class, &mut below)).collect();
         drawn.extend((drawn.len()..length).map(|_| pick(&self.union, &mut below)));
@@ -44,8 +45,8 @@ impl Classes {
         drawn.into_iter().collect()
     }
 
-    /// log2 of how many passwords there are: those of the union, less those that miss a class (inclusion and
-    /// exclusion).
+    /// Returns log2 of the number of possible passwords. That is the number over the union of the classes, minus those
+    /// that lack a class (by inclusion and exclusion).
     pub fn entropy_bits(&self, length: usize) -> f64 {
         let all = self.union.len() as f64;
         let mut share = 0.0;

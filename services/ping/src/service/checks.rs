@@ -17,7 +17,8 @@ pub static CALLS: Allowance = Allowance::per(Duration::from_secs(60), "ping", &P
 const ECHOES: u8 = 4;
 const CONNECT: Duration = Duration::from_secs(3);
 const READ: Duration = Duration::from_secs(3);
-/// The time for `Ip` and for `Url`. It ends before a call's default deadline, so that a silent target is reported.
+/// The time limit for an `Ip` or `Url` check. It ends before a call's default deadline, so that a target that does not
+/// respond is reported.
 const WHOLE_CHECK: Duration = Duration::from_secs(9);
 const LINE_BYTES_MAX: usize = 4096;
 const BODY_BYTES_MAX: usize = 1 << 20;
@@ -93,7 +94,8 @@ pub async fn url(cx: Cx, req: UrlRequest) -> Result<UrlResponse> {
     let fetch = Fetch { method, timeout: WHOLE_CHECK, max_body: BODY_BYTES_MAX, ..Fetch::get(url.to_string()) };
     match http::follow(&cx, fetch, FetchOptions::default(), REDIRECTS_MAX, |url: &Url| check_port(url.port)).await {
         Ok(mut reply) => {
-            // The body is read so that the server can finish its work. The status stands whatever becomes of it.
+            // The body is read so that the server can finish its work. The status is reported even if reading the body
+            // fails.
             while let Ok(Some(_)) = reply.next_piece().await {}
             Ok(UrlResponse { status: http::status_line(reply.head.status), code: reply.head.status.into() })
         }

@@ -50,12 +50,12 @@ fn url(address: &str, method: &str) -> Result<UrlResponse> {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     sandbox().run_examples();
 }
 
 #[test]
-fn a_target_that_is_down_is_an_answer() {
+fn a_target_that_is_down_gives_a_normal_response_and_not_an_error() {
     for (host, status) in [("unknown", "no such host"), ("silent", "timeout"), ("closed", "connection refused")] {
         let reply = ip(&sandbox(), host).unwrap();
         assert_eq!((&*reply.status, &*reply.latency, reply.received), (status, "", 0));

@@ -12,7 +12,7 @@ fn recorded() -> Sandbox {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     recorded().run_examples();
 }
 

@@ -21,7 +21,7 @@ fn lookup(sandbox: &Sandbox, postcode: &str) -> Result<LookupResponse> {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     recorded().run_examples();
 }
 

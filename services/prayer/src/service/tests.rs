@@ -16,12 +16,12 @@ fn day(request: TimesRequest) -> PrayerTime {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     sandbox().run_examples();
 }
 
 #[test]
-fn dates_and_clocks_are_those_of_the_place() {
+fn dates_and_times_are_local_to_the_place() {
     assert_eq!(day(at("Los Angeles", "").days(-1)).date, "1969-12-31");
     let days = sandbox().call(at("London", "2026-03-28").days(2)).unwrap().times;
     assert_eq!((&days[0].zuhr[..2], &days[1].zuhr[..2]), ("12", "13"), "summer time begins");

@@ -36,7 +36,7 @@ pub async fn list(cx: Cx, request: ListRequest) -> Result<ListResponse> {
         let others = reference::all().into_keys().filter(|symbol| *symbol != currency);
         values.extend(others.filter_map(|symbol| sources.value(&symbol, &currency).ok()));
         if values.is_empty() {
-            // A provider's failure is a better answer than "no values".
+            // If a provider failed, return its error, which is more useful than an empty list.
             sources.value("USD", &currency)?;
         }
         unavailable = sources.unavailable();

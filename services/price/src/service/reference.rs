@@ -21,7 +21,8 @@ pub static COINGECKO: Provider = Provider::new("coingecko", &API)
 /// The author of reference prices, which a caller cannot use.
 pub const AUTHOR: &str = "Micro";
 
-/// What CoinGecko prices. The list is fixed, so that no user's symbol becomes reserved while it is in use.
+/// The coins and metals whose prices come from CoinGecko. The list is fixed, so that no user's symbol becomes reserved
+/// while it is in use.
 const COINS: &[(&str, &str)] = &[
     ("BCH", "Bitcoin Cash"),
     ("BNB", "Binance Coin"),

@@ -13,7 +13,7 @@ fn get(sandbox: &Sandbox, name: &str, currency: &str) -> Result<Value> {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     let sandbox = sandbox(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();
@@ -46,7 +46,7 @@ fn an_offline_list_says_what_is_missing() {
 }
 
 #[test]
-fn coins_are_converted_through_the_dollar_and_a_zero_is_no_price() {
+fn coins_are_converted_through_the_dollar_and_a_zero_price_counts_as_missing() {
     let sandbox = sandbox(service());
     sandbox.configure("currency.provider", "ecb");
     let rates = json!({"rates": {"usd": {"value": 109390}, "xau": {"value": 25}, "eth": {"value": 0}}});

@@ -82,7 +82,7 @@ impl RenderOptions {
         if self.logo.is_empty() {
             return Ok(self.one_bit_png(&is_dark).expect("whole rows, into memory"));
         }
-        // The logo covers a twenty-fifth of the modules. Level H can lose three tenths.
+        // The logo covers a twenty-fifth of the modules. Error correction level H tolerates the loss of three tenths.
         let room = modules.code.size * scale / 5;
         let file = picture::from_base64(&self.logo)?;
         let footprint = Footprint::of(&file)?;

@@ -27,7 +27,7 @@ fn read(picture: &Picture) -> String {
 }
 
 #[test]
-fn a_code_says_its_text() {
+fn a_generated_code_decodes_to_its_text() {
     let mut random = SmallRng::seed_from_u64(0);
     let any = [1, 5, 25].map(|length| (0..length).map(|_| random.random::<char>()).collect::<String>());
     for (text, level) in
@@ -40,7 +40,7 @@ fn a_code_says_its_text() {
 }
 
 #[test]
-fn the_largest_codes_at_a_pixel_a_module() {
+fn the_largest_codes_are_readable_at_one_pixel_per_module() {
     for (letter, most) in [("a", 2331), ("A", 3391), ("1", 5596)] {
         let picture = drawn(json!({"text": letter.repeat(most), "size": 185}));
         let modules = rqrr::SimpleGrid::from_func(177, |x, y| picture.at(x as u32 + 4, y as u32 + 4)[0] == 0);
@@ -50,7 +50,7 @@ fn the_largest_codes_at_a_pixel_a_module() {
 }
 
 #[test]
-fn refusals() {
+fn invalid_requests_are_rejected_with_their_reason() {
     for (request, reason) in [
         (json!({}), MISSING_TEXT),
         (json!({"text": "a", "wifi": {"ssid": "b"}}), BAD_CONTENT),
@@ -69,7 +69,7 @@ fn refusals() {
 }
 
 #[test]
-fn colours_margin_and_logo() {
+fn colours_margin_and_logo_are_applied() {
     let logo = Picture::from_fn(2, 2, &|_, _| [255, 0, 0, 255]).encode(picture::Format::Png, 75).unwrap();
     let picture = drawn(json!({"text": "https://example.com", "logo": data_url("image/png", &logo)}));
     assert_eq!((&*read(&picture), picture.at(128, 128)), ("https://example.com", [255, 0, 0, 255]));
@@ -79,7 +79,7 @@ fn colours_margin_and_logo() {
 }
 
 #[test]
-fn svg_and_terminal_say_the_same() {
+fn svg_and_terminal_output_decode_to_the_same_text() {
     let blocks = inline(json!({"text": "hi", "format": "terminal"})).unwrap();
     let lines: Vec<Vec<char>> = blocks.lines().map(|line| line.chars().collect()).collect();
     assert_eq!(scan(29 * 4, &|x, y| [" ▄", " ▀"][y / 4 % 2].contains(lines[y / 8][x / 4])), "hi");
@@ -94,7 +94,7 @@ fn svg_and_terminal_say_the_same() {
 }
 
 #[test]
-fn no_field_begins_another() {
+fn a_value_cannot_inject_another_field() {
     let encoded = |request| content::of(&serde_json::from_value(request).unwrap()).unwrap();
     assert_eq!(encoded(json!({"wifi": {"ssid": "a;b", "password": "c:\\"}})), r"WIFI:S:a\;b;T:WPA;P:c\:\\;;");
     assert_eq!(
@@ -137,7 +137,7 @@ fn codes_are_listed_newest_first_and_served_until_deleted() {
 }
 
 #[test]
-fn a_dynamic_code_says_a_short_link_and_a_refused_one_leaves_none() {
+fn a_dynamic_code_encodes_a_short_link_and_a_rejected_request_creates_no_link() {
     let urls = Sandbox::new(service_url::service());
     let sandbox = Sandbox::new(service()).beside(&urls);
     let request = GenerateRequest { text: "https://example.com/a".into(), dynamic: true, ..Default::default() };

@@ -33,10 +33,11 @@ pub static FOUNDATION: Provider = Provider::new("quran.foundation", &API);
 pub static TOKENS: Provider =
     Provider::new("oauth2.quran.foundation", &OAUTH_API).auth(Auth::Basic(&CLIENT_ID, &CLIENT_SECRET));
 
-/// The provider's terms allow caching for one week, which is the sum of these.
+/// The provider's terms allow caching for one week, which is the sum of `FRESH` and `STALE`.
 const FRESH: Duration = Duration::from_secs(86_400);
 const STALE: Duration = Duration::from_secs(6 * 86_400);
-/// A token is valid for an hour. One that is rejected is replaced at once, unless it is younger than the second value.
+/// The maximum ages of a cached token, for the first attempt and after a rejection. A token is valid for an hour. A
+/// rejected token is replaced at once, unless it is younger than the second value.
 const TOKEN_AGES_MAX: [Duration; 2] = [Duration::from_secs(55 * 60), Duration::from_secs(10)];
 
 fn check_ids(ids: &str) -> Result<(), String> {

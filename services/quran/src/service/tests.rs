@@ -30,7 +30,7 @@ fn chapter(number: i32) -> VersesRequest {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     let sandbox = recorded();
     sandbox.run_examples();
     assert!(sandbox.check_provider().is_ok());

@@ -14,12 +14,12 @@ fn between(origin: Point, destination: Point) -> DirectionsRequest {
 }
 
 #[test]
-fn examples_are_true() {
+fn the_documented_examples_pass() {
     recorded().run_examples();
 }
 
 #[test]
-fn a_change_of_street_name_is_to_continue() {
+fn a_change_of_street_name_maps_to_the_continue_action() {
     let route = recorded().call(between(Point::new(52.517037, 13.38886), Point::new(52.529407, 13.397634))).unwrap();
     let step = &route.directions[1];
     assert_eq!((step.instruction.as_str(), step.maneuver.action.as_str()), ("go straight", "continue"));

@@ -57,7 +57,7 @@ pub fn failed(tx: &mut Tx, req: FailedRequest) -> Result<Nothing> {
 
 /// Returns the feed if `run` is its fetch in progress.
 fn finishing(tx: &mut Tx, run: i64) -> Result<Option<StoredFeed>> {
-    // The number of the run already makes a repeated report harmless.
+    // The stored reply can expire early, because the run number already makes a repeated report harmless.
     tx.keep_reply_until(tx.now().plus(BACKOFF));
     Ok(tx.get(&FEED)?.filter(|feed| feed.run == Some(run)))
 }

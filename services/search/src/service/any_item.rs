@@ -26,7 +26,8 @@ fn necessary(condition: &Query) -> Option<Query> {
             (!parts.is_empty()).then_some(Expr::All(parts))
         }
         Expr::Any(parts) => parts.iter().map(necessary).collect::<Option<_>>().map(Expr::Any),
-        // Another item may have the value that this one must not have.
+        // A negation cannot narrow the candidates, because another item may have the value that this item must not
+        // have.
         Expr::Not(_) => None,
         Expr::Is(_) => Some(condition.clone()),
         Expr::AnyItem(path, inner) => Some(candidates(path, inner)),

@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 pub static HEAD: Row<Head> = Row::new("head");
 pub static RECORDS: Table<String, JsonObject> = Table::new("records").large();
 pub static RECEIPTS: Table<String, Receipt> = Table::new("receipts").large();
-/// By term, then the record's id.
+/// The postings, keyed by term and then by record id.
 pub static POSTINGS: Table<SortKey, Posting> = Table::new("postings").large();
-/// By field: how many records have words in it, and how many words.
+/// For each field, the number of records that have words in it, and the total number of words.
 pub static LENGTHS: Table<u64, (i64, i64)> = Table::new("lengths");
 
 const RECORDS_MAX: i32 = 100_000;
@@ -25,7 +25,7 @@ const TERMS_MAX: usize = 20_000;
 pub struct Head {
     pub count: i32,
     pub bytes: i64,
-    /// Field and type.
+    /// The declared fields, each with its type.
     pub declared: Vec<(String, String)>,
 }
 
@@ -42,7 +42,7 @@ pub struct Receipt {
 pub struct Posting {
     /// Where the id begins in the row's key.
     pub term_bytes: usize,
-    /// Words of the record in this field.
+    /// The number of words that the record has in this field.
     pub length: u32,
     pub positions: Vec<u32>,
 }

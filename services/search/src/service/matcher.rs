@@ -12,7 +12,7 @@ use service_support_query::syntax::Expr;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-/// Postings that one search may read; fewer in tests, so that one reaches it.
+/// The most postings that one search may read. The limit is lower in tests, so that a test can reach it.
 const READS_MAX: usize = if cfg!(test) { 20_000 } else { 1_000_000 };
 /// Looking a term up counts as this many reads.
 const SEEK_READS: usize = 5;
@@ -79,7 +79,8 @@ impl<'a> Matcher<'a> {
         Ok(found)
     }
 
-    /// Negations come last and only take away: all records are read only if there is nothing else to take from.
+    /// Returns the records that match all `parts`. Negations are applied last and only remove records, so all records
+    /// are read only if every part is a negation.
     fn all(&mut self, parts: &[Query]) -> Result<Scores> {
         let mut wanted = parts.iter().filter(|part| !matches!(part, Expr::Not(_)));
         let mut scores = match wanted.next() {
@@ -128,7 +129,8 @@ impl<'a> Matcher<'a> {
         }
         let with_word = found.len() as f64;
         let (records, usual_length) = match &self.visible {
-            // The totals of the index include hidden records, so the records found stand in for the usual length.
+            // The totals of the index include hidden records, so the average length is computed from the records that
+            // were found instead.
             Some(visible) => {
                 let words: f64 = found.iter().map(|(_, posting)| f64::from(posting.length)).sum();
                 (visible.len() as f64, words / with_word)
@@ -142,7 +144,8 @@ impl<'a> Matcher<'a> {
         let occurrence = |(id, Posting { length, positions, .. })| {
             let times = positions.len() as f64;
             let exact = rarity * times * (K1 + 1.0) / (times + K1 * (1.0 - B + B * f64::from(length) / usual_length));
-            // Scores are in cursors, and the last bit of a logarithm may differ between machines.
+            // Scores are rounded, because they are part of cursors and the last bit of a logarithm may differ between
+            // machines.
             Occurrence { id, score: (exact * 1e9).round() / 1e9, positions }
         };
         Ok(found.into_iter().map(occurrence).collect())
@@ -210,7 +213,8 @@ impl<'a> Matcher<'a> {
         }
     }
 
-    /// Seeks from word to word of the field. It scores by similarity alone, because by rarity a misspelling would win.
+    /// Finds similar words by seeking from one word of the field to the next. It scores by similarity alone, because
+    /// scoring by rarity would rank a misspelling first.
     fn like(&mut self, field: FieldId, kind: Kind, likeness: &Likeness) -> Result<Scores> {
         let Span { mut from, to } = Span::under(field.words(kind, likeness.start()));
         let (mut scores, mut words) = (Scores::new(), 0);
@@ -268,7 +272,8 @@ fn stem_terms(field: FieldId, slot: &Slot) -> Vec<SortKey> {
     [field.word(Kind::Stem, stem)].into_iter().chain(as_word).collect()
 }
 
-/// Keeps the beginnings of a phrase that have one of `next` at `distance` after them.
+/// Keeps only the partial phrase matches whose start is followed by an occurrence from `next` exactly `distance`
+/// positions later.
 fn keep_followed(begun: &mut Vec<Occurrence>, next: &[Occurrence], distance: u32) {
     begun.retain_mut(|phrase| {
         let Ok(at) = next.binary_search_by(|next| next.id.cmp(&phrase.id)) else { return false };

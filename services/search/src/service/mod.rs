@@ -18,7 +18,7 @@ use commands::{HEAD, LENGTHS, POSTINGS, RECEIPTS, RECORDS};
 use sdk::end_user::Audience::Anybody;
 use sdk::{Json, Service};
 
-/// What `commons services` lists as `search`.
+/// Returns the definition of the `search` service.
 pub fn service() -> Service {
     let index = || "customers".to_string();
     let customer = |id: &str, name: &str| Record { id: id.into(), data: [("name".into(), Json(name.into()))].into() };

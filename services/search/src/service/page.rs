@@ -42,7 +42,7 @@ async fn find_and_reindex(cx: &Cx, req: FindRequest) -> Result<SearchResponse> {
     let index = req.search.index.clone();
     let found = call(cx, req).await?;
     if found.needs_reindexing {
-        // The answer is right without it, and the next search tries again.
+        // The response is correct even if this call fails, and the next search tries again.
         let _ = cx.call(ReindexRequest { index }).await;
     }
     Ok(found.page)
@@ -114,7 +114,7 @@ pub fn record(view: &View, id: &String) -> Result<JsonObject> {
     view.get_at(&RECORDS, id)?.ok_or_else(|| STORAGE.refuse("the index refers to a record that does not exist"))
 }
 
-/// Each match with its place in the order. Of several values in the field, the one that comes first counts.
+/// Returns the sort key and id of each match. If the field has several values, the one that sorts first is used.
 fn ranked<'s>(
     matcher: &mut Matcher,
     scores: &'s Scores,
@@ -135,7 +135,7 @@ fn ranked<'s>(
     let place = |(id, score): (&'s String, &f64)| {
         let first = match sort {
             "" => SortKey::of(Some(&(-score).into())),
-            // No value's key begins so, either way round.
+            // A record without a value sorts last: no value's key begins with this byte, in either direction.
             _ => values.remove(id).unwrap_or_else(|| SortKey(vec![0xff])),
         };
         (first.then(&SortKey::text(id)), id)
@@ -145,7 +145,8 @@ fn ranked<'s>(
 
 fn facets(view: &View, matcher: &mut Matcher, scores: &Scores, name: &str) -> Result<Vec<Facet>> {
     let field = FieldId::of(name);
-    // Term, count, and a record to read the value from: keys do not turn back into values.
+    // Each entry holds a term, its count, and the id of a record to read the value from, because a key cannot be
+    // decoded into its value.
     let mut counted: Vec<(Vec<u8>, i32, &String)> = vec![];
     matcher.postings(Span::values().within(&field.values()), &mut |term, id, _| {
         let Some((id, _)) = scores.get_key_value(id) else { return };

@@ -20,7 +20,7 @@ pub type Query = Expr<(FieldId, Test)>;
 pub struct Comparison {
     /// The dotted path of the field. Inside `any(…)` it starts at the item.
     pub path: String,
-    /// `None` is `==`.
+    /// The ordering operator, or `None` for `==`.
     side: Option<Side>,
     value: Value,
     /// Whether the value came from a parameter. If so, `*`, `~` and quotes in it have no special meaning.
@@ -46,7 +46,7 @@ pub struct Slot {
     pub position: u32,
     pub kind: Kind,
     pub word: String,
-    /// If it is given, other words with this stem match too.
+    /// If this is set, other words with this stem match too.
     pub stem: Option<String>,
     pub is_unspaced: bool,
 }
@@ -54,7 +54,7 @@ pub struct Slot {
 /// A wildcard pattern or a fuzzy word. It stands for some of the words that a field has.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Likeness {
-    /// With at least one `*`.
+    /// A pattern that contains at least one `*`.
     Pattern(String),
     Near(String),
 }
@@ -78,7 +78,8 @@ impl Likeness {
             }
             Likeness::Near(wanted) => {
                 let letters = wanted.chars().count();
-                // Edits by length as in Lucene; but comparing costs the square of it, and nobody misspells longer words.
+                // The allowed number of edits depends on the length, as in Lucene. Very long words must match exactly,
+                // because a comparison takes quadratic time and nobody misspells such words.
                 let allowed = match letters {
                     3..=5 => 1,
                     6..=32 => 2,
@@ -220,7 +221,7 @@ pub fn compile_text(text: &str, fields: &[FieldId], analyzers: &[Analyzer]) -> Q
     let text = text.replace(['“', '”', '„'], "\"");
     let by_analyzer = |analyzer: &Analyzer| {
         let wanted = alternatives(&text, *analyzer, Syntax::SearchBox);
-        // `All` of nothing would match every record.
+        // An empty `All` would match every record.
         (!wanted.is_empty()).then(|| Expr::All(wanted.iter().map(|tests| any_of(fields, tests)).collect()))
     };
     Expr::Any(analyzers.iter().filter_map(by_analyzer).collect())
@@ -234,7 +235,7 @@ fn whole(value: &Value) -> Test {
     Test::Within([vec![Span::under(SortKey::of(Some(value)))], Span::also_equal_to(value)].concat())
 }
 
-/// The tests of which any makes a field equal to `value`.
+/// Returns alternative tests: a field equals `value` if any of them matches.
 fn equal_to(value: &Value, is_bound: bool, analyzers: &[Analyzer]) -> Vec<Test> {
     let Some(text) = value.as_str() else { return vec![whole(value)] };
     if text == "*" && !is_bound {
@@ -243,7 +244,7 @@ fn equal_to(value: &Value, is_bound: bool, analyzers: &[Analyzer]) -> Vec<Test> 
     let syntax = if is_bound { Syntax::Literal } else { Syntax::Query };
     let mut tests: Vec<Test> = spelled(text).iter().map(whole).collect();
     tests.extend(analyzers.iter().flat_map(|analyzer| alternatives(text, *analyzer, syntax)).flatten());
-    // A text without words is still equal to itself.
+    // A text that has no words is compared as a whole value, so that it still equals itself.
     if tests.is_empty() { vec![whole(value)] } else { tests }
 }
 
@@ -254,11 +255,11 @@ enum Syntax {
     Query,
     /// Only quotes.
     SearchBox,
-    /// None.
+    /// No character has a special meaning.
     Literal,
 }
 
-/// For each word and quoted phrase of `text`, the tests of which any finds it.
+/// Returns a list of alternative tests for each word and quoted phrase of `text`. One match in a list is enough.
 fn alternatives(text: &str, analyzer: Analyzer, syntax: Syntax) -> Vec<Vec<Test>> {
     let loose = |text| match analyzer {
         Analyzer::Legacy => legacy_words(text, syntax),
@@ -299,7 +300,7 @@ fn standard_words(text: &str, analyzer: Analyzer, syntax: Syntax) -> Vec<Vec<Tes
     let tests = |word: Word| {
         let slots: Vec<_> = word.tokens.iter().map(slot).filter(|slot| !slot.word.is_empty()).collect();
         if word.is_unspaced() {
-            // Such text is found anywhere within a longer run, so a `*` adds nothing.
+            // Text without spaces already matches anywhere within a longer run, so a `*` adds nothing.
             let bigrams = (syntax == Syntax::SearchBox && slots.len() > 3).then(|| Test::Bigrams(slots.clone()));
             [Test::Phrase(slots)].into_iter().chain(bigrams).collect()
         } else if word.whole.contains('*') {
@@ -308,7 +309,7 @@ fn standard_words(text: &str, analyzer: Analyzer, syntax: Syntax) -> Vec<Vec<Tes
             vec![Test::Like(Kind::Word, Likeness::Near(word.whole))]
         } else {
             let joined = word.without_apostrophes().map(|joined| single(Kind::Word, joined));
-            // With a language, `dog's` also finds `dog`.
+            // If the index has a language, `dog's` also finds `dog`.
             let is_possessive = matches!(&slots[..], [owner, _] if owner.stem.is_some() && word.whole.ends_with("'s"));
             let owner = is_possessive.then(|| Test::Phrase(slots[..1].to_vec()));
             [Test::Phrase(slots)].into_iter().chain(joined).chain(owner).collect()

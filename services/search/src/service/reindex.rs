@@ -23,7 +23,7 @@ const BATCH_RECORDS: usize = if cfg!(test) { 2 } else { 100 };
 const BATCH_BYTES: usize = 512 << 10;
 /// One command may change 4 MiB. A record that needs more than this keeps its old terms until it is replaced.
 const RECORD_CHANGE_BYTES_MAX: usize = 7 << 19;
-/// A receipt must fit in a row of 1 MiB.
+/// A record's [`Receipt`] must fit in a row of 1 MiB.
 const RECEIPT_BYTES_MAX: usize = 1_000_000;
 /// An upper estimate of what a posting takes besides its term, its positions, the record's id and the index's name.
 const POSTING_OVERHEAD_BYTES: usize = 112;

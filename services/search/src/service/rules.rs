@@ -10,7 +10,7 @@ use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
 use service_support_query::lint;
 
-/// The text of the rule. A closed index has no such row.
+/// The text of the rule. An index that is closed to end users has no such row.
 pub static READ_RULE: Row<String> = Row::new("read_rule");
 
 pub fn set_rules(tx: &mut Tx, req: SetRulesRequest) -> Result<SetRulesResponse> {
@@ -47,7 +47,7 @@ pub fn for_user(view: &View, user: &str) -> Result<Option<Query>> {
     Ok(parse(&rule, user)?.map(|written| query::compile_rule(&written, !user.is_empty())))
 }
 
-/// Returns `None` for the rule that opens every record.
+/// Parses a rule. Returns `None` for the rule that allows access to every record.
 fn parse(rule: &str, user: &str) -> Result<Option<Written>> {
     if rule.trim().eq_ignore_ascii_case("true") {
         return Ok(None);

@@ -16,7 +16,7 @@ use wire::exact;
 const LEAVES_MAX: usize = 1000;
 const DEPTH_MAX: usize = 20;
 
-/// A digest of a field's path: keys are short, however long that is.
+/// A digest of a field's path, which keeps keys short however long the path is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FieldId(pub u64);
 
@@ -41,12 +41,12 @@ impl FieldId {
         SortKey([&self.0.to_be_bytes()[..], &[kind as u8], start.as_bytes()].concat())
     }
 
-    /// No word has a zero byte, so one ends it.
+    /// Returns the term of a word. It ends with a zero byte, which no word contains.
     pub fn word(self, kind: Kind, word: &str) -> SortKey {
         self.words(kind, word).then(&SortKey(vec![0]))
     }
 
-    /// The word of such a term.
+    /// Extracts the word from a term that [`FieldId::word`] returned.
     pub fn word_in(term: &[u8]) -> String {
         String::from_utf8_lossy(&term[size_of::<u64>() + 1..term.len() - 1]).into()
     }
@@ -60,15 +60,17 @@ impl FieldId {
         self.values().then(&SortKey::of(Some(value)))
     }
 
-    /// The term of the records in which the field is an object.
+    /// Returns the term that marks the records in which this field is an object.
     pub fn object(self) -> SortKey {
         SortKey([&self.0.to_be_bytes()[..], b"o"].concat())
     }
 }
 
-/// The strings, numbers, booleans and objects of a record, each with its field. An array's items are all of its field.
+/// Returns the strings, numbers, booleans and objects of a record, each with its field. The items of an array all
+/// belong to the array's field.
 pub fn flatten(data: &JsonObject) -> Result<Vec<(FieldId, &Value)>> {
-    // Each name between dots is a level, and a digest whenever the record is looked at.
+    // Each part of a dotted name counts as a level of nesting, because it costs one digest whenever the record is
+    // processed.
     let levels = |name: &str| name.split('.').count();
     let mut waiting: Vec<_> =
         data.0.iter().rev().map(|(name, value)| (FieldId::of(name), value, levels(name))).collect();
@@ -95,12 +97,12 @@ pub fn flatten(data: &JsonObject) -> Result<Vec<(FieldId, &Value)>> {
     Ok(all)
 }
 
-/// A big integer is carried as an object, but it is a number.
+/// Returns whether `value` is an object. A big integer is represented as an object, but counts as a number.
 pub fn is_object(value: &Value) -> bool {
     value.is_object() && exact::digits(value).is_none()
 }
 
-/// The key of a text that is an RFC 3339 moment, or a `YYYY-MM-DD` day, which begins in UTC.
+/// Returns the sort key of an RFC 3339 timestamp, or of a `YYYY-MM-DD` date, which stands for midnight UTC.
 pub fn moment(text: &str) -> Option<SortKey> {
     let moment = match (text.len(), text.as_bytes().get(4)) {
         (10, Some(b'-')) => format!("{text}T00:00:00Z").parse::<Timestamp>().ok()?,
@@ -113,7 +115,7 @@ pub fn moment(text: &str) -> Option<SortKey> {
 /// All terms of a record.
 #[derive(Default)]
 pub struct Terms {
-    /// Each with its field and, if it is a word, its positions there.
+    /// Each term with its field and, if the term is a word, its positions in that field.
     pub all: BTreeMap<SortKey, (FieldId, Vec<u32>)>,
     /// How many words each field has.
     pub lengths: BTreeMap<u64, u32>,

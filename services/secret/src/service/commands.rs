@@ -8,7 +8,7 @@ use service_support_common::lifetime::{due, left_secs};
 use service_support_common::versions;
 use wire::error::reasons::CANNOT_DECRYPT;
 
-/// What is kept under a key.
+/// The secret that is stored under a key.
 pub static SECRET: Row<Secret> = Row::new("secret").expiring();
 /// The last version of a key that was removed in the same instant in which it changed. See [`versions`].
 pub static FLOOR: Row<i64> = Row::new("floor").expiring();
@@ -73,7 +73,7 @@ pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
     Ok(DeleteResponse {})
 }
 
-/// Every key whose secret is alive.
+/// Lists every key whose secret has not expired.
 pub fn list() -> Listing<ListRequest, Secret> {
     Listing::of(&SECRET, |key, _, _| Some(key.to_string())).prefix(|req| &req.prefix)
 }
@@ -97,7 +97,7 @@ fn open(rows: &impl Read, secret: &Secret) -> Result<String> {
     String::from_utf8(plain).map_err(|_| CANNOT_DECRYPT.refuse("cannot decrypt: the value is not text"))
 }
 
-/// What a path may change.
+/// Decrypts a secret for a change at a path. Fails unless the value is a JSON object.
 fn open_object(tx: &Tx, secret: &Secret) -> Result<String> {
     let plain = open(tx, secret)?;
     if json::is_object(&plain) { Ok(plain) } else { Err(NOT_AN_OBJECT.because("value is not a JSON object")) }

@@ -6,7 +6,7 @@ use sdk::Result;
 use serde::de::IgnoredAny;
 use std::ops::Range;
 
-/// Is the text one JSON object, and nothing else?
+/// Returns whether the text is exactly one JSON object.
 pub fn is_object(text: &str) -> bool {
     is_json(text) && text.trim_start().starts_with('{')
 }
@@ -22,11 +22,11 @@ pub fn get(text: &str, names: &[String]) -> Option<String> {
         at = Container::of(text, at)?.find(name)?.value.start;
     }
     let found = &text[at..value_end(text, at)];
-    // Half of a surrogate pair is fine in JSON, and no text.
+    // An unpaired surrogate is valid JSON but not valid Unicode, so such a string is returned as written.
     Some(serde_json::from_str(found).unwrap_or_else(|_| found.to_string()))
 }
 
-/// The object `text` with the string `value` at the place, and objects made on the way to it.
+/// Returns the object `text` with the string `value` set at the path. Missing objects along the path are created.
 pub fn set(text: &str, names: &[String], value: &str) -> Result<String> {
     let value = quoted(value);
     let mut at = skip_space(text, 0);
@@ -47,7 +47,7 @@ pub fn set(text: &str, names: &[String], value: &str) -> Result<String> {
     Ok(value)
 }
 
-/// The object `text` without the place; `None`: there is nothing.
+/// Returns the object `text` without the value at the path, or `None` if there is no such value.
 pub fn delete(text: &str, names: &[String]) -> Option<String> {
     let (last, way) = names.split_last()?;
     let mut at = skip_space(text, 0);
@@ -62,17 +62,17 @@ pub fn delete(text: &str, names: &[String]) -> Option<String> {
     Some(splice(text, inside.from + 1..inside.to, &stay.join(",")))
 }
 
-/// An object or an array in a text that is JSON.
+/// An object or an array within a JSON text.
 struct Container {
     is_object: bool,
-    /// Of its opening and its closing bracket.
+    /// The offsets of the opening and the closing bracket.
     from: usize,
     to: usize,
     parts: Vec<Part>,
 }
 
 struct Part {
-    /// Where a member of an object begins, and its name.
+    /// For a member of an object, the offset at which it begins and its name.
     name: Option<(usize, String)>,
     value: Range<usize>,
 }
@@ -88,7 +88,7 @@ impl Part {
 }
 
 impl Container {
-    /// `None`: what begins there is neither.
+    /// Parses the object or array that begins at `from`. Returns `None` if something else begins there.
     fn of(text: &str, from: usize) -> Option<Container> {
         let is_object = match text.as_bytes().get(from)? {
             b'{' => true,
@@ -101,7 +101,7 @@ impl Container {
             if is_object {
                 let end = value_end(text, at);
                 name = Some((at, serde_json::from_str(&text[at..end]).unwrap_or_else(|_| text[at..end].to_string())));
-                // Over the colon.
+                // Skip the colon.
                 at = skip_space(text, skip_space(text, end) + 1);
             }
             let end = value_end(text, at);
@@ -114,7 +114,7 @@ impl Container {
         Some(Container { is_object, from, to: at, parts })
     }
 
-    /// Of several members of one name the last counts, as for most readers of JSON.
+    /// Finds a member or an item. If several members have the same name, the last one wins, as in most JSON parsers.
     fn find(&self, name: &str) -> Option<&Part> {
         match self.is_object {
             true => self.parts.iter().rfind(|part| part.is_named(name)),
@@ -122,12 +122,12 @@ impl Container {
         }
     }
 
-    /// Where something is added.
+    /// Returns the offset at which a new member or item is inserted.
     fn end(&self) -> usize {
         self.parts.last().map_or(self.from + 1, |part| part.value.end)
     }
 
-    /// What is written there, for a part that is not there yet.
+    /// Returns the text to insert at [`Container::end`] for a new member or item.
     fn addition(&self, name: &str, value: &str) -> Result<String> {
         let comma = if self.parts.is_empty() { "" } else { "," };
         if self.is_object {
@@ -141,7 +141,7 @@ impl Container {
     }
 }
 
-/// Without a sign and leading zeros, as in a JSON Pointer.
+/// Parses an array index. As in a JSON Pointer, it must have no sign and no leading zeros.
 fn position(name: &str) -> Option<usize> {
     let plain = name == "0" || !name.starts_with('0') && name.bytes().all(|sign| sign.is_ascii_digit());
     name.parse().ok().filter(|_| plain)
@@ -174,7 +174,7 @@ fn value_end(text: &str, at: usize) -> usize {
             b'"' => in_string = !in_string,
             _ if in_string => continue,
             b'{' | b'[' => depth += 1,
-            // Of what is around a number or a word.
+            // A delimiter at the top level ends a number or a literal such as `true`.
             b',' | b':' | b'}' | b']' | b' ' | b'\t' | b'\n' | b'\r' if depth == 0 => return n,
             b'}' | b']' => depth -= 1,
             _ => {}

@@ -11,7 +11,7 @@ fn compound(text: &str) -> f64 {
 }
 
 #[test]
-fn texts_fall_on_their_side() {
+fn positive_and_negative_texts_are_classified_correctly() {
     for text in ["this is amazing", "not bad at all", "😀", "I <3 it", "if a<b all is great"] {
         assert_eq!(ask(text, "").unwrap().score, 1.0, "{text}");
     }
@@ -21,13 +21,13 @@ fn texts_fall_on_their_side() {
 }
 
 #[test]
-fn emphasis_adds() {
+fn emphasis_raises_the_score() {
     let rising = ["it is good", "it is very good", "it is very GOOD", "it is very GOOD!"].map(compound);
     assert!(rising.is_sorted_by(|a, b| a < b), "{rising:?}");
 }
 
 #[test]
-fn markup_says_nothing() {
+fn html_markup_does_not_affect_the_score() {
     assert_eq!(compound("<p class='a bad one'>very<br>g<b>oo</b>d</p><script> hate </script>"), compound("very good"));
     assert_eq!(ask("<br>", "").unwrap(), AnalyzeResponse { positivity: 0.5, neutral: 1.0, ..Default::default() });
 }
@@ -43,7 +43,7 @@ fn sentences_are_averaged_and_explained() {
 }
 
 #[test]
-fn refusals() {
+fn invalid_requests_are_rejected() {
     assert!(["English", "EN", "en-GB"].iter().all(|lang| ask("fine", lang).is_ok()));
     assert!(ask("", "de").unwrap_err().is(&BLANK_TEXT) && ask(" \n", "de").unwrap_err().is(&BLANK_TEXT));
     assert!(ask("gut", "enx").unwrap_err().is(&UNSUPPORTED_LANGUAGE));
@@ -54,7 +54,7 @@ fn refusals() {
 
 proptest! {
     #[test]
-    fn the_figures_agree(text in "a (good |BAD |not |but |very |[.!<>&] ?|\\PC){0,30}") {
+    fn scores_are_in_range_and_consistent_for_any_text(text in "a (good |BAD |not |but |very |[.!<>&] ?|\\PC){0,30}") {
         let found = ask(&text, "").unwrap();
         prop_assert!(found.compound.abs() <= 1.0 && (found.score == 1.0) == (found.compound > 0.0));
         prop_assert!([found.positivity, found.positive, found.neutral, found.negative].iter().all(|share| (0.0..=1.0).contains(share)));

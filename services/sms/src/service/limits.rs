@@ -47,7 +47,7 @@ pub fn count(tx: &mut Tx, req: CountRequest) -> Result<CountResponse> {
     if !wait.is_zero() {
         let wait_ms = wait.as_nanos().div_ceil(1_000_000) as u32;
         let detail = format!("too many messages to this number: retry after {} s", wait_ms.div_ceil(1000));
-        // The outcome lets the caller try again under the same request id.
+        // The outcome `not_run` lets the caller retry under the same request id.
         return Err(TOO_MANY.because(detail).with_outcome(Outcome::NotRun).retry_after_ms(wait_ms));
     }
     times.push(now);

@@ -39,7 +39,7 @@ fn examples() {
 }
 
 #[test]
-fn rules_in_their_order() {
+fn validation_rules_apply_in_order_of_precedence() {
     let on = Sandbox::new(without_outbox(vec![service()]).remove(0));
     for (request, reason) in [
         (sms(" "), MISSING_FIELD),

@@ -13,7 +13,7 @@ use std::time::Duration;
 /// A write may take as long as its request id is kept, because it can be resumed under that id.
 const PENDING_FOR: Duration = Duration::from_secs(86_400);
 const RETIRED_FOR: Duration = Duration::from_secs(15 * 60);
-/// Each etag has one upload, so the upload needs no name.
+/// The name of the upload. It is empty because each etag has only one upload.
 const ONLY: &str = "";
 
 pub fn begin(tx: &mut Tx, req: BeginRequest) -> Result<CreateResponse> {

@@ -80,7 +80,7 @@ fn rules_on_parts() {
 }
 
 #[test]
-fn both_bodies_count_and_a_raw_message_wins() {
+fn both_bodies_are_scored_and_a_raw_message_takes_precedence() {
     let sandbox = Sandbox::new(service());
     let parts = ClassifyRequest {
         subject: "Hi\r\nMessage-Id: <1@a>".into(),
@@ -119,7 +119,7 @@ fn training_overrules_the_built_in_model_for_one_account() {
 }
 
 #[test]
-fn lists_go_by_address_and_domain() {
+fn sender_lists_match_by_address_and_by_domain() {
     let sandbox = Sandbox::new(service());
     sandbox.call(SetListsRequest { allow: vec!["A.example".into()], block: vec!["bob@a.example".into()] }).unwrap();
     let rows = [
@@ -134,14 +134,14 @@ fn lists_go_by_address_and_domain() {
 }
 
 #[test]
-fn endless_headers_are_not_read_to_their_end() {
+fn oversized_headers_are_not_read_to_the_end() {
     let parameters: Vec<String> = (0..70_000).map(|n| format!("p{n}*1=x")).collect();
     let message = with(&format!("Content-Type: text/plain;{}", parameters.join(";")), "Noon?");
     assert_eq!(hits(&Sandbox::new(service()), raw(&message)), "HEADERS_TOO_LONG 5");
 }
 
 #[test]
-fn refusals() {
+fn invalid_requests_are_rejected() {
     let (sandbox, half) = (Sandbox::new(service()), "a".repeat(524_289));
     assert!(sandbox.call(raw("")).unwrap_err().is(&MISSING_BODY));
     assert!(sandbox.call(raw("Dear Sir: hello")).unwrap_err().is(&INVALID_MESSAGE));

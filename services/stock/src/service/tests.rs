@@ -15,7 +15,7 @@ fn history(sandbox: &Sandbox, date: &str) -> Result<HistoryResponse> {
 }
 
 #[test]
-fn examples_are_true() {
+fn documented_examples_match_the_responses() {
     let sandbox = sandbox(service());
     assert!(history(&sandbox, "2020-10-01").unwrap_err().detail.contains("stock.key"));
     sandbox.replay(include_str!("../../fixtures/examples.json"));
@@ -51,7 +51,7 @@ fn a_large_volume_is_exact_and_a_day_without_trades_is_not_found() {
 }
 
 #[test]
-fn a_free_key_is_refused_old_days_once() {
+fn the_providers_refusal_of_old_days_for_a_free_key_is_cached() {
     let sandbox = answering(json!({"Information": "The outputsize=full parameter value is a premium feature."}));
     for date in ["2020-10-01", "2020-10-02"] {
         assert!(history(&sandbox, date).unwrap_err().is(&PLAN_REQUIRED));

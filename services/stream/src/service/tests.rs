@@ -28,7 +28,7 @@ fn names(stream: &Sandbox) -> String {
 }
 
 #[test]
-fn the_examples() {
+fn documented_examples_match_the_responses() {
     Sandbox::check_examples(service());
 }
 
@@ -89,7 +89,7 @@ fn a_long_text_is_cut_between_characters() {
 }
 
 #[test]
-fn a_subscriber_receives_new_messages_and_can_resume_after_any() {
+fn a_subscriber_receives_new_messages_and_can_resume_after_any_message() {
     let stream = channels();
     send(&stream, "a", "0").unwrap();
     stream.meanwhile(|stream| (1..4).for_each(|n| drop(send(stream, "a", &n.to_string()))));
@@ -171,7 +171,7 @@ fn a_large_page_gets_a_preview() {
 }
 
 #[test]
-fn deleted_is_gone() {
+fn deleted_messages_and_channels_can_no_longer_be_read() {
     let stream = channels();
     ["0", "1"].iter().for_each(|text| _ = send(&stream, "a", text).unwrap());
     let id = read(&stream, "a", 0)[0].id.clone();

@@ -28,7 +28,7 @@ pub async fn read<T: FromProvider>(cx: &Cx, path: &[&str], page: i32, limit: i32
     let request = path.iter().fold(SUNNAH.get(""), |request, segment| request.segment(segment));
     let reply = match request.query("page", page).query("limit", limit).cache(MONTH, 12 * MONTH).json::<List>(cx).await
     {
-        // It answers 404 for a page beyond the end, too.
+        // The provider also answers 404 for a page beyond the end.
         Err(error) if error.is(&PROVIDER_NOT_FOUND) && page > 1 => {
             let first: Page<T> = Box::pin(read(cx, path, 1, limit)).await?;
             return Ok(Page { items: vec![], page, ..first });
@@ -37,7 +37,8 @@ pub async fn read<T: FromProvider>(cx: &Cx, path: &[&str], page: i32, limit: i32
         reply => reply?,
     };
     let List { data, total } = reply.value;
-    // It answers an unknown collection or book with an empty list. A book may have no chapters, though.
+    // The provider returns an empty list for an unknown collection or book. However, a book that exists may have no
+    // chapters.
     if total == 0 && path.last() != Some(&"chapters") {
         return Err(NOT_FOUND.because("not found"));
     }

@@ -7,7 +7,7 @@ pub async fn call<R: Request>(cx: &Cx, request: R) -> Result<R::Response> {
     cx.call(request).await.map_err(as_own)
 }
 
-/// Takes the endpoint's name off an error, so that the runtime puts the outer one on it.
+/// Removes the inner endpoint's name from an error, so that the runtime fills in the name of the outer endpoint.
 pub fn as_own(error: Error) -> Error {
     Error { id: String::new(), ..error }
 }

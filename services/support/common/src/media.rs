@@ -43,7 +43,7 @@ fn is_text(head: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn content_decides_and_words_only_choose_among_texts() {
+    fn content_decides_the_type_and_names_or_declared_types_only_choose_among_text_types() {
         let rows: [(&[u8], _, _, _); 8] = [
             (b"\x89PNG\r\n\x1a\n", "a.html", "text/html", "image/png"),
             (b"<html><script>", "a.png", "image/png", "text/plain"),

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_comes_back_and_says_when_it_was_made() {
+    fn an_id_survives_formatting_and_parsing_and_encodes_its_creation_time() {
         let id = 0x0190_0000_0001_7abc_8def_0123_4567_89ab;
         assert_eq!(show_id(id), "01900000-0001-7abc-8def-0123456789ab");
         assert_eq!((read_id(&show_id(id)), moment(id)), (Some(id), 0x0190_0000_0001_7abc));

@@ -35,7 +35,8 @@ pub fn next(tx: &Tx, floor: &Row<i64>, held: Option<i64>) -> Result<i64> {
     Ok(tx.now().0.max(before.saturating_add(1)))
 }
 
-/// Records that a key with this last version ends at `end_ns`. `floor` keeps the version until the clock has passed it.
+/// Records that a key whose last version is `version` is deleted or expires at `end_ns`. `floor` keeps the version
+/// until the clock has passed it.
 pub fn ends(tx: &mut Tx, floor: &Row<i64>, version: i64, end_ns: i64) -> Result<()> {
     match version >= end_ns {
         true => tx.put_until(floor, &version, wire::Rfc3339(version.saturating_add(1))),

@@ -61,7 +61,7 @@ impl<T: Send + Sync + 'static> Loaded<T> {
         if let Some(value) = &progress.value {
             return Ok(Some(Found::new(value.clone(), info)));
         }
-        // The work stores its own result, which therefore survives the end of this call.
+        // The closure stores its own result, so the result is kept even if this call ends first.
         let finish = move || {
             let Progress { version, records, .. } = std::mem::replace(&mut *progress, Progress::of(None));
             let value = Arc::new(build(records)?);

@@ -190,7 +190,7 @@ fn read(view: &View, request: ReadDataRequest) -> Result<ReadDataResponse> {
         return Ok(ReadDataResponse { info, ..ReadDataResponse::default() });
     };
     let (lowest, end) = ((version, String::new()), (version + 1, String::new()));
-    // The smallest key that is greater than `from` ends the search for the block that would hold it.
+    // The search for the block that would hold `from` ends before the smallest key that is greater than `from`.
     let after = (version, format!("{}\0", request.from));
     let holder = view.scan(&BLOCKS).from(&lowest).before(&after).backwards().first()?;
     let start = holder.map_or(lowest, |(key, _)| key);

@@ -128,7 +128,7 @@ fn loading_continues_where_the_last_call_ended() {
 }
 
 #[test]
-fn csv_files_are_read_as_people_save_them() {
+fn csv_files_are_read_with_common_separators_and_encodings() {
     let utf16: Vec<u8> = "\u{feff}Post Code\tTown\r\nA1\tMôn\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
     let saved: [&[u8]; 4] = [
         "postcode,town\nA1,Môn".as_bytes(),

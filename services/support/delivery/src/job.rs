@@ -36,7 +36,7 @@ where
     Fut: Future<Output = Result<Receipt>>,
 {
     let Deliver { id, attempts } = request.request;
-    // Attempts make different calls, so each has request ids of its own.
+    // Different attempts make different calls, so each attempt has its own request ids.
     let cx = job.under(&format!(" deliver {id} {}", job.attempt()));
     let Some(content) = cx.call(Of::<C, _>::new(Load { id: id.clone() })).await? else { return Ok(()) };
     let message = decode(&content.0)?;

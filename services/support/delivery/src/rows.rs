@@ -43,7 +43,8 @@ fn enqueue<C: Channel>(tx: &mut Tx, request: Of<C, Enqueue>) -> Result<Record> {
     Ok(record)
 }
 
-/// The job reports every certain failure itself. If it could not, the provider may have been called.
+/// Cancels the job and marks the message's state as unknown. The job reports every definite failure itself, so if it
+/// could not report, the provider may have been called.
 fn abandon<C: Channel>(tx: &mut Tx, request: Of<C, Abandon>) -> Result<()> {
     tx.cancel_job(JOB)?;
     record::<C>(tx, Receipt::default().state(State::Unknown).detail(request.request.why))

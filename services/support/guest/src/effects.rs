@@ -1,4 +1,5 @@
-//! The writes that the attempts of one invocation have made, which explain a retry that writes something else.
+//! Records the writes that the attempts of one invocation have made, to explain the error when a retry writes something
+//! different.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -55,8 +55,8 @@ pub enum Invoker {
 }
 
 impl Invoker {
-    /// Returns the `request_id` of a [`Context`] or a [`GuestCall`]. The invoker travels in that field, because the
-    /// fields of both are released.
+    /// Returns the `request_id` of a [`Context`] or a [`GuestCall`]. The invoker is encoded in that field, because both
+    /// types have been released and their fields cannot change.
     pub fn request_id(self, id: &str) -> String {
         format!("{}{id}", self.prefix())
     }

@@ -118,7 +118,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     /// Identifies the invocation of the guest `label` under the request id of `context`.
     pub fn new(cx: &'a Cx, label: &str, context: &Context) -> Retriable<'a, S> {
         let (invoker, id) = context.invoker();
-        // The entity's id is longer than any guest's name.
+        // The entity's id is longer than any guest's name, so the two cannot collide.
         let entity = || format!("invocation:{}", hex(&Sha256::digest(serde_json::json!([label, id]).to_string())));
         let entity = (!id.is_empty() && cx.is_active(Format::V5)).then(entity);
         Retriable { cx, invoker, entity, request: Bytes::default(), service: PhantomData }
@@ -146,7 +146,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         F: Future<Output = Result<HttpResponse>>,
     {
         let Some(invocation) = &self.entity else { return attempt(Arc::default()).await };
-        // Attempts differ in these calls, so they must not count towards the request ids of the caller's later commands.
+        // These calls differ between attempts, so they must not affect the request ids of the caller's later commands.
         let cx = self.cx.under(&format!(" attempt {}", hex(&self.cx.node_context().random::<16>())));
         let recall = || cx.call(Recall::<S> { invocation: invocation.clone(), service: PhantomData });
         let record = |attempts| {
@@ -162,7 +162,8 @@ impl<'a, S: GuestService> Retriable<'a, S> {
             Ok(response) if response.status < 400 => response,
             failed => {
                 if effects.writes() != earlier.writes {
-                    // The list only explains a later error, and the caller needs the present one.
+                    // A failure to store the list is ignored: the list only explains a later error, and the caller
+                    // needs the current error.
                     let _ = record(Attempts::default().writes(effects.writes())).await;
                 }
                 return failed;

@@ -24,7 +24,7 @@ use wire::error::reasons::ID_REUSED;
 pub const DEPTH_MAX: u32 = 8;
 /// The most host calls of one invocation.
 const CALLS_MAX: u32 = 1000;
-/// The time that is kept back from the caller's, to store the log and to reply.
+/// The part of the caller's time limit that is reserved for storing the log and replying.
 const REPLY_TIME: Duration = Duration::from_millis(300);
 /// The time for compiling, if the caller has no deadline.
 const COMPILE_TIME: Duration = Duration::from_secs(600);
@@ -80,7 +80,7 @@ impl Guest<'_> {
             (Some(conflict), Ok(_)) => logged.push(("warn".into(), conflict)),
             _ => {}
         }
-        // Overload is not logged, because each line would add a write to it.
+        // Overload errors are not logged, because each log line is a write that would add to the load.
         if let Some(error) = result.as_ref().err().filter(|error| error.outcome != wire::Outcome::NotRun) {
             logged.push(("error".into(), error.detail.clone()));
         }
@@ -229,7 +229,7 @@ impl GuestHost<'_, '_> {
         use Method::{Delete, Get, Head, Options, Patch, Post, Put};
         let method = [Get, Head, Post, Put, Patch, Delete, Options].into_iter().find(|m| m.name() == request.method);
         let method = method.ok_or_else(|| BAD_FETCH.refuse(format!("method: {} is not supported", request.method)))?;
-        // The client sets these itself. A guest has them when it passes on a request that it received.
+        // The HTTP client sets these headers itself. A guest includes them when it forwards a request that it received.
         let is_own = |name: &str| ["host", "content-length", "accept-encoding", DEPTH_HEADER].contains(&name);
         let headers = request.headers.into_iter().filter(|header| !is_own(&header.name));
         let mut fetch = Fetch {

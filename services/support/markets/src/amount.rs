@@ -47,7 +47,7 @@ pub fn text(amount: Decimal) -> String {
 /// two disagree, or if digits would be lost.
 pub fn from_request(number: f64, text: &str) -> Option<Decimal> {
     match text.trim() {
-        // The shortest text that identifies a float is what its sender typed.
+        // The shortest text that parses to the same float is taken to be what the sender typed.
         "" => Decimal::from_str_exact(&number.to_string()).ok(),
         text => Decimal::from_str_exact(text).ok().filter(|exact| number == 0.0 || float(*exact) == number),
     }

@@ -19,11 +19,11 @@ pub static RPC_URL: Setting =
 /// The timeout leaves time to look a transaction up after its broadcast got no answer.
 pub static NODE: Provider = Provider::new("ethereum", &RPC_URL).timeout(Duration::from_secs(4));
 
-/// The node's refusal of a call.
+/// The error with which the Ethereum node rejected a call.
 #[derive(Deserialize)]
 pub struct Refusal {
     pub code: i64,
-    /// It may repeat the node's URL.
+    /// The node's error message, which may contain the node's secret URL.
     #[serde(default)]
     pub message: String,
 }
@@ -74,7 +74,7 @@ pub fn quantity(hex: &str) -> Result<String> {
     hex.strip_prefix("0x").and_then(uint256::to_decimal).ok_or_else(|| bad_reply(NODE.name(), "has an invalid number"))
 }
 
-/// Tries the node, for [`sdk::Service::provider_check`].
+/// Tests the connection to the Ethereum node, for [`sdk::Service::provider_check`].
 pub async fn check(cx: Cx) -> Result<String> {
     let chain = call("eth_chainId", json!([])).decode(&cx, |response| quantity(&result::<String>(response)?)).await?;
     Ok(format!("the node serves chain {}", chain.value))

@@ -34,7 +34,7 @@ pub fn web_url(text: &str) -> Result<url::Url, String> {
 
 /// Converts a URL to the form that the node's HTTP client takes.
 pub fn strict(url: &url::Url) -> Result<Url, String> {
-    // Browsers leave these two in a query as they are.
+    // Browsers leave backslashes and backticks in a query unescaped.
     Url::parse(&url[..url::Position::AfterQuery].replace('\\', "%5C").replace('`', "%60"))
 }
 

@@ -15,11 +15,12 @@ pub struct Cached<V> {
     until: Time,
 }
 
-/// An account and its question.
+/// An account and the key that it looked up.
 type Key = (Arc<str>, String);
 type Slot<V> = Arc<OnceCell<Result<Cached<V>>>>;
 
-/// Holds up to `N` answers of one type. Accounts share none, because an answer's age shows that somebody has asked.
+/// Holds up to `N` answers of one type. Accounts do not share entries, because an answer's age would reveal that
+/// another account has requested it.
 pub struct Cache<V, const N: usize>(Mutex<LruCache<Key, Slot<V>>>);
 
 impl<V, const N: usize> Default for Cache<V, N> {

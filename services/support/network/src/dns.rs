@@ -100,7 +100,7 @@ async fn over_tcp(sockets: &dyn Sockets, resolver: &Target, request: &[u8]) -> R
 
 fn decode(reply: &[u8], request: &Message) -> Result<Message> {
     let answers_request = |reply: &Message| {
-        // A resolver that refuses a query need not repeat it.
+        // A resolver that refuses a query may leave the question out of its reply.
         let has_question = reply.queries == request.queries || reply.queries.is_empty() && !is_good(reply);
         reply.metadata.id == request.metadata.id && reply.metadata.message_type == MessageType::Response && has_question
     };
@@ -112,7 +112,8 @@ fn late() -> Error {
     NO_ANSWER.refuse("no resolver in dns.resolvers answered in time")
 }
 
-/// A resolver's address may be private, and its failure is never the caller's fault.
+/// Removes the resolver's address, which may be private, from an error. A resolver's failure is never reported as the
+/// caller's fault.
 fn without_address(error: Error) -> Error {
     match error.code {
         503 => error,

@@ -8,7 +8,7 @@ use wire::Outcome;
 
 const METHODS: [Method; 7] =
     [Method::Get, Method::Head, Method::Post, Method::Put, Method::Patch, Method::Delete, Method::Options];
-/// The time for the lookup that tells an unknown host from one that is down.
+/// The timeout of the DNS lookup that distinguishes an unknown host from one that is down.
 const LOOKUP: Duration = Duration::from_secs(1);
 
 /// Parses a method in any case. An empty one is `GET`.

@@ -1,4 +1,4 @@
-//! Sockets for tests, whose servers are a function.
+//! Mock sockets for tests. A function plays the part of the servers.
 
 use crate::{Connection, Network, Sockets, Target};
 use futures::FutureExt;

@@ -14,7 +14,7 @@ pub const CONNECTION_REFUSED: Reason = Reason { code: 502, word: "connection_ref
 /// The operating system does not let the node send ICMP.
 pub const ICMP_DENIED: Reason = Reason::unavailable("icmp_denied");
 
-/// A server, and on whose behalf it is called.
+/// A server to connect to, and the account on whose behalf it is called.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Target {
     pub host: Host,

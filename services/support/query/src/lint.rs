@@ -7,11 +7,11 @@
 use crate::syntax::Expr;
 use std::collections::BTreeSet;
 
-/// A top-level field that a condition looks into.
+/// A top-level field whose nested fields a condition tests.
 #[derive(Clone, Copy)]
 struct Entered<'a> {
     field: &'a str,
-    /// Whether the condition is `any(…)`. Two of those are plainly about separate items.
+    /// Whether the condition is `any(…)`. Two such conditions clearly refer to separate items.
     is_explicit: bool,
 }
 
@@ -28,7 +28,8 @@ pub fn warnings<T>(name: &str, rule: &Expr<T>, path: fn(&T) -> &str) -> Vec<Stri
     shared.into_iter().map(warning).collect()
 }
 
-/// Returns the fields that `rule` looks into, and adds those to `shared` that conditions joined by `and` have in common.
+/// Returns the top-level fields whose nested fields `rule` tests. A field that several conditions joined by `and` have
+/// in common is also added to `shared`.
 fn entered<'a, T>(rule: &'a Expr<T>, path: fn(&T) -> &str, shared: &mut BTreeSet<&'a str>) -> Vec<Entered<'a>> {
     match rule {
         Expr::Is(comparison) => {
@@ -57,7 +58,7 @@ fn entered<'a, T>(rule: &'a Expr<T>, path: fn(&T) -> &str, shared: &mut BTreeSet
     }
 }
 
-/// Returns the first name of a path that has several. A dot between backticks is part of a name.
+/// Returns the first name of a path, if the path has more than one. A dot between backticks is part of a name.
 fn first_name(path: &str) -> Option<&str> {
     path.match_indices('.').map(|(at, _)| &path[..at]).find(|name| name.matches('`').count() % 2 == 0)
 }

@@ -80,8 +80,8 @@ impl SortKey {
         SortKey::closed(STRING, text)
     }
 
-    /// The nearest double, then how far a whole number lies from it: exact for all of i64, u64 and f64 among each
-    /// other.
+    /// Encodes a number as the nearest double, followed by an integer's offset from that double. All i64, u64 and f64
+    /// values therefore sort exactly relative to each other.
     pub fn number(number: &Number) -> SortKey {
         // Adding zero turns -0 into 0.
         let near = number.as_f64().unwrap_or_default() + 0.0;
@@ -95,8 +95,8 @@ impl SortKey {
         SortKey([&[NUMBER][..], &bits.to_be_bytes()].concat())
     }
 
-    /// An integer beyond 64 bits: the nearest double, the side of it on which the integer lies, then the number of
-    /// digits and the digits. The two sides are offsets that [`SortKey::number`] never produces.
+    /// Encodes an integer beyond 64 bits as the nearest double, a marker for whether the integer is below or above it,
+    /// the number of digits, and the digits. The two markers are offsets that [`SortKey::number`] never produces.
     fn big_integer(text: &str) -> SortKey {
         let near: f64 = text.parse().unwrap_or_default();
         let direction = if near < 0.0 { Direction::Descending } else { Direction::Ascending };
@@ -109,12 +109,13 @@ impl SortKey {
         SortKey::rounding_to(near).then(&SortKey(side.to_vec())).then(&exact)
     }
 
-    /// Nanoseconds since 1970: a type of its own, which no JSON value has.
+    /// Encodes a time in nanoseconds since 1970. It has its own type tag, which no JSON value uses.
     pub fn moment(ns: i128) -> SortKey {
         SortKey([&[MOMENT][..], &(ns ^ i128::MIN).to_be_bytes()].concat())
     }
 
-    /// UTF-8 has no byte above `f4`: one up leaves `00` and `fe` free to end a text with.
+    /// Encodes a text without a terminator. UTF-8 has no byte above `f4`, so adding 1 to each byte leaves `00` and `fe`
+    /// free as terminators.
     fn open(tag: u8, text: &str) -> SortKey {
         SortKey([tag].into_iter().chain(text.bytes().take(TEXT_BYTES_MAX).map(|byte| byte + 1)).collect())
     }
@@ -130,7 +131,7 @@ impl SortKey {
         key
     }
 
-    /// Null, or no value at all.
+    /// Returns whether this is the key of null or of a missing value.
     pub fn is_nothing(&self) -> bool {
         matches!(self.0[..], [NULL | MISSING])
     }
@@ -139,7 +140,7 @@ impl SortKey {
         SortKey([&self.0[..], &next.0].concat())
     }
 
-    /// A key that sorts the other way round if `direction` is descending. Done twice, it is the first key again.
+    /// Returns a key that sorts in reverse if `direction` is descending. Applying this twice gives the original key.
     pub fn directed(mut self, direction: Direction) -> SortKey {
         if direction == Direction::Descending {
             self.0.iter_mut().for_each(|byte| *byte = !*byte);
@@ -203,8 +204,8 @@ impl Span {
         Span { to: key.end(), from: key }
     }
 
-    /// The keys, other than its own, of the numbers that [`compare_numbers`] finds equal to `value`. Only numbers
-    /// beyond 64 bits have any.
+    /// Returns the keys of the other numbers that [`compare_numbers`] finds equal to `value`. Only numbers beyond 64
+    /// bits have any.
     pub fn also_equal_to(value: &Value) -> Vec<Span> {
         match exact::as_f64(value) {
             Some(near) if value.is_object() => vec![Span::under(SortKey::of(Some(&near.into())))],
@@ -216,18 +217,18 @@ impl Span {
         }
     }
 
-    /// Every JSON value, the missing one too.
+    /// Returns the span of all JSON values, including the missing value.
     pub fn values() -> Span {
         Span { from: SortKey(vec![NULL]), to: SortKey(vec![MISSING + 1]) }
     }
 
-    /// The strings that begin with `text`, as far as keys tell.
+    /// Returns the span of the strings that begin with `text`. Only the first `TEXT_BYTES_MAX` bytes are compared.
     pub fn beginning(text: &str) -> Span {
         Span::under(SortKey::open(STRING, text))
     }
 
-    /// The values of `key`'s type on this side of it. Long texts that keys cannot put in order with it are on both
-    /// sides.
+    /// Returns the span of the values that have the type of `key` and lie on the given side of it. Long texts whose
+    /// order relative to `key` cannot be determined from their keys are included on both sides.
     pub fn beside(mut key: SortKey, side: Side) -> Span {
         let is_long = key.0.len() > TEXT_BYTES_MAX + 2;
         if is_long {
@@ -247,7 +248,7 @@ impl Span {
         Span { from: prefix.then(&self.from), to: prefix.then(&self.to) }
     }
 
-    /// Leaves out `key` and all that comes before it.
+    /// Narrows the span to the keys that come after `key` in the given direction.
     pub fn pass(&mut self, key: &SortKey, direction: Direction) {
         match direction {
             Direction::Ascending if *key >= self.from => self.from = key.then(&SortKey(vec![0])),
@@ -256,7 +257,7 @@ impl Span {
         }
     }
 
-    /// Calls `visit` for each row until it breaks. At most `portion` rows are in memory at a time.
+    /// Calls `visit` for each row until `visit` returns a break. At most `portion` rows are in memory at a time.
     pub fn walk<V: Stored>(
         mut self,
         rows: &impl Read,
@@ -286,7 +287,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn keys_sort_as_their_values_and_none_begins_with_another() {
+    fn keys_sort_like_their_values_and_no_key_is_a_prefix_of_another() {
         let texts = json!([null, "", "\0", "a", "a".repeat(512), "a".repeat(513), "b", "\u{10ffff}"]);
         let below = json!([-1e300, i64::MIN, i64::MIN + 1, -1.5, -1, 0, 1e-300, 42, 42.4]);
         let above =

@@ -148,7 +148,7 @@ impl<T> Grammar<'_, T> {
             return if sign(input, ')')? { Ok(inner) } else { stop("expected ')'") };
         }
         let at = *input;
-        // In front of an operator it is a field of that name.
+        // Before an operator, `not` is a field name and not the keyword.
         if word(input, "not")? && operator(input)?.is_none() {
             return Ok(Expr::Not(Box::new(self.term(input, depth + 1)?)));
         }
@@ -157,7 +157,7 @@ impl<T> Grammar<'_, T> {
         if self.comparisons > COMPARISONS_MAX {
             return stop(format!("more than {COMPARISONS_MAX} comparisons"));
         }
-        // Without the parenthesis it is a field of that name.
+        // Without a following parenthesis, `any` is a field name and not the keyword.
         if word(input, "any")? && sign(input, '(')? {
             return self.any_item(input, depth);
         }
@@ -211,7 +211,7 @@ fn operator(input: &mut &str) -> Parsed<Option<Operator>> {
     preceded(multispace0, opt(any)).parse_next(input)
 }
 
-/// A language's way to read a string, if one comes next.
+/// A language's parser for a string literal. It returns `None` if no string comes next.
 pub type Strings = fn(&mut &str) -> Parsed<Option<String>>;
 
 /// Parses an operator and the value after it. The flag says whether the value came from a parameter.
@@ -307,7 +307,7 @@ fn decimal(text: &str) -> Option<Value> {
     exact::integer(text.strip_prefix('+').unwrap_or(text)).or_else(|| small().map(Value::Number))
 }
 
-/// The number or boolean that a string spells: `'42'` finds 42.
+/// Returns the number or boolean that a string represents, so that `'42'` also finds 42.
 pub fn spelled(text: &str) -> Option<Value> {
     text.parse().ok().map(Value::Bool).or_else(|| decimal(text))
 }

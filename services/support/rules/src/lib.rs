@@ -176,8 +176,8 @@ impl Rights {
     fn allowing(&self, name: &str, who: fn(&Rule) -> &str) -> Option<&Rule> {
         let (rule, owner) = self.rules.iter().find_map(|rule| Some((rule, rule.owner_of(name)?)))?;
         let is_allowed = match who(rule) {
-            // A segment is never empty and has no slash, so it is not the id of a caller who is not signed in, and a
-            // user whose id contains a slash owns nothing.
+            // A path segment is never empty and has no slash. So it never matches a caller who is not signed in, whose
+            // id is empty, and a user whose id contains a slash owns nothing.
             OWNER => owner == Some(&self.user.id),
             USERS => self.user.is_signed_in(),
             who => who == ANYBODY,

@@ -31,10 +31,10 @@ pub struct Envelope {
 /// The reason why a mail was not confirmed.
 #[derive(Clone)]
 pub struct Failure {
-    /// Its outcome is `not_run` if the server certainly did not accept the mail. Its detail has none of the server's
-    /// text, which may quote the mail or the password.
+    /// The error, whose outcome is `not_run` if the server certainly did not accept the mail. Its detail omits the
+    /// server's text, which may quote the mail or the password.
     pub error: Error,
-    /// The recipient of which the server said that it does not exist.
+    /// The recipient that the server rejected as nonexistent, if any.
     pub unknown_recipient: Option<String>,
 }
 

@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_may_be_typed_as_it_is_and_is_in_no_error() {
+    fn a_password_may_contain_url_delimiters_and_never_appears_in_an_error() {
         let login = Server::parse("smtp://me@example.com:a/b?c#d@e:%25@mail.example").unwrap().login.unwrap();
         assert_eq!((login.user.as_str(), login.password.as_str()), ("me@example.com", "a/b?c#d@e:%"));
         for url in ["smtp://me:hunter2", "http://me:hunter2@h", "smtp://hunter2@h", "smtp://me:hunter2@h?tls=off"] {

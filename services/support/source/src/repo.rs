@@ -38,7 +38,7 @@ enum Kind {
 pub struct Repo {
     kind: Kind,
     base: String,
-    /// Such as `owner/name`.
+    /// The repository's path on the host, such as `owner/name`.
     project: String,
     branch: String,
     folder: String,

@@ -28,7 +28,8 @@ pub struct Token {
     pub folded: String,
     /// Whether the token is one character of a script without spaces.
     pub is_unspaced: bool,
-    /// Counted from 0. One position is left out where a space or punctuation separates two unspaced characters.
+    /// The token's position, counted from 0. One position is skipped where a space or punctuation separates two
+    /// characters of a script without spaces.
     pub position: u32,
 }
 

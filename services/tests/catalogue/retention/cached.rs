@@ -9,7 +9,7 @@ use std::time::Duration;
 
 static API: LazyLock<Value> = LazyLock::new(|| serde_json::from_str(&read("services/openapi.json")).unwrap());
 
-/// Makes a probe of a row that holds for each of the endpoints.
+/// Makes the probe for one row of the retention table. It runs the same check on each of the endpoints.
 macro_rules! probe {
     ($service:literal, $what:literal, $check:ident, $($endpoint:literal),+) => {
         ($service, $what, |_, age| agreed(&[$($check($service, $endpoint, age)),+]))

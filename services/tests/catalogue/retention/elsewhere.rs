@@ -1,4 +1,4 @@
-//! The rows whose limit a test of another crate checks on both sides.
+//! The rows of the retention table that a test in another crate checks, just before and just after the limit.
 
 use super::{root, table};
 use std::path::Path;
@@ -17,7 +17,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "The request ids of an idle session of the Rust client",
         "10 minutes",
         "actors",
-        "p15_sessions_end_ten_minutes_after_their_last_call_in_bounded_portions",
+        "p15_sessions_are_deleted_in_bounded_batches_ten_minutes_after_their_last_call",
     ),
     (
         "every service",
@@ -73,7 +73,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "Rows that a call still writes after its account was deleted, until they are erased",
         "75 seconds",
         "node/server",
-        "a_deleted_account_is_erased_behind_its_last_call_until_that_succeeds",
+        "erasing_a_deleted_account_waits_for_its_last_call_and_retries_until_it_succeeds",
     ),
     ("cache", "A value", "`ttl`", "services/cache", "expiry_is_exact_whether_or_not_swept"),
     ("dns", "A cached record whose TTL is below an hour", "`TTL`", "services/dns", "answers_are_cached_for_their_ttl"),
@@ -86,7 +86,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "retries_and_dead_letters_outlive_the_topics_retention_and_then_leave_nothing",
     ),
     ("event", "A replaced webhook secret", "24 hours", "services/event", "a_replaced_secret_signs_for_another_day"),
-    ("file", "An unfinished upload", "1 day", "services/file", "an_upload_that_nobody_ends_is_dropped"),
+    ("file", "An unfinished upload", "1 day", "services/file", "an_abandoned_upload_is_dropped"),
     (
         "function",
         "The stored response of a call with a request id",
@@ -127,21 +127,21 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "An authenticator app that has not shown a code yet",
         "1 hour",
         "services/otp",
-        "an_app_that_shows_no_code_within_an_hour_is_forgotten",
+        "an_enrolment_expires_if_no_code_is_verified_within_an_hour",
     ),
     (
         "secret",
         "A secret",
         "`ttl`",
         "services/secret",
-        "it_is_gone_at_its_end_to_the_nanosecond_and_a_change_of_a_place_leaves_the_end",
+        "a_secret_expires_to_the_nanosecond_and_a_change_at_a_path_keeps_the_expiry",
     ),
     (
         "space",
         "A download link, by default",
         "5 minutes",
         "services/space",
-        "a_link_gives_the_bytes_that_were_signed_or_none",
+        "a_signed_link_serves_only_the_content_it_was_signed_for",
     ),
     (
         "stream",
@@ -158,8 +158,8 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "a_screenshot_is_reused_for_ten_minutes_within_an_account",
     ),
     ("thumbnail", "A screenshot", "30 days", "services/thumbnail", "a_screenshot_is_deleted_after_thirty_days"),
-    ("url", "A link", "`expiresAt`", "services/url", "a_link_ends_when_it_should_and_its_id_is_free_again"),
-    ("user", "A session", "7 days", "services/user", "a_session_lasts_seven_days_in_its_own_account"),
+    ("url", "A link", "`expiresAt`", "services/url", "a_link_expires_on_time_and_its_id_can_be_reused"),
+    ("user", "A session", "7 days", "services/user", "a_session_lasts_seven_days_and_is_valid_only_in_its_own_account"),
     (
         "user",
         "An access token",
@@ -172,7 +172,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "A verification link",
         "24 hours",
         "services/user",
-        "five_mails_an_hour_and_the_newest_five_links_for_a_day",
+        "mail_is_limited_to_five_an_hour_and_the_newest_five_links_work_for_a_day",
     ),
     (
         "user",
@@ -189,13 +189,19 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "only_the_browser_that_started_a_sign_in_can_finish_it_and_only_for_ten_minutes",
     ),
     ("wallet", "An `idempotency_key`", "7 days", "services/wallet", "keys_are_kept_for_seven_days_and_no_longer"),
-    ("wallet", "A hold", "`ttl`", "services/wallet", "a_hold_ends_to_the_nanosecond_swept_or_not"),
+    (
+        "wallet",
+        "A hold",
+        "`ttl`",
+        "services/wallet",
+        "a_hold_expires_to_the_nanosecond_whether_or_not_its_row_was_swept",
+    ),
     (
         "wallet",
         "The record of a deleted wallet, for audits",
         "7 days",
         "services/wallet",
-        "the_same_again_while_the_first_is_in_flight_is_neither_done_nor_run",
+        "repeating_a_transfer_that_is_in_flight_gets_a_conflict_and_changes_nothing",
     ),
 ];
 

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 /// How far before and after a limit the probes look.
 const MARGIN: Duration = Duration::from_secs(1);
-/// The time that probes ask for where the caller chooses it.
+/// The lifetime that probes request where the caller can choose it.
 const CHOSEN_SECS: u64 = 5000;
 
 /// The first two cells of a row, and a function that creates the thing in a new sandbox of that service, advances the

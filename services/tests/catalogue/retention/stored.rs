@@ -60,7 +60,7 @@ pub const PROBES: &[Probe] = &[
         shows(on, age, "Outbox", json!({}), MARK)
     }),
     ("event", "An event, at least", |on, age| {
-        // The topic is trimmed an hour after its oldest event is due, which is exactly when the second one is.
+        // The topic is trimmed an hour after its oldest event expires, which is exactly when the second event expires.
         call(on, "Publish", json!({"topic": "t", "message": {}}));
         on.advance(Duration::from_hours(1));
         keeps_event(on, age)
@@ -241,7 +241,8 @@ fn feed_resumes(on: &Sandbox, record: Value, age: Duration) -> bool {
     succeeds(on, age, "Events", json!({"after": "0"}))
 }
 
-/// Without a copy of Bob's record, a watcher of Ann's records is sent its deletion too.
+/// Returns whether the service still has its copy of Bob's deleted record. Without that copy, a watcher of Ann's
+/// records is also sent the deletion.
 fn knows_deleted_record(on: &Sandbox) -> bool {
     let changes = call(on, "Watch", json!({"after": 1, "query": "owner == 'ann'"}));
     changes.as_array().unwrap().iter().all(|change| change["op"] != "delete")

@@ -32,7 +32,7 @@ fn of(url: &str) -> ScreenshotRequest {
 }
 
 #[test]
-fn examples_are_true() {
+fn documented_examples_match_the_responses() {
     sandbox().0.run_examples();
 }
 

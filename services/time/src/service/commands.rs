@@ -40,7 +40,8 @@ pub fn convert(here: &NodeContext, req: ConvertRequest) -> Result<ConvertRespons
     convert_between(here, &req.time, &req.pick, zone_if_given(&req.from), zone_if_given(&req.to))
 }
 
-/// Takes the zones with their errors, because those of `pick` and `time` come first.
+/// Converts a time between two zones. The zones are passed as `Result`s, because errors in `pick` and `time` take
+/// precedence over their errors.
 pub fn convert_between(
     here: &NodeContext,
     time: &str,

@@ -72,7 +72,7 @@ fn libretranslate_detects_the_language() {
 }
 
 #[test]
-fn a_translation_is_cached_for_its_account_and_outlives_the_provider() {
+fn a_translation_is_cached_per_account_and_served_while_the_provider_is_down() {
     let on = libre();
     on.call(hello()).unwrap();
     answer(&on, 500, json!({}));
@@ -84,7 +84,7 @@ fn a_translation_is_cached_for_its_account_and_outlives_the_provider() {
 }
 
 #[test]
-fn google_is_paid_by_the_character() {
+fn google_usage_is_counted_per_character() {
     let translated = json!({"translatedText": "Bonjour", "detectedSourceLanguage": "en", "model": "nmt"});
     let on = with(GOOGLE, 200, json!({"data": {"translations": [translated]}}));
     on.configure("translate.google.chars_per_day", "9");

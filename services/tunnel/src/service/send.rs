@@ -12,7 +12,7 @@ use std::time::Duration;
 const TIMEOUT: Duration = Duration::from_secs(30);
 const REDIRECTS_MAX: usize = 5;
 const BODY_BYTES_MAX: usize = 5 << 20;
-/// Headers that describe one connection, which the node's client sets itself. So are those that start with `proxy-`.
+/// Hop-by-hop headers, which the node's client sets itself. Headers that start with `proxy-` are dropped too.
 const DROPPED: &[&str] =
     &["connection", "content-length", "expect", "host", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade"];
 
@@ -88,7 +88,7 @@ fn response(Fetched { status, headers, mut body, url }: Fetched) -> SendResponse
     }
     response.truncated = body.len() > BODY_BYTES_MAX;
     body.truncate(BODY_BYTES_MAX);
-    // A cut within a character does not make a text binary.
+    // A text that was truncated in the middle of a character must not be treated as binary.
     if let Some(cut) = str::from_utf8(&body).err().filter(|error| response.truncated && error.error_len().is_none()) {
         body.truncate(cut.valid_up_to());
     }

@@ -22,7 +22,7 @@ fn map(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
 }
 
 #[test]
-fn examples_are_true() {
+fn documented_examples_match_the_responses() {
     let sandbox = Sandbox::new(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();

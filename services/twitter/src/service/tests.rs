@@ -37,7 +37,7 @@ fn timeline(sandbox: &Sandbox, username: &str, limit: i32) -> sdk::Result<Vec<Tw
 }
 
 #[test]
-fn examples_are_true() {
+fn documented_examples_match_the_responses() {
     let sandbox = Sandbox::new(service());
     assert!(sandbox.call(TrendsRequest {}).unwrap_err().detail.contains("commons config set twitter.api"));
     sandbox.replay(include_str!("../../fixtures/examples.json"));
@@ -66,7 +66,7 @@ fn posts_that_only_the_operators_token_can_see_are_never_returned() {
 }
 
 #[test]
-fn unknown_private_and_silent_users_are_told_apart() {
+fn unknown_users_private_users_and_users_without_posts_are_distinguished() {
     let sandbox = server(vec![status(1, "public")]);
     assert!(timeline(&sandbox, "@", 0).unwrap_err().is(&MISSING_USERNAME));
     assert!(timeline(&sandbox, "nobody", 0).unwrap_err().is(&USER_NOT_FOUND));
@@ -76,7 +76,7 @@ fn unknown_private_and_silent_users_are_told_apart() {
 }
 
 #[test]
-fn a_search_for_words_asks_for_the_token() {
+fn a_text_search_requires_the_token_setting() {
     let error = server(vec![]).call(SearchRequest::default().query("cats".into())).unwrap_err();
     assert!(error.code == 503 && error.detail.contains("twitter.key"), "{error}");
 }

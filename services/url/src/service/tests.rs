@@ -71,7 +71,7 @@ fn each_refusal_names_what_is_wrong() {
 }
 
 #[test]
-fn a_link_is_found_by_whatever_ends_in_its_id() {
+fn a_link_is_resolved_from_any_url_that_ends_in_its_id() {
     let links = links();
     create(&links, "mine").unwrap();
     for short in ["mine", "/u/mine", "https://m3o.one/url/mine", "http://localhost:8080/u/mine/?x=/y#z"] {
@@ -83,7 +83,7 @@ fn a_link_is_found_by_whatever_ends_in_its_id() {
 }
 
 #[test]
-fn an_id_is_one_link_of_the_whole_cluster_and_only_its_owner_sees_more_than_where_it_leads() {
+fn ids_are_unique_across_accounts_and_other_accounts_see_only_the_destination() {
     let ann = links();
     let bob = ann.account("bob");
     create(&ann, "mine").unwrap();
@@ -101,7 +101,7 @@ fn an_id_is_one_link_of_the_whole_cluster_and_only_its_owner_sees_more_than_wher
 }
 
 #[test]
-fn new_ids_are_short_and_each_another() {
+fn generated_ids_are_short_and_unique() {
     let links = links();
     let mut all = std::collections::BTreeSet::new();
     for _ in 0..100 {
@@ -115,7 +115,7 @@ fn new_ids_are_short_and_each_another() {
 }
 
 #[test]
-fn a_link_ends_when_it_should_and_its_id_is_free_again() {
+fn a_link_expires_on_time_and_its_id_can_be_reused() {
     let links = links();
     let soon = CreateRequest {
         id: "soon".into(),
@@ -136,7 +136,7 @@ fn a_link_ends_when_it_should_and_its_id_is_free_again() {
 }
 
 #[test]
-fn a_link_leads_there_as_often_as_it_should() {
+fn a_link_stops_resolving_after_max_hits_visits() {
     let links = links();
     let twice = CreateRequest { id: "twice".into(), destination_url: LONG.into(), max_hits: 2, ..Default::default() };
     links.call(twice).unwrap();
@@ -148,7 +148,7 @@ fn a_link_leads_there_as_often_as_it_should() {
 }
 
 #[test]
-fn the_list_begins_with_the_newest_and_comes_in_pages() {
+fn links_are_listed_newest_first_in_pages() {
     let links = links();
     for n in 0..5 {
         create(&links, &format!("link-{n}")).unwrap();
@@ -168,7 +168,7 @@ fn the_list_begins_with_the_newest_and_comes_in_pages() {
 }
 
 #[test]
-fn an_address_as_a_browser_shows_it_is_stored_and_redirected_to_in_ascii() {
+fn a_unicode_destination_is_stored_and_redirected_to_in_ascii() {
     let links = links();
     let short_url = create(&links, "changed").unwrap().short_url;
     for (given, stored) in [

@@ -1,4 +1,4 @@
-//! What an end user may do with their own account. Every endpoint that is not listed here is closed to them.
+//! The endpoints that an end user may call for their own account. All other endpoints are closed to end users.
 
 use super::keys;
 use super::{access, accounts, email, oidc, passwords};

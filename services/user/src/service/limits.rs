@@ -30,7 +30,7 @@ impl Rate {
         tx.put_until(&self.row, &ends, end)
     }
 
-    /// Takes back the most recent count.
+    /// Removes the most recently counted event.
     pub fn refund(&self, tx: &mut Tx) -> Result<()> {
         let mut ends = self.ends(tx)?;
         ends.pop();

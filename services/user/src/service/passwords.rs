@@ -28,7 +28,7 @@ pub static FAILURES: Rate = Rate {
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Password {
     pub hash: String,
-    /// Changes with the password. Rehashing the same password keeps it.
+    /// A value that changes whenever the password does. Rehashing the same password does not change it.
     stamp: String,
 }
 

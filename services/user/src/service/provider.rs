@@ -1,5 +1,5 @@
-//! The way out for mail: the `email` service if the cluster's settings name a provider, and otherwise the provider of
-//! `commons start --mail`.
+//! Sends outgoing mail through the `email` service if the cluster's settings name a provider, and otherwise through the
+//! provider of `commons start --mail`.
 
 use super::email;
 use crate::api::{internal::KeepRequest, *};

@@ -14,7 +14,7 @@ fn lookup(sandbox: &Sandbox, registration: &str) -> Result<LookupResponse> {
 }
 
 #[test]
-fn examples_are_true() {
+fn documented_examples_match_the_responses() {
     let sandbox = recorded();
     sandbox.run_examples();
     assert!(sandbox.fetches()[0].headers.contains(&("x-api-key".into(), "test-key".into())));
@@ -32,7 +32,7 @@ fn errors_name_their_cause() {
 }
 
 #[test]
-fn missing_fields_are_empty_and_the_logo_is_the_operators() {
+fn missing_fields_are_empty_and_the_logo_comes_from_the_operators_setting() {
     let sandbox = recorded();
     sandbox.configure("vehicle.logos", "Ford=https://logos.test/f.png\r\n\r\nLand Rover = https://logos.test/?id=2");
     let car = lookup(&sandbox, "aa19-eee").unwrap();

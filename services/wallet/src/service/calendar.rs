@@ -32,7 +32,7 @@ mod tests {
     }
 
     #[test]
-    fn the_next_beginning() {
+    fn next_returns_the_start_of_the_following_period() {
         let rows = [
             (Period::Day, "1969-12-31T23:59:59.999999999Z", "1970-01-01T00:00:00Z"),
             (Period::Day, "1970-01-01T00:00:00Z", "1970-01-02T00:00:00Z"),
@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn every_month_of_six_centuries_has_its_days() {
+    fn every_month_of_six_centuries_has_the_right_length() {
         let mut first = next(Period::Month, Time(i64::MIN));
         assert_eq!(first, moment("1677-10-01T00:00:00Z"));
         for month in 0..12 * 584 {

@@ -73,7 +73,7 @@ pub fn check_metadata(metadata: &BTreeMap<String, String>) -> Result<()> {
     }
 }
 
-/// Every wallet; `default` whether or not it has a row.
+/// Lists every wallet. The `default` wallet is included even if it has no row.
 pub fn list() -> Listing<ListRequest, Wallet> {
     Listing::of(&WALLET, |id, wallet: Wallet, _| Some(wallet.account(id))).implicit(DEFAULT_ID)
 }
@@ -134,7 +134,7 @@ pub fn answered(tx: &Tx, key: &(String, String), asked: &Fingerprint) -> Result<
     if before.asked != *asked {
         return Err(KEY_REUSED.because("key reused"));
     }
-    // Neither "done" nor "refused" is true yet.
+    // The first call is still in flight, so neither success nor failure can be reported yet.
     let in_flight =
         || IN_FLIGHT.because("the transfer with this idempotency key is in flight: try again").retry_after_ms(1000);
     before.answer.ok_or_else(in_flight).map(Some)

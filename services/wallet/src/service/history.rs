@@ -50,7 +50,7 @@ pub fn transactions(view: &View, req: TransactionsRequest) -> Result<Transaction
 pub fn statement(view: &View, req: StatementRequest) -> Result<StatementResponse> {
     let wallet = find(view)?.ok_or_else(super::commands::unknown)?;
     let all = between(view, &wallet, req.from, req.to)?;
-    // What happened in this very moment is part of it.
+    // Add a nanosecond, so that entries made at this very instant are included.
     let now = wire::Rfc3339(view.now().0.saturating_add(1));
     let to = if req.to.0 == 0 { now } else { req.to.min(now) };
     let from = match req.from.0 {
@@ -72,14 +72,14 @@ pub fn statement(view: &View, req: StatementRequest) -> Result<StatementResponse
     Ok(StatementResponse { total, periods })
 }
 
-/// The numbers of the entries from one moment up to another; 0 = not given.
+/// Returns the numbers of the entries from `from` until before `to`. A time of 0 means no bound.
 fn between(view: &View, wallet: &Wallet, from: Time, to: Time) -> Result<Range<u64>> {
     let start = if from.0 == 0 { 0 } else { first_at(view, 0..wallet.entries, from)? };
     let end = if to.0 == 0 { wallet.entries } else { first_at(view, start..wallet.entries, to)? };
     Ok(start..end)
 }
 
-/// The first entry made at or after `moment`, or the end.
+/// Returns the number of the first entry made at or after `moment`, or the end of the range if there is none.
 fn first_at(view: &View, within: Range<u64>, moment: Time) -> Result<u64> {
     let Range { mut start, mut end } = within;
     while start < end {

@@ -61,7 +61,7 @@ pub fn void(tx: &mut Tx, req: VoidRequest) -> Result<VoidResponse> {
 pub fn holds(view: &View, _: HoldsRequest) -> Result<HoldsResponse> {
     let wallet = find(view)?.ok_or_else(unknown)?;
     let mut holds: Vec<Hold> = open_holds(view, &wallet)?.into_iter().map(|(id, held)| held.hold(id)).collect();
-    // By id where they were made in one moment.
+    // Holds that were created at the same instant are ordered by id.
     holds.sort_by(|a, b| (a.created, &a.id).cmp(&(b.created, &b.id)));
     Ok(HoldsResponse { holds, in_flight: super::transfer::in_flight(view, &wallet)? })
 }

@@ -22,7 +22,7 @@ use sdk::end_user::Audience::SignedIn;
 use transfer::{accept, finish, refund, transfer};
 use wire::Rfc3339;
 
-/// Ids that the Sandbox draws in the examples.
+/// The random ids that the `Sandbox` generates in the examples.
 const HOTEL: &str = "ebc3ae44-95d3-4281-ab3a-46b6996bff84";
 const BOAT: &str = "7b0da3df-4445-4c0c-8897-aa26a44a04fb";
 

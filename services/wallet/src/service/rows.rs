@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 
 /// The wallet itself.
 pub static WALLET: Row<Wallet> = Row::new("wallet").version(2);
-/// Its transactions by number. Numbers are dense and shared by both tables, so together they are the order of commits;
-/// apart, a page of the visible ones reads nothing else.
+/// The visible transactions, by number. This table and [`HIDDEN`] share one sequence without gaps, which gives the
+/// commit order. They are separate so that a page of visible transactions reads no hidden ones.
 pub static SHOWN: Table<u64, Entry> = Table::new("shown");
-/// Those kept for audit only.
+/// The hidden transactions, which are kept only for audits.
 pub static HIDDEN: Table<u64, Entry> = Table::new("hidden");
 /// Open holds by id.
 pub static HOLDS: Table<String, Held> = Table::new("holds").expiring();
 /// Transfers from this wallet that are not known to have arrived, by id.
 pub static SENT: Table<String, Sent> = Table::new("sent");
-/// Replies under the caller's idempotency keys: operation, key.
+/// Stored replies, by operation and the caller's idempotency key.
 pub static KEYS: Table<(String, String), KeyRecord> = Table::new("keys").version(2).expiring();
 /// When a wallet with this id and with transfers was last deleted. It exists since format 5.
 pub static DELETED: Row<Time> = Row::new("deleted").expiring();
@@ -32,7 +32,7 @@ pub struct Wallet {
     /// The balance, the overdraft limit and the amount in flight together fit an int64, so neither the available amount
     /// nor a refund can overflow.
     pub overdraft_limit: i64,
-    /// The sum of all entries; never below the overdraft.
+    /// The sum of all entries. It is never negative by more than the overdraft limit.
     pub balance: i64,
     /// The sum of all credits.
     pub credited: u128,
@@ -40,12 +40,12 @@ pub struct Wallet {
     pub entries: u64,
     /// The latest expiry of any hold. After it, the table of holds need not be read.
     pub holds_until: Time,
-    /// The sum of all that was sent and is not known to have arrived, and how many transfers that is.
+    /// The total amount and the number of the outgoing transfers that are not known to have arrived.
     pub in_flight: i64,
     pub transfers: u32,
 }
 
-/// The wallet that exists without a row.
+/// The `default` wallet, which exists even if it has no row.
 impl Default for Wallet {
     fn default() -> Wallet {
         Wallet::new("Default account".into(), String::new(), String::new(), 0)
@@ -75,9 +75,9 @@ impl Wallet {
         Account { id: id.to_string(), name, description, balance, currency, overdraft_limit }
     }
 
-    /// What may be taken while so much is held.
+    /// Returns the amount that can be spent while `held` is reserved by holds.
     pub fn available(&self, held: i64) -> i64 {
-        // In an order in which no step leaves an int64: what is held was available once.
+        // In this order no step overflows an int64, because the held amount was once available.
         self.balance + self.overdraft_limit - held
     }
 
@@ -93,11 +93,12 @@ impl Wallet {
 pub struct Entry {
     pub id: String,
     pub created: Time,
-    /// Above 0 a credit, below 0 a debit.
+    /// Positive for a credit and negative for a debit.
     pub amount: i64,
     pub reference: String,
     pub metadata: BTreeMap<String, String>,
-    /// The wallet's sums with this entry: a statement is the difference of two of them.
+    /// The wallet's running totals, including this entry. A statement is the difference between the totals of two
+    /// entries.
     pub balance: i64,
     pub credited: u128,
 }
@@ -161,26 +162,26 @@ pub struct KeyRecord {
     pub answer: Option<Answer>,
 }
 
-/// The part of a request that must be the same when its idempotency key comes again.
+/// The part of a request that must be the same when its idempotency key is used again.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fingerprint {
     pub amount: i64,
-    /// Of a capture: its hold.
+    /// The request's reference or, for a capture, the id of its hold.
     pub reference: String,
     pub ttl: i64,
     pub metadata: BTreeMap<String, String>,
-    /// Of a transfer: who receives.
+    /// For a transfer, the id of the receiving wallet.
     pub to_id: String,
 }
 
-/// What a call that moves or holds money answers: the balance, or what is available beside a hold.
+/// The result of a call that moves or holds money: the new balance, or a hold and the amount that is still available.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Answer {
     pub amount: i64,
     pub hold: Option<Hold>,
 }
 
-/// The wallet this call is about, if there is one; `default` always is.
+/// Returns the wallet that this call addresses, if it exists. The `default` wallet always exists.
 pub fn find(rows: &impl Read) -> Result<Option<Wallet>> {
     let stored = rows.get(&WALLET)?;
     Ok(stored.or_else(|| (rows.key() == DEFAULT_ID).then(Wallet::default)))
@@ -194,7 +195,7 @@ pub fn open_holds(rows: &impl Read, wallet: &Wallet) -> Result<Vec<(String, Held
     rows.scan(&HOLDS).take(HOLDS_MAX)
 }
 
-/// How much they hold.
+/// Returns the total amount of a wallet's open holds.
 pub fn held(rows: &impl Read, wallet: &Wallet) -> Result<i64> {
     Ok(open_holds(rows, wallet)?.iter().map(|(_, held)| held.amount).sum())
 }

@@ -89,7 +89,7 @@ pub fn refund(tx: &mut Tx, req: RefundRequest) -> Result<RefundResponse> {
     Ok(RefundResponse {})
 }
 
-/// What a wallet sent that is not known to have arrived, oldest first.
+/// Returns the transfers from a wallet that are not known to have arrived, oldest first.
 pub fn in_flight(view: &View, wallet: &Wallet) -> Result<Vec<InFlight>> {
     if wallet.transfers == 0 {
         return Ok(vec![]);
@@ -100,10 +100,10 @@ pub fn in_flight(view: &View, wallet: &Wallet) -> Result<Vec<InFlight>> {
     Ok(all)
 }
 
-/// Takes a transfer out of those in flight; `None` if it is not there.
+/// Removes a transfer from those in flight. Returns `None` if it is not in flight.
 fn take_out(tx: &mut Tx, transfer_id: &String) -> Result<Option<(Wallet, Sent)>> {
     let Some(sent) = tx.get_at(&SENT, transfer_id)? else { return Ok(None) };
-    // It is there: a wallet with something in flight cannot be deleted.
+    // The wallet exists, because a wallet with a transfer in flight cannot be deleted.
     let mut wallet = find(tx)?.ok_or_else(unknown)?;
     tx.delete_at(&SENT, transfer_id)?;
     wallet.in_flight -= sent.amount;
@@ -115,7 +115,7 @@ fn key_of(key: &str) -> (String, String) {
     ("transfer".into(), key.into())
 }
 
-/// Both rows say which transfer they are of, and who is at its other end.
+/// Returns the metadata for either transaction of a transfer: the transfer's id and the other wallet's id.
 fn metadata(transfer_id: &str, other: &str, id: &str) -> BTreeMap<String, String> {
     [("transfer_id", transfer_id), (other, id)].map(|(name, value)| (name.into(), value.into())).into()
 }

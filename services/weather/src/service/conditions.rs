@@ -6,7 +6,7 @@ use sdk::{Cx, Result};
 
 pub static ICONS: Route = Route::shared("weather-icons");
 
-/// The codes from this one on mean that something falls.
+/// This code and all higher ones mean precipitation.
 pub const FIRST_WET_CODE: u16 = 51;
 
 /// Each code with its description and icon.
@@ -41,7 +41,7 @@ const CONDITIONS: &[(u16, &str, &str)] = &[
     (99, "Thunderstorm with heavy hail", "cloud-bolt"),
 ];
 
-/// The shapes of which an icon's name lists some, from back to front.
+/// The shapes that icons are made of, in drawing order from back to front. An icon's name lists its shapes.
 const SHAPES: &[(&str, &str)] = &[
     ("sun", r##"<circle cx="36" cy="26" r="17" fill="#f7b924"/>"##),
     ("moon", r##"<path d="M36 9a17 17 0 1 0 17 20A14 14 0 0 1 36 9z" fill="#8fa3d1"/>"##),

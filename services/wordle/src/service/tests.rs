@@ -7,7 +7,7 @@ use service_support_common::day::Day;
 use std::time::Duration;
 
 const DAY: Duration = Duration::from_hours(24);
-/// A plural: never the answer.
+/// This word is a plural, so it is never the answer.
 const WRONG: &str = "words";
 
 fn answer(sandbox: &Sandbox) -> &'static str {
@@ -25,7 +25,7 @@ fn play(sandbox: &Sandbox, player: &str, words: &[&str]) -> GuessResponse {
 }
 
 #[test]
-fn a_letter_of_the_answer_marks_one_of_the_guess() {
+fn each_letter_of_the_answer_marks_at_most_one_letter_of_the_guess() {
     for (word, answer, want) in
         [("noise", "tipsy", "no{i}[s]e"), ("allee", "apple", "[a]{l}le[e]"), ("speed", "erase", "{s}p{e}{e}d")]
     {
@@ -34,7 +34,7 @@ fn a_letter_of_the_answer_marks_one_of_the_guess() {
 }
 
 #[test]
-fn every_answer_comes_once_before_any_comes_again() {
+fn no_answer_repeats_before_all_have_been_used() {
     let days = (20_000..).take(ANSWERS.len());
     let mut words: Vec<_> = Sandbox::new(service()).view("1", |view| days.map(|day| of_day(view, Day(day))).collect());
     assert!(words.windows(2).filter(|pair| pair[0] > pair[1]).count() > words.len() / 3, "they are shuffled");
@@ -45,7 +45,7 @@ fn every_answer_comes_once_before_any_comes_again() {
 }
 
 #[test]
-fn all_seek_one_word_on_boards_of_their_own() {
+fn all_players_guess_the_same_word_on_separate_boards() {
     let sandbox = Sandbox::new(service());
     let loud = format!(" {} ", answer(&sandbox).to_uppercase());
     play(&sandbox, "", &[WRONG]);
@@ -56,7 +56,7 @@ fn all_seek_one_word_on_boards_of_their_own() {
 }
 
 #[test]
-fn the_word_changes_at_midnight_and_old_boards_go() {
+fn the_word_changes_at_midnight_and_old_boards_expire() {
     let sandbox = Sandbox::new(service());
     let (first, date) = (answer(&sandbox), || "1970-01-01".to_string());
     play(&sandbox, "", &[WRONG]);
@@ -93,7 +93,7 @@ fn a_loss_or_a_missed_day_ends_a_streak() {
 }
 
 #[test]
-fn the_leaderboard_goes_by_wins_then_guesses() {
+fn the_leaderboard_is_sorted_by_wins_then_guesses() {
     let sandbox = Sandbox::new(service());
     for (player, misses) in [("a", 2), ("b", 1), ("c", 4), ("c", 4), ("d", 6)] {
         play(&sandbox, player, &[vec![WRONG; misses], vec![answer(&sandbox)]].concat());
@@ -129,7 +129,7 @@ fn a_friend_plays_a_challenge_in_hard_mode() {
 }
 
 #[test]
-fn refusals() {
+fn invalid_requests_are_rejected() {
     let sandbox = Sandbox::new(service());
     assert!(["", " "].iter().all(|blank| sandbox.call(word(blank)).unwrap_err().is(&INVALID_GUESS)));
     assert_eq!(sandbox.call(GuessRequest { player: "p".repeat(65), ..word(WRONG) }).unwrap_err().code, 400);
@@ -142,7 +142,7 @@ fn refusals() {
 
 proptest! {
     #[test]
-    fn six_tries_and_the_answer_only_at_the_end(picks in proptest::collection::vec(0..8_usize, 1..14)) {
+    fn a_game_has_six_tries_and_reveals_the_answer_only_at_the_end(picks in proptest::collection::vec(0..8_usize, 1..14)) {
         let sandbox = Sandbox::new(service());
         let (answer, mut used, mut end) = (answer(&sandbox), 0, None);
         for pick in picks {

@@ -121,7 +121,7 @@ fn check_status(response: &Fetched) -> Result<()> {
 fn decode_youtube(response: &Fetched) -> Result<Vec<SearchResult>> {
     check_status(response)?;
     let items = from_json::<Body>(YOUTUBE.name(), &response.body)?.items.ok_or_else(|| unexpected(YOUTUBE.name()))?;
-    // The text has entities but no tags.
+    // The text contains HTML entities but no tags.
     let text = |text: &str| plain(&text.replace('<', "&lt;"));
     let results = items.into_iter().filter_map(|Item { id, snippet }| {
         let result = identify(id.kind.strip_prefix("youtube#")?, id.video_id.or(id.playlist_id).or(id.channel_id)?)?;

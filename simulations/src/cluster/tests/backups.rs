@@ -90,7 +90,8 @@ async fn back_up(run: &Run, record: &Record) -> Result<(), String> {
     for number in (0..).take_while(|_| run.goes_on()) {
         let options = backup::create::Options { name: format!("{number:04}"), ..Default::default() };
         let before = *record.acknowledged.lock().unwrap();
-        // An unaided cut may never succeed while the world heals, because its clients then write all the time.
+        // With `Mode::unaided`, a cut may never succeed while the world recovers, because its clients then write all
+        // the time.
         let run_ends = async {
             while run.goes_on() {
                 run.pause(400).await;
@@ -127,7 +128,7 @@ async fn audit(run: Run, acknowledged: [usize; TELLERS]) -> Result<(), String> {
         let references: BTreeSet<_> = wallets.iter().flat_map(|(_, all)| all).map(|entry| &entry.reference).collect();
         for (teller, acknowledged) in acknowledged.into_iter().enumerate() {
             let held = references.iter().filter(|reference| reference.starts_with(&format!("{teller}/"))).count();
-            // One moment holds a prefix of each teller's transfers.
+            // A consistent backup holds a prefix of each teller's transfers.
             if let Some(number) = (0..held.max(acknowledged)).find(|n| !references.contains(&format!("{teller}/{n}"))) {
                 return Err(format!("transfer {teller}/{number} is missing; {acknowledged} had been acknowledged"));
             }
@@ -195,7 +196,7 @@ fn every_backup_that_succeeded_restores() {
 }
 
 #[test]
-fn a_cut_is_right_without_the_pause_and_on_followers() {
+fn a_backup_is_consistent_without_pausing_writes_and_when_taken_on_followers() {
     holds(true);
 }
 
@@ -205,7 +206,8 @@ mod mutants {
     use crate::hunt;
     use backup::cut::Mutant;
 
-    /// Hunts in a world whose only fault is that messages are late, so that followers lag. It is clean without the mutant.
+    /// Searches for a seed that detects the mutant. The only fault is late messages, so that followers lag. The seed
+    /// must pass without the mutant.
     fn found(mutant: Mutant) {
         let run = |seed, mutant| {
             let plan = Plan { late_pm: [300, 0][seed as usize % 2], late_us_max: 200_000, ..Plan::calm(seed, 3) };
@@ -218,17 +220,17 @@ mod mutants {
     }
 
     #[test]
-    fn a_cut_that_is_accepted_although_a_group_moved() {
+    fn detects_a_cut_that_is_accepted_although_a_group_advanced() {
         found(Mutant::IgnoreMoves);
     }
 
     #[test]
-    fn a_cut_that_is_confirmed_without_a_linearizable_read() {
+    fn detects_a_cut_that_is_confirmed_without_a_linearizable_read() {
         found(Mutant::ConfirmLocally);
     }
 
     #[test]
-    fn a_cut_that_is_confirmed_before_all_groups_are_pinned() {
+    fn detects_a_cut_that_is_confirmed_before_all_groups_are_pinned() {
         found(Mutant::ConfirmEarly);
     }
 }

@@ -11,7 +11,8 @@ use tokio::time::{Instant, sleep};
 
 const SECOND_NS: i64 = 1_000_000_000;
 const HOUR_NS: i64 = 3600 * SECOND_NS;
-/// How far nodes may differ during a lead: the time that a clock may run unrecorded, and one heartbeat.
+/// How far the nodes' times may differ while they are ahead of the wall clock: the time that a clock may run
+/// unrecorded, plus one heartbeat.
 const APART_MAX_NS: i64 = 4 * SECOND_NS;
 
 /// Checks that time never runs much faster than real time, in whichever group and on whichever node it is read.

@@ -8,7 +8,7 @@ use cluster::skew::SkewStatus;
 use wire::ids::GroupId;
 
 const GROUP: GroupId = GroupId(1);
-/// A second until the others are asked, and what it takes to hand over.
+/// The time to detect a wrong clock: one second until the next comparison, plus the leadership transfer.
 const NOTICED_MS: u64 = 2_000;
 
 fn leads(world: &World, machine: usize) -> bool {
@@ -21,7 +21,7 @@ fn standing(world: &World, machine: usize) -> SkewStatus {
 }
 
 #[test]
-fn whoever_is_off_leads_nothing_within_two_seconds_and_serves_again_once_it_is_back() {
+fn a_node_with_a_wrong_clock_stops_leading_in_two_seconds_and_serves_once_corrected() {
     for (seed, ahead_ms) in (0..8).zip([900, -900, 86_400_000, -86_400_000, 5_000, -5_000, 700, -700]) {
         let mut world = settled(Plan::calm(seed, 3));
         let (off, _) = world.leader(GROUP).expect("led");
@@ -34,7 +34,7 @@ fn whoever_is_off_leads_nothing_within_two_seconds_and_serves_again_once_it_is_b
         until(&mut world, |world| world.leader(GROUP).is_some_and(|(at, view)| at != off && view.serving));
         world.set_clocks_right();
         until(&mut world, |world| world.unrest().is_none());
-        // The other two may be led by whom they are: a leader too many goes back to it, once nothing else happens.
+        // Stop the other two nodes, so that leadership moves back to the corrected one.
         (0..2).for_each(|n| world.stop(others[n]));
         until(&mut world, |world| leads(world, off));
         world.heal().expect("it heals");
@@ -42,7 +42,7 @@ fn whoever_is_off_leads_nothing_within_two_seconds_and_serves_again_once_it_is_b
 }
 
 #[test]
-fn of_two_nobody_can_tell_who_is_wrong() {
+fn two_nodes_cannot_tell_whose_clock_is_wrong_and_keep_serving() {
     for seed in 0..3 {
         let mut world = settled(Plan::calm(seed, 2));
         world.machines[0].wall.ahead_ns += 60_000_000_000;
@@ -55,11 +55,11 @@ fn of_two_nobody_can_tell_who_is_wrong() {
 }
 
 #[test]
-fn drift_is_followed_until_it_is_too_much() {
+fn clock_drift_is_tolerated_until_it_exceeds_the_limit() {
     let mut world = settled(Plan::calm(1, 3));
     let (fast, _) = world.leader(GROUP).expect("led");
     let since = world.now;
-    // 50 ms a second.
+    // The clock gains 50 ms each second.
     world.machines[fast].wall.drift_ppm = 50_000;
     world.machines[fast].wall.ahead_ns -= (since as i64) * 50;
     world.run_until(since + 9_000 * MS, |_| false).expect("nothing is violated");
@@ -69,14 +69,15 @@ fn drift_is_followed_until_it_is_too_much() {
     assert!((10_000..=19_000).contains(&took_ms), "{took_ms} ms");
 }
 
-/// A worker number belongs to a life that renews it, whatever time it is where it is leased.
+/// A worker number belongs to the incarnation that renews it, whatever the clock of the granting node shows.
 #[test]
-fn a_number_that_is_held_is_given_to_nobody_by_a_clock_that_is_a_day_ahead() {
+fn a_leader_whose_clock_is_a_day_ahead_does_not_reassign_a_held_worker_number() {
     for seed in 0..5 {
         let mut world = settled(Plan::calm(seed, 2));
         until(&mut world, |world| world.holders.len() == 2);
         let (ahead, _) = world.leader(GroupId::META).expect("led");
-        // It starts on that clock, leads meta again, and both nodes' next lives and present ones ask it.
+        // The node restarts with that clock and leads meta again. The current and the next incarnations of both nodes
+        // request leases from it.
         for machine in [ahead, 1 - ahead] {
             world.machines[ahead].wall.ahead_ns = 86_400_000_000_000;
             world.crash(machine, 5 * MS);

@@ -7,7 +7,7 @@ use crate::consensus::Trace;
 const SEEDS: u64 = 90;
 
 #[test]
-fn everything_happens_often_enough() {
+fn random_runs_produce_every_kind_of_event_often_enough() {
     let runs: Vec<Counts> =
         (0..SEEDS).map(|seed| run(Plan::of(seed), Trace::default()).expect("clean").counts).collect();
     let sum = |of: fn(&Counts) -> u64| runs.iter().map(of).sum::<u64>();

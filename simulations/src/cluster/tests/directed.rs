@@ -11,7 +11,7 @@ use wire::ids::{GroupId, NodeId, ReplicaId};
 const GROUP: GroupId = GroupId(1);
 const LONG: u64 = 20_000 * MS;
 
-/// A world of so many nodes in which nothing is left to do.
+/// Returns a world with this plan whose cluster has formed and converged.
 pub(super) fn settled(plan: Plan) -> World {
     let nodes = plan.nodes;
     let mut world = World::new(plan, Trace::default());
@@ -32,7 +32,7 @@ fn on(world: &World, node: u64) -> Option<ReplicaId> {
     here.map(|placed| placed.replica)
 }
 
-/// An operator moves a replica, as soon as meta is led.
+/// Moves a replica as an operator would, as soon as the meta group has a leader.
 fn moves(world: &mut World, replica: ReplicaId, to: u64) {
     until(world, |world| (0..world.machines.len()).any(|at| world.leads_meta(at)));
     assert!(world.script(move |meta| move_to(meta, replica, NodeId(to))));
@@ -90,7 +90,7 @@ fn a_voter_restarts_while_an_old_leader_is_cut_off() {
 }
 
 #[test]
-fn it_grows_from_one_to_three_with_all_crashing_at_any_step() {
+fn a_cluster_grows_from_one_to_three_nodes_although_all_crash_at_any_step() {
     for step in 0..25 {
         let mut world = World::new(Plan { down_ms_max: 10, ..Plan::calm(step, 3) }, Trace::default());
         world.start();
@@ -103,7 +103,7 @@ fn it_grows_from_one_to_three_with_all_crashing_at_any_step() {
 }
 
 #[test]
-fn a_snapshot_cut_off_half_way_is_begun_again() {
+fn an_interrupted_snapshot_transfer_is_retried() {
     for seed in 0..5 {
         let slow = Plan { chunk_us: (5_000, 9_000), chunk_bytes: 50, ..Plan::calm(seed, 2) };
         let mut world = World::new(slow, Trace::default());
@@ -118,9 +118,9 @@ fn a_snapshot_cut_off_half_way_is_begun_again() {
 }
 
 #[test]
-fn a_snapshot_cut_off_half_way_is_gone_on_with() {
+fn an_interrupted_snapshot_transfer_is_resumed() {
     for seed in 0..5 {
-        // The log behind it is held long enough.
+        // The log after the snapshot is retained long enough for the transfer to resume.
         let calm = Plan { window_bytes_max: 100_000, ..Plan::calm(seed, 2) };
         let slow = Plan { chunk_us: (5_000, 9_000), chunk_bytes: 50, ..calm };
         let mut world = World::new(slow, Trace::default());
@@ -134,19 +134,19 @@ fn a_snapshot_cut_off_half_way_is_gone_on_with() {
 }
 
 #[test]
-fn chance_goes_on_with_snapshots_too() {
+fn random_runs_also_resume_snapshot_transfers() {
     let resumed = |seed| run(Plan::of(seed), Trace::default()).expect("clean").counts.resumed_snapshots;
     assert!((0..100).map(resumed).any(|resumed| resumed > 0));
 }
 
 #[test]
-fn a_crash_between_flip_and_log_reset_leaves_one_whole_generation() {
+fn a_crash_between_snapshot_install_and_log_reset_leaves_one_complete_generation() {
     for seed in 0..10 {
         let mut world = World::new(Plan::calm(seed, 3), Trace::default());
         world.start();
         for flips in 1..=3 {
             until(&mut world, |world| world.counts.flips >= flips);
-            // The step that flipped was the last: the loop has not heard of it, so no log was reset.
+            // The last step installed the snapshot. The ready loop has not been notified yet, so no log was reset.
             let flipped = |at: &usize| {
                 let slots = &world.machines[*at].life.as_ref()?.slots;
                 slots.values().find(|slot| slot.get().is_some_and(|store| store.state().generation.0 > 0)).map(drop)
@@ -158,7 +158,7 @@ fn a_crash_between_flip_and_log_reset_leaves_one_whole_generation() {
     }
 }
 
-/// Loses a disk in a world at rest; what becomes of it.
+/// Erases one disk of a converged cluster, and checks that its replica is replaced under a new id.
 fn lose_a_disk(plan: Plan) -> Result<(), String> {
     let mut world = settled(plan);
     let old = on(&world, 2).expect("placed");
@@ -176,7 +176,8 @@ fn lose_a_disk(plan: Plan) -> Result<(), String> {
 fn a_node_that_lost_its_disk_is_replaced_and_its_old_replicas_never_count() {
     for seed in 0..5 {
         lose_a_disk(Plan::calm(seed, 3)).expect("replaced");
-        // By the library's panic, mostly: the old replica has forgotten what it acknowledged.
+        // Usually a panic in the Raft library detects the mutant, because the old replica has forgotten what it
+        // acknowledged.
         let noticed = catch_unwind(|| lose_a_disk(Plan::calm(seed, 3).with_mutant(Mutant::OldIds)));
         assert!(!matches!(noticed, Ok(Ok(()))), "an old id that counts again is noticed");
     }

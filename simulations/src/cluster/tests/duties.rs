@@ -25,7 +25,7 @@ fn replicas(world: &World, node: u64) -> usize {
 }
 
 #[test]
-fn a_drained_node_holds_nothing_until_it_works_again() {
+fn a_drained_node_holds_no_replicas_until_it_is_returned_to_service() {
     for seed in 0..5 {
         let mut world = settled(Plan::calm(seed, 4));
         let node = 1 + seed % 4;
@@ -41,7 +41,7 @@ fn a_drained_node_holds_nothing_until_it_works_again() {
 }
 
 #[test]
-fn a_removed_node_ends_and_its_folder_is_refused() {
+fn a_removed_node_exits_and_cannot_rejoin_with_its_data_directory() {
     for seed in 0..5 {
         let mut world = settled(Plan::calm(seed, 4));
         let node = 1 + seed % 4;
@@ -58,7 +58,7 @@ fn a_removed_node_ends_and_its_folder_is_refused() {
 }
 
 #[test]
-fn a_node_that_is_down_is_removed_and_hears_so_when_it_comes_back() {
+fn a_node_that_is_removed_while_down_learns_of_it_when_it_restarts() {
     for seed in 0..5 {
         let mut world = settled(Plan::calm(seed, 4));
         let node = 1 + seed % 4;
@@ -73,7 +73,7 @@ fn a_node_that_is_down_is_removed_and_hears_so_when_it_comes_back() {
 }
 
 #[test]
-fn a_removed_node_whose_acquaintances_are_all_removed_too_hears_nothing_and_leads_nothing() {
+fn a_removed_founder_that_knows_only_removed_nodes_stays_unaware_and_leads_nothing() {
     let (mut world, first) = (World::new(Plan { join_every_ms: 5_000, ..Plan::calm(1, 6) }, Trace::default()), 0);
     world.start();
     until(&mut world, |world| world.counts.joins == 2 && world.now > 14_000_000);
@@ -92,7 +92,7 @@ fn a_removed_node_whose_acquaintances_are_all_removed_too_hears_nothing_and_lead
 }
 
 #[test]
-fn a_removed_node_whose_acquaintances_are_all_removed_too_learns_it_from_its_join_address() {
+fn a_node_that_knows_only_removed_nodes_learns_of_its_removal_from_its_join_address() {
     let (mut world, second) = (World::new(Plan { join_every_ms: 5_000, ..Plan::calm(1, 6) }, Trace::default()), 1);
     world.start();
     until(&mut world, |world| world.counts.joins == 2 && world.now > 14_000_000);

@@ -46,7 +46,7 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
     until(&mut world, |world| sagas(world, heir, group) > 0);
     cut_off(&mut world, heir, 2_000);
     pass(&mut world, 700)?;
-    // Other groups may lose their quorum too, and go back to a later moment.
+    // Other groups may lose their quorum too, and be rolled back to a later point.
     let other = (0..5).find(|machine| *machine != heir && !lost.contains(machine)).expect("five machines");
     cut_off(&mut world, other, 700);
     pass(&mut world, 700)?;
@@ -74,7 +74,7 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
 }
 
 #[test]
-fn all_money_is_there_or_reported_after_a_forced_removal() {
+fn all_money_is_present_or_reported_lost_after_a_forced_removal() {
     // These four seeds together produce every kind of loss that is expected below.
     let seeds: Vec<u64> = if cfg!(feature = "long-tests") { (0..60).collect() } else { vec![0, 2, 4, 5] };
     let run = |seed| lose_writes(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));

@@ -156,7 +156,7 @@ impl Operator {
         Err(format!("the removal never finished: {:?}", world.unrest()))
     }
 
-    /// The lost nodes run again, first among themselves and then with the others, and must end.
+    /// Restarts the lost nodes, first connected only to each other and then to the survivors. They must then exit.
     fn let_them_return(&self, world: &mut World) -> Result<(), String> {
         isolate(world, &self.lost, 4_000);
         self.lost.into_iter().for_each(|machine| world.at(0, Event::Start(machine)));

@@ -14,59 +14,59 @@ fn found_in(plan: impl Fn(u64) -> Plan, mutant: Mutant, within: u64) {
 }
 
 #[test]
-fn a_replica_destroyed_when_it_is_to_leave() {
+fn detects_a_replica_destroyed_before_its_removal_is_durable() {
     found(Mutant::DestroyAtOnce, 200);
 }
 
 #[test]
-fn a_lost_disk_that_comes_back_under_old_ids() {
+fn detects_old_replica_ids_reused_after_a_disk_loss() {
     found(Mutant::OldIds, 300);
 }
 
 #[test]
-fn batches_acknowledged_before_the_fsync() {
+fn detects_batches_acknowledged_before_the_fsync() {
     found(Mutant::AckBeforeSync, 200);
 }
 
 #[test]
-fn a_node_removed_while_replicas_are_on_it() {
+fn detects_a_node_removed_while_it_holds_replicas() {
     found(Mutant::RetireAtOnce, 200);
 }
 
 #[test]
-fn groups_led_by_nodes_that_are_to_go() {
+fn detects_leadership_given_to_drained_or_leaving_nodes() {
     found(Mutant::LeadDrained, 1000);
 }
 
 #[test]
-fn a_node_that_leads_by_a_clock_that_is_off() {
-    // Clocks are wrong half of the time, and nearly all worlds end so that others could lead.
+fn detects_a_node_that_keeps_leading_with_a_wrong_clock() {
+    // A clock is wrong half of the time, and nearly all runs end in a state in which another node could lead.
     let plan = |seed| Plan { nodes: 3, clock_every_ms: 2_500, faulty_ms: 10_000, ..Plan::of(seed) };
     found_in(plan, Mutant::ClockUnheeded, 500);
 }
 
 #[test]
-fn a_removed_node_that_is_let_in_again() {
+fn detects_a_removed_node_that_registers_again() {
     found(Mutant::LetInAgain, 2000);
 }
 
 #[test]
-fn entries_applied_out_of_order() {
+fn detects_entries_applied_out_of_order() {
     found(Mutant::ApplyOutOfOrder, 200);
 }
 
 #[test]
-fn a_move_that_drops_the_last_entries() {
+fn detects_a_move_that_drops_the_last_entries() {
     found(Mutant::MoveDropsTail, 200);
 }
 
 #[test]
-fn a_damaged_log_that_is_cut_and_believed() {
+fn detects_a_damaged_log_that_is_truncated_and_trusted() {
     found_in(|seed| Plan { faulty_ms: 10_000, disk_every_ms: 1_000, ..Plan::calm(seed, 3) }, Mutant::CutDamage, 200);
 }
 
 #[cfg(feature = "mutants")]
 #[test]
-fn a_log_purged_up_to_what_is_applied() {
+fn detects_a_log_purged_up_to_the_applied_index() {
     found(Mutant::PurgeToApplied, 200);
 }

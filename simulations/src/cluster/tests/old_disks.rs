@@ -11,7 +11,7 @@ use wire::ids::GroupId;
 
 const GROUP: GroupId = GroupId(1);
 
-/// A snapshot of a running machine's folder.
+/// A copy of a running machine's data directory.
 struct Backup {
     machine: usize,
     disk: MemoryDisk,
@@ -41,7 +41,7 @@ fn pass(world: &mut World, ms: u64) {
     world.run_until(world.now + ms * MS, |_| false).expect("nothing is violated");
 }
 
-/// Three nodes whose leaders are where they stay, and the machines: the group's leader first.
+/// Returns a cluster of three nodes with stable leaders, and its machines with the group's leader first.
 fn three(seed: u64) -> (World, [usize; 3]) {
     let mut world = settled(Plan::calm(seed, 3));
     pass(&mut world, 5_000);
@@ -50,7 +50,7 @@ fn three(seed: u64) -> (World, [usize; 3]) {
 }
 
 #[test]
-fn the_leader_it_acknowledged_to_gives_it_away_and_it_is_replaced() {
+fn the_same_leader_detects_a_restored_follower_and_its_replicas_are_replaced() {
     let mut replaced = 0;
     for seed in 0..20 {
         let (mut world, machines) = three(seed);
@@ -59,11 +59,11 @@ fn the_leader_it_acknowledged_to_gives_it_away_and_it_is_replaced() {
         pass(&mut world, 200 + seed * 200);
         let term = |world: &World| world.leader(GROUP).map(|(_, view)| view.term);
         let (before, down_ms) = (term(&world), seed % 5 * 700);
-        // Unheard, or the leader may fill its log again before the first heartbeat.
+        // Cut the node off from the leader, which could otherwise refill its log before the first heartbeat.
         world.wires.cut(backup.machine, machines[0], world.now + (down_ms + 300) * MS);
         backup.put_back(&mut world, down_ms);
         pass(&mut world, down_ms + 300);
-        // While it is down the placement controller may share out the leaders anew.
+        // While the node is down, the placement controller may rebalance the leaders.
         assert!(world.counts.wipes == 1 || term(&world) != before, "seed {seed}: the same leader, and it goes on");
         world.heal().expect("it heals");
         replaced += world.counts.wipes;
@@ -73,7 +73,7 @@ fn the_leader_it_acknowledged_to_gives_it_away_and_it_is_replaced() {
 }
 
 #[test]
-fn back_at_once_it_is_replaced_or_filled_again_and_nothing_is_lost() {
+fn a_restored_node_that_returns_at_once_is_replaced_or_catches_up_without_loss() {
     for seed in 5..15 {
         let (mut world, [_, old, _]) = three(seed);
         let backup = Backup::of(&world, old);
@@ -85,7 +85,7 @@ fn back_at_once_it_is_replaced_or_filled_again_and_nothing_is_lost() {
 }
 
 #[test]
-fn under_leaders_elected_without_it_it_catches_up_like_one_that_lags() {
+fn under_newly_elected_leaders_a_restored_node_catches_up_like_a_lagging_one() {
     for seed in 0..10 {
         let (mut world, [old, others @ ..]) = three(seed);
         let backup = Backup::of(&world, old);
@@ -98,9 +98,9 @@ fn under_leaders_elected_without_it_it_catches_up_like_one_that_lags() {
     }
 }
 
-/// The limit, shown: nobody who is up knows better. Only the checkers do.
+/// This shows a known limitation: no running node knows of the lost writes. Only the checkers detect the loss.
 #[test]
-fn with_one_that_lags_it_is_a_quorum_that_loses_acknowledged_writes() {
+fn a_quorum_of_a_restored_and_a_lagging_node_loses_acknowledged_writes() {
     let (mut world, [leader, old, lags]) = three(0);
     let backup = Backup::of(&world, old);
     cut_off(&mut world, lags, 2_000);
@@ -112,7 +112,7 @@ fn with_one_that_lags_it_is_a_quorum_that_loses_acknowledged_writes() {
 }
 
 #[test]
-fn meta_refuses_a_folder_that_missed_two_starts() {
+fn meta_rejects_a_data_directory_that_is_two_incarnations_old() {
     let mut world = settled(Plan::calm(0, 3));
     let mut put_back: NodeRow = world.row(1);
     put_back.incarnation.0 += 1;

@@ -36,7 +36,7 @@ fn all_three_disks_are_replaced_one_after_another() {
             let (lives, disks) = (world.machines[machine].lives, world.machines[machine].disks + 1);
             world.machines[machine] = Machine { lives, disks, ..Machine::new(machine, seed + 100) };
             world.at(seed * 1_500 * MS, Event::Join(machine));
-            // The next disk goes at the moment when the new node would report that it is ready.
+            // The next disk is lost at the moment when the new node would report that it is ready.
             let is_replaced =
                 |world: &World| world.machines[machine].meta.as_ref().is_some_and(|it| it.removed.contains(&old));
             until(&mut world, |world| is_replaced(world) || leaving(world).iter().any(|node| *node != old));

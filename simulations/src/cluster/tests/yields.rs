@@ -20,7 +20,7 @@ fn last(world: &World, machine: usize) -> u64 {
 }
 
 #[test]
-fn one_full_disk_of_three_leads_nothing_takes_nothing_and_nobody_waits_for_it() {
+fn a_node_with_a_full_disk_stops_leading_and_appending_while_the_other_two_continue() {
     for seed in 0..5 {
         let mut world = settled(Plan::calm(seed, 3));
         let (full, _) = world.leader(GROUP).expect("led");
@@ -38,13 +38,13 @@ fn one_full_disk_of_three_leads_nothing_takes_nothing_and_nobody_waits_for_it() 
 }
 
 #[test]
-fn without_a_quorum_of_disks_with_room_deletes_go_on_and_nothing_else() {
+fn only_deletes_succeed_while_a_majority_of_disks_is_full() {
     for seed in 0..5 {
         let mut world = settled(Plan::calm(seed, 3));
         for machine in 0..2 {
             world.machines[machine].full = Some((u64::MAX, DiskLevel::Full));
         }
-        // Until the orders came round.
+        // Wait until the placement controller's directives have reached all nodes.
         world.run_until(world.now + 4_000 * MS, |_| false).expect("nothing is violated");
         let (sent, refused) = (world.counts.acknowledged, world.counts.no_rooms);
         world.run_until(world.now + 3_000 * MS, |_| false).expect("nothing is violated");
@@ -55,7 +55,7 @@ fn without_a_quorum_of_disks_with_room_deletes_go_on_and_nothing_else() {
 }
 
 #[test]
-fn a_slow_disk_hands_over_and_takes_its_share_back() {
+fn a_node_with_a_slow_disk_transfers_its_leaderships_and_later_regains_its_share() {
     for seed in 0..5 {
         let mut world = settled(Plan::calm(seed, 3));
         let (slow, _) = world.leader(GROUP).expect("led");
@@ -66,14 +66,14 @@ fn a_slow_disk_hands_over_and_takes_its_share_back() {
 }
 
 #[test]
-fn a_process_that_stops_has_handed_over_and_nobody_waits_for_an_election() {
+fn a_graceful_shutdown_transfers_leaderships_without_an_election_timeout() {
     for seed in 0..10 {
         let mut world = settled(Plan { down_ms_max: 1_000, ..Plan::calm(seed, 3) });
         let (stops, _) = world.leader(GROUP).expect("led");
         world.stop(stops);
         until(&mut world, |world| world.counts.stops == 1);
         assert_eq!(world.counts.handed_over, 1, "seed {seed}");
-        // Sooner than any election could have been: those begin after 600 ms.
+        // This is too short for an election timeout, which takes at least 600 ms.
         world.run_until(world.now + 550 * MS, |_| false).expect("nothing is violated");
         for group in [GroupId::META, GROUP] {
             assert!(world.leader(group).is_some_and(|(_, view)| view.serving), "seed {seed}: {group} is led");

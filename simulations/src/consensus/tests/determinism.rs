@@ -16,7 +16,7 @@ fn the_same_seed_gives_the_same_trace_byte_for_byte() {
 /// reproducible.
 #[cfg(feature = "mutants")]
 #[test]
-fn without_our_own_election_timeouts_no_seed_repeats() {
+fn runs_are_not_reproducible_without_our_own_election_timeouts() {
     let plan = || Plan::of(0).with_mutant(cluster::consensus::Mutant::RandomTimeouts);
     let hashes: std::collections::BTreeSet<_> =
         (0..4).map(|_| run(plan(), Trace::default()).map_or(0, |report| report.trace_hash)).collect();

@@ -128,7 +128,7 @@ fn quietly<T>(run: impl FnOnce() -> T) -> T {
 }
 
 #[test]
-fn hunt_every_mutant() {
+fn hunt_detects_every_mutant() {
     let missed = quietly(|| {
         let mut missed = Vec::new();
         for hunt in HUNTS {
@@ -152,7 +152,7 @@ fn hunt_every_mutant() {
 /// Counts the detecting seeds of every mutant, for the table in Raft §10. It runs only with `COUNT_MUTANTS=1`, and
 /// takes several minutes.
 #[test]
-fn hunt_and_count() {
+fn hunt_counts_the_seeds_that_detect_each_mutant() {
     if std::env::var_os("COUNT_MUTANTS").is_none() {
         return;
     }

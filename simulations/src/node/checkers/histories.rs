@@ -28,7 +28,7 @@ impl Histories {
         self.lines.entry((call.account.clone(), call.entity.clone())).or_default()
     }
 
-    /// An item was added, or refused.
+    /// Checks the position in the reply to a call that added an item or was rejected.
     pub fn position(&mut self, call: &Call, reply: &Reply) -> Result<(), String> {
         let Entity { line, clocks } = self.entity(call);
         if let (Kind::Refuse, Err(error)) = (&call.kind, reply) {
@@ -53,14 +53,15 @@ impl Histories {
         }
     }
 
-    /// Somebody saw all of it.
+    /// Checks the reply to a call that read an entity's whole history.
     pub fn seen(&mut self, call: &Call, calls: &[Call], reply: &Reply) -> Result<(), String> {
         let seen: Seen = decoded(reply)?;
         self.entity(call).line.whole(call.floor, &seen)?;
         judge(call, calls, &seen)
     }
 
-    /// Answered: there, where the reply says. Not run: not there.
+    /// Checks the final histories. An acknowledged item must be at the position in its reply, and the item of a call
+    /// that did not run must be absent.
     pub fn at_rest(&self, calls: &[Call]) -> Result<(), String> {
         for call in calls.iter().filter(|call| call.endpoint.service == "probe") {
             let line = self.lines.get(&(call.account.clone(), call.entity.clone())).map(|entity| &entity.line);
@@ -83,7 +84,8 @@ impl Histories {
     }
 }
 
-/// Nothing foreign, fillings whole, lent rows there until they are due and not a nanosecond longer.
+/// Checks that an entity has no items of other entities, that its latest fill is complete, and that its expiring rows
+/// are visible exactly until they expire.
 fn judge(call: &Call, calls: &[Call], seen: &Seen) -> Result<(), String> {
     let of = |token: &u64| calls.get((*token as usize).wrapping_sub(1));
     let (mut filling, mut lent) = (None, BTreeSet::new());

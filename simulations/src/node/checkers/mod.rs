@@ -17,7 +17,7 @@ use std::sync::Arc;
 use terms::Terms;
 use wallets::Wallets;
 
-/// An entity of an account: what a checker keeps a history of.
+/// An account and one of its entities. Checkers keep a history for each.
 pub type EntityKey = (Arc<str>, Arc<str>);
 
 #[derive(Default)]
@@ -40,7 +40,7 @@ impl Checkers {
         }
     }
 
-    /// A call ran, with this reply, for the first time.
+    /// Checks the first reply that shows that a call has run.
     pub fn ran(
         &mut self,
         number: usize,
@@ -65,14 +65,14 @@ impl Checkers {
         checked.map_err(|why| format!("{}: {why}", call.names()))
     }
 
-    /// The client knows.
+    /// Records the final outcome that a call's client received.
     pub fn ended(&mut self, call: &Call, done: &Done) {
         if *done == Done::NotRun {
             self.once.never(call);
         }
     }
 
-    /// Everything is at rest and every call has ended.
+    /// Runs the final checks, once the node is idle and every call has ended.
     pub fn at_rest(&mut self, calls: &[Call]) -> Result<(), String> {
         self.lines.at_rest(calls)?;
         self.counters.at_rest(calls)?;
@@ -80,7 +80,7 @@ impl Checkers {
     }
 }
 
-/// For traces.
+/// Returns a digest of the bytes, for traces.
 pub fn digest(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3))
 }

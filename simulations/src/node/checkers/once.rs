@@ -14,7 +14,8 @@ pub struct Once {
 }
 
 impl Once {
-    /// Whether the reply says something new. `waits`: the client has not said that it needs the reply no more.
+    /// Checks a reply, and returns whether it is a new result rather than a repetition or a rejection. `waits` is true
+    /// until the client has declared that it no longer needs the reply.
     pub fn reply(&mut self, call: &mut Call, reply: &Reply, waits: bool, counts: &mut Counts) -> Result<bool, String> {
         if let Err(error) = reply
             && error.is(&reasons::PANICKED)
@@ -28,7 +29,7 @@ impl Once {
             && error.is(&reasons::ID_REUSED)
         {
             counts.late_copies += 1;
-            // Below the session's low, and only there.
+            // This error is allowed only for a call below the session's `low`, which the client no longer waits for.
             let late = error.outcome == Outcome::Unknown && !waits;
             return if late { Ok(false) } else { Err(format!("{}: {error}", call.names())) };
         }
@@ -54,7 +55,7 @@ impl Once {
         }
     }
 
-    /// An answer after the client was done with the call.
+    /// Checks a reply that arrives after the client has finished the call.
     pub fn after_the_end(&self, call: &Call, reply: &Reply) -> Result<(), String> {
         if call.done == Some(Done::NotRun) && definite(reply) == Some(Outcome::Ran) {
             return Err(format!("{} was not run for certain, and then {reply:?}", call.names()));
@@ -62,7 +63,7 @@ impl Once {
         Ok(())
     }
 
-    /// The same id with another payload, after the call ran.
+    /// Checks the reply to a different payload that was sent under the request id of a call that has run.
     pub fn forged(&self, call: &Call, reply: &Reply) -> Result<(), String> {
         match reply {
             Err(error) if error.is(&reasons::ID_REUSED) || error.outcome != Outcome::Ran => Ok(()),

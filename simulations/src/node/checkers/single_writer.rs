@@ -13,7 +13,7 @@ pub struct SingleWriter {
 
 struct ExpectedValue {
     value: String,
-    /// Between these it becomes due.
+    /// The earliest and the latest time at which the value may expire.
     due: Option<(i64, i64)>,
 }
 

@@ -8,7 +8,7 @@ pub struct Terms {
 }
 
 impl Terms {
-    /// Whether it is not as it was.
+    /// Records the term in which each group is led, and returns whether any has changed.
     pub fn note(&mut self, leading: &[(u64, u64)]) -> bool {
         let mut changed = false;
         for (group, term) in leading {

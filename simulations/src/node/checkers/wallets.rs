@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub struct Wallets {
-    /// The longest history of each: calls and signed amounts.
+    /// The longest history seen of each wallet, as pairs of a call and its signed amount.
     longest: BTreeMap<EntityKey, Vec<(u64, i64)>>,
 }
 

@@ -30,7 +30,7 @@ fn p13_the_clock_never_goes_back_not_even_over_restarts() {
         assert!(position.now_ns >= last, "{} after {last}", position.now_ns);
         last = position.now_ns;
         scenario.world.clocks.wall_off_ns -= 3_600 * SECOND_NS;
-        // Twice: the first opening of a view after a restart leaves a mark, too.
+        // Restart twice, because the first view that is opened after a restart also writes a high-water mark.
         scenario.restart();
         scenario.add(client, Kind::Append, "other");
         scenario.restart();
@@ -38,13 +38,13 @@ fn p13_the_clock_never_goes_back_not_even_over_restarts() {
 }
 
 #[test]
-fn p13_a_query_after_a_restart_is_not_before_what_was_committed() {
+fn p13_a_query_after_a_restart_sees_no_time_earlier_than_the_last_commit() {
     let mut scenario = Scenario::new();
     let client = scenario.bare("alice");
     scenario.run_ms(1000);
     let committed = scenario.add(client, Kind::Append, "e").now_ns;
     scenario.world.clocks.wall_off_ns -= 3_600 * SECOND_NS;
-    // What was flushed, and so the marks read at the start, is from the founding.
+    // Nothing was flushed since the bootstrap, so the high-water marks that the restart reads are from then.
     scenario.restart();
     assert!(scenario.look("alice", "e").now_ns >= committed);
 }
@@ -74,7 +74,7 @@ fn p15_one_tick_deletes_all_expired_rows_in_bounded_entries_and_calls_run_in_bet
 }
 
 #[test]
-fn p15_sessions_end_ten_minutes_after_their_last_call_also_where_nobody_calls_again() {
+fn p15_sessions_expire_ten_minutes_after_their_last_call_even_on_an_idle_shard() {
     let mut scenario = Scenario::with(Plan { sweep_every_ms: 1000, ..Plan::quiet() });
     for _ in 0..40 {
         let client = scenario.session("alice");
@@ -82,7 +82,7 @@ fn p15_sessions_end_ten_minutes_after_their_last_call_also_where_nobody_calls_ag
         calls.into_iter().for_each(|call| drop(scenario.end(call)));
     }
     assert!(scenario.ending_rows() > 256);
-    // The shard is not asked for after this restart: it must find by itself what there is to forget.
+    // No call reaches the shard after this restart, so it must find the expired sessions by itself.
     scenario.restart();
     scenario.run_ms(2_000);
     scenario.world.sleep(11 * 60_000 * MS);
@@ -91,7 +91,7 @@ fn p15_sessions_end_ten_minutes_after_their_last_call_also_where_nobody_calls_ag
 }
 
 #[test]
-fn p18_the_log_forgets_only_what_is_flushed() {
+fn p18_the_log_purges_only_entries_whose_state_is_flushed() {
     let mut scenario = Scenario::with(Plan { window_bytes_max: 8 << 10, ..Plan::quiet() });
     let client = scenario.bare("alice");
     for _ in 0..120 {

@@ -6,13 +6,14 @@ use crate::node::calls::{Done, Kind};
 use cluster::consensus::Input;
 use cluster::runtime::LoopRequest;
 
-/// Words to shards take so long that the next command runs before the shard knows that its ground is gone.
+/// Returns a plan in which events reach shards so late that the next command runs before the shard learns that its
+/// speculative state is invalid.
 fn slow_words() -> Plan {
     Plan { settle_us: (20_000, 20_000), ..Plan::quiet() }
 }
 
 #[test]
-fn p1_what_was_staged_on_a_lost_proposal_is_lost_with_it() {
+fn p1_a_command_that_builds_on_a_lost_proposal_does_not_run() {
     let mut scenario = Scenario::with(slow_words());
     let client = scenario.bare("alice");
     assert_eq!(scenario.add(client, Kind::Append, "e").len, 1);
@@ -20,7 +21,7 @@ fn p1_what_was_staged_on_a_lost_proposal_is_lost_with_it() {
     *scenario.world.living().turned_away.lock().unwrap() = 1;
     let lost = scenario.begin(client, Kind::Append, "e");
     scenario.run_ms(1);
-    // Runs on a view that has the lost item, and is proposed; only the fence can know.
+    // This call runs on a view that contains the lost item, and is proposed. Only the fence can reject it.
     let built_on_it = scenario.begin(client, Kind::Append, "e");
     assert_eq!((scenario.end(lost), scenario.end(built_on_it)), (Done::NotRun, Done::NotRun));
     scenario.run_ms(50);
@@ -29,7 +30,7 @@ fn p1_what_was_staged_on_a_lost_proposal_is_lost_with_it() {
 }
 
 #[test]
-fn p1_a_lost_term_with_proposals_in_flight() {
+fn p1_calls_in_flight_during_a_lost_term_run_exactly_once() {
     let mut scenario = Scenario::with(slow_words());
     let client = scenario.caller("alice");
     scenario.add(client, Kind::Append, "e");
@@ -37,14 +38,14 @@ fn p1_a_lost_term_with_proposals_in_flight() {
     scenario.run_ms(1);
     scenario.world.living().asks.put(LoopRequest::Input(Input::StepDown { group: PROBE.1 }));
     let behind: Vec<usize> = (0..5).map(|_| scenario.begin(client, Kind::Append, "e")).collect();
-    // Asked again under their ids until they ran: each once, wherever they stood when the term was lost.
+    // The calls are retried under their ids. Each runs once, however far it had got when the term was lost.
     let all = behind.into_iter().chain([before]).map(|call| scenario.end(call)).collect::<Vec<_>>();
     assert!(all.iter().all(|done| matches!(done, Done::Ran(Ok(_)))), "{all:?}");
     assert_eq!(scenario.look("alice", "e").len, 7);
 }
 
 #[test]
-fn p1_a_shard_dropped_in_flight_leaves_what_it_proposed_and_nothing_else() {
+fn p1_a_dropped_shards_proposal_in_flight_is_applied_before_the_next_command() {
     let mut scenario = Scenario::with(slow_words());
     let client = scenario.bare("alice");
     scenario.add(client, Kind::Append, "e");

@@ -5,7 +5,7 @@ use crate::node::calls::{Done, Kind};
 use wire::error::reasons;
 
 #[test]
-fn p2_a_panic_takes_its_own_writes_and_nobody_elses() {
+fn p2_a_panic_discards_only_the_writes_of_its_own_command() {
     let mut scenario = Scenario::new();
     let client = scenario.caller("alice");
     let calls = [Kind::Append, Kind::Explode, Kind::Append].map(|kind| scenario.begin(client, kind, "e"));
@@ -19,7 +19,7 @@ fn p2_a_panic_takes_its_own_writes_and_nobody_elses() {
 }
 
 #[test]
-fn p2_an_entity_that_panics_again_and_again_rests_alone() {
+fn p2_an_entity_that_panics_repeatedly_is_quarantined_without_affecting_others() {
     let mut scenario = Scenario::new();
     let client = scenario.bare("alice");
     for _ in 0..3 {

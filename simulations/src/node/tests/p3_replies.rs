@@ -15,7 +15,7 @@ fn slow_disk() -> Scenario {
 }
 
 #[test]
-fn p3_nothing_is_answered_before_the_fsync_not_even_a_refusal_or_a_look() {
+fn p3_no_command_is_answered_before_the_fsync_even_if_it_fails_or_only_reads() {
     let mut scenario = slow_disk();
     let client = scenario.bare("alice");
     let calls = [Kind::Append, Kind::Refuse, Kind::Peek].map(|kind| scenario.begin(client, kind, "e"));
@@ -29,7 +29,7 @@ fn p3_nothing_is_answered_before_the_fsync_not_even_a_refusal_or_a_look() {
 }
 
 #[test]
-fn p3_what_a_crash_takes_nobody_was_told_of() {
+fn p3_writes_lost_in_a_crash_were_never_acknowledged() {
     let mut scenario = slow_disk();
     let client = scenario.bare("alice");
     let calls = [Kind::Append, Kind::Refuse, Kind::Peek].map(|kind| scenario.begin(client, kind, "e"));
@@ -41,7 +41,7 @@ fn p3_what_a_crash_takes_nobody_was_told_of() {
 }
 
 #[test]
-fn p3_what_was_answered_is_there_after_every_crash() {
+fn p3_acknowledged_writes_survive_every_crash() {
     for fate in [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages] {
         let mut scenario = Scenario::new();
         let client = scenario.session("alice");

@@ -14,7 +14,7 @@ fn body_of(kind: Kind, entity: &str, token: u64) -> Option<bytes::Bytes> {
 }
 
 #[test]
-fn p5_a_second_arrival_while_the_first_is_staged_waits_for_it() {
+fn p5_a_duplicate_waits_for_the_uncommitted_first_attempt() {
     let mut scenario = Scenario::with(Plan { sync_us: (50_000, 50_000), ..Plan::quiet() });
     let client = scenario.caller("alice");
     scenario.add(client, Kind::Append, "e");
@@ -31,13 +31,13 @@ fn p5_a_second_arrival_while_the_first_is_staged_waits_for_it() {
 }
 
 #[test]
-fn p5_another_payload_is_refused_with_422_staged_or_committed() {
+fn p5_a_different_payload_under_the_same_id_gets_422_before_and_after_the_commit() {
     let mut scenario = Scenario::with(Plan { sync_us: (50_000, 50_000), ..Plan::quiet() });
     for client in [scenario.caller("alice"), scenario.session("alice")] {
         let call = scenario.begin(client, Kind::Append, "e");
         scenario.run_ms(1_000);
         let id = scenario.world.calls[call].request_id.clone();
-        // For a session the id is good as long as the client waits for the call; here it says that it does.
+        // A session's id is valid as long as the client waits for the call, and this id declares that it still does.
         for body in [body_of(Kind::Append, "e", 99), body_of(Kind::Append, "e", 98)] {
             let error = scenario.arrive(call, id.clone(), body).unwrap_err();
             assert!(error.is(&reasons::ID_REUSED) && error.code == 422, "{error:?}");
@@ -47,7 +47,7 @@ fn p5_another_payload_is_refused_with_422_staged_or_committed() {
 }
 
 #[test]
-fn p5_a_late_copy_below_the_sessions_low_does_not_run() {
+fn p5_a_late_duplicate_below_the_sessions_low_water_mark_does_not_run() {
     let mut scenario = Scenario::new();
     let client = scenario.session("alice");
     let first = scenario.begin(client, Kind::Append, "e");
@@ -57,7 +57,7 @@ fn p5_a_late_copy_below_the_sessions_low_does_not_run() {
         scenario.add(client, Kind::Append, "e");
     }
     let error = scenario.arrive(first, old_id.clone(), None).unwrap_err();
-    // Nobody may take it for "did not happen".
+    // The outcome must be unknown, so that no caller concludes that the call never ran.
     assert!(error.is(&reasons::ID_REUSED) && error.outcome == Outcome::Unknown, "{error:?}");
     scenario.restart();
     assert!(scenario.arrive(first, old_id, None).unwrap_err().is(&reasons::ID_REUSED), "known after a restart too");
@@ -81,7 +81,7 @@ fn p5_a_sessions_reply_survives_a_restart_and_a_dropped_shard() {
 }
 
 #[test]
-fn p5_a_refusal_stays_refused_under_its_id() {
+fn p5_a_retry_of_a_rejected_call_gets_the_same_error() {
     let mut scenario = Scenario::new();
     let client = scenario.caller("alice");
     let call = scenario.begin(client, Kind::Refuse, "e");
@@ -89,12 +89,12 @@ fn p5_a_refusal_stays_refused_under_its_id() {
     let id = scenario.world.calls[call].request_id.clone();
     scenario.add(client, Kind::Append, "e");
     scenario.restart();
-    // The words too: they tell the state of that moment.
+    // The error's text is the same too, and still describes the state at the first attempt.
     assert_eq!(scenario.arrive(call, id, None), first);
 }
 
 #[test]
-fn p5_a_callers_id_survives_a_restart_and_is_over_after_24_hours() {
+fn p5_a_callers_id_survives_a_restart_and_expires_after_24_hours() {
     let mut scenario = Scenario::with(Plan { sweep_every_ms: 1000, ..Plan::quiet() });
     let client = scenario.caller("alice");
     let call = scenario.begin(client, Kind::Append, "e");
@@ -111,7 +111,7 @@ fn p5_a_callers_id_survives_a_restart_and_is_over_after_24_hours() {
 }
 
 #[test]
-fn p5_ids_of_accounts_endpoints_and_entities_are_apart() {
+fn p5_request_ids_are_scoped_by_account_endpoint_and_entity() {
     let mut scenario = Scenario::new();
     let (alice, alic) = (scenario.caller("alice"), scenario.caller("alic"));
     let id = |scenario: &Scenario, call: usize| scenario.world.calls[call].request_id.clone();

@@ -26,7 +26,7 @@ impl Scenario {
         Scenario::with(Plan::quiet())
     }
 
-    /// Opened, led and serving.
+    /// Creates a scenario whose node is open, leads its groups and is serving.
     pub fn with(plan: Plan) -> Scenario {
         let mut scenario = Scenario { world: World::new(plan, Trace::default()) };
         scenario.world.at(0, Event::Restart);
@@ -72,7 +72,7 @@ impl Scenario {
         self.world.calls[call].done.clone().expect("answered within twenty seconds")
     }
 
-    /// A whole call, which must run; where its item came to lie.
+    /// Runs a call that must succeed, and returns the position of the item that it added.
     pub fn add(&mut self, client: usize, kind: Kind, entity: &str) -> Position {
         let call = self.begin(client, kind, entity);
         match self.end(call) {
@@ -104,7 +104,7 @@ impl Scenario {
         panic!("no answer in five seconds");
     }
 
-    /// The same, and the answer is for later.
+    /// Like `arrive`, but returns without waiting for the reply.
     pub fn arriving(
         &mut self,
         call: usize,
@@ -120,7 +120,7 @@ impl Scenario {
         self.world.attempts.remove(&number).expect("delivered just now").from
     }
 
-    /// The machine stops now, and starts again when told to serve.
+    /// Crashes and restarts the machine. Call `serve` to wait until it is serving again.
     pub fn crash(&mut self, fate: CrashMode) {
         self.world.life = None;
         self.world.disk = self.world.disk.crash(fate);
@@ -134,7 +134,7 @@ impl Scenario {
         self.serve();
     }
 
-    /// Rows that have an end and are still there.
+    /// Returns the number of remaining rows that should eventually expire or be cleaned up.
     pub fn ending_rows(&mut self) -> usize {
         let store = self.world.living().stores[&PROBE.1].clone();
         leftovers(&store).unwrap().len()

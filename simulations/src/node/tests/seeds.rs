@@ -4,7 +4,7 @@ use crate::node::{Counts, Plan, run};
 const SEEDS: u64 = if cfg!(feature = "long-tests") { 200 } else { 24 };
 
 #[test]
-fn random_seeds_hold_and_meet_what_they_are_for() {
+fn random_seeds_pass_and_produce_every_kind_of_event() {
     let mut all = Counts::default();
     for seed in 0..SEEDS {
         let plan = Plan::of(seed);

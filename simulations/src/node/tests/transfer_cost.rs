@@ -101,7 +101,8 @@ impl Wallets {
     }
 }
 
-/// The entries of a transfer that follows another, so that they include the deletion of what that one left.
+/// Returns the number of row operations in each entry of a second transfer, which also deletes the rows that the first
+/// one left.
 fn entries_of_transfer(is_local: bool) -> Vec<usize> {
     let to_id = (0..).map(|n| format!("b{n}")).find(|to| (shard_of(to) == shard_of("a")) == is_local).unwrap();
     let mut wallets = Wallets::new();

@@ -21,7 +21,7 @@ const ASIDE: &str = "before-recovery";
 /// The entries that belong to one node of one cluster, apart from the identity. All others stay where they are.
 const PARTS: [&str; 4] = [LOG, STATE, "meta", "secret"];
 
-/// A node's directory that is being made inside another's.
+/// A new node's data directory that is being prepared inside the old node's directory.
 #[derive(Debug)]
 pub struct Draft {
     dir: PathBuf,
@@ -42,12 +42,12 @@ impl Draft {
         &self.dir
     }
 
-    /// Where the write-ahead log is to be.
+    /// Returns the path of the draft's write-ahead log.
     pub fn log(&self) -> PathBuf {
         self.dir.join(LOG)
     }
 
-    /// Where the state engine is to be.
+    /// Returns the path of the draft's state engine.
     pub fn state(&self) -> PathBuf {
         self.dir.join(STATE)
     }
@@ -84,7 +84,7 @@ pub(super) fn finish(folder: &Path, known: Formats) -> Result<Option<PathBuf>, D
     if exists(&new.join(IDENTITY))? {
         aside = Some(swap(folder, &new, known)?);
     }
-    // Nothing is left in it.
+    // The new node's temporary directory is empty by now.
     fs::remove_dir(&new).map_err(failed)?;
     atomic::sync_dir(folder).map_err(failed)?;
     Ok(aside)

@@ -7,7 +7,8 @@ use wire::ids::{ClusterId, Incarnation, NodeId};
 
 const NEW: ClusterId = ClusterId([0xee; 16]);
 
-/// An old node, and a draft of a new one: each part says whose it is.
+/// Creates an old node's directory and a draft for a new node. The content of each part names the node that it belongs
+/// to.
 fn drafted() -> (TestDir, DataDir, Draft) {
     let test_dir = TestDir::complete();
     let folder = open(test_dir.dir()).expect("opened");
@@ -29,13 +30,13 @@ fn is_all(dir: &Path, whose: &str) -> bool {
     ["log/segment", "state/table", "meta", "secret"].into_iter().all(|file| read(file) == whose)
 }
 
-/// Who is to live there, in its first life.
+/// Returns the identity of the new node in its first incarnation.
 fn new_in(folder: &DataDir) -> Identity {
     let old = folder.identity().expect("settled").clone();
     Identity { cluster: NEW, node: NodeId(18), incarnation: Incarnation(1), complete: true, ..old }
 }
 
-/// The directory is the new node's, and the old one lies beside it whole.
+/// Checks that the directory belongs to the new node, and that the old node's data was set aside intact.
 fn came(dir: &Path, life: u64) {
     let folder = open(dir).expect("opened");
     assert_eq!(folder.identity(), Some(&Identity { incarnation: Incarnation(life), ..new_in(&folder) }));
@@ -44,21 +45,21 @@ fn came(dir: &Path, life: u64) {
     let aside = dir.join("before-recovery-17");
     assert!(is_all(&aside, "old"), "{:?}", fs::read_dir(&aside));
     drop(folder);
-    // Even it is a directory that opens.
+    // The data that was set aside can itself be opened as a data directory.
     let old = open(&aside).expect("opened");
     assert_eq!(old.identity().map(|old| old.node), Some(NodeId(17)));
     assert!(!dir.join(DRAFT).exists() && !dir.join(WHOLE).exists());
 }
 
 #[test]
-fn a_new_node_comes_in_the_old_ones_place() {
+fn a_new_node_replaces_the_old_one_in_its_directory() {
     let (test_dir, mut folder, draft) = drafted();
     let aside = folder.replace_with(draft, NEW, NodeId(18)).expect("decided");
     assert_eq!(aside, test_dir.dir().join("before-recovery-17"));
     assert_eq!(folder.identity().map(|new| (new.cluster, new.node)), Some((NEW, NodeId(18))));
     drop(folder);
     came(test_dir.dir(), 2);
-    // And once more, on the same disk.
+    // Replace the node a second time in the same directory.
     let mut folder = open(test_dir.dir()).expect("opened");
     assert_eq!(folder.recovered(), None);
     let draft = folder.draft().expect("begun");
@@ -69,7 +70,7 @@ fn a_new_node_comes_in_the_old_ones_place() {
 }
 
 #[test]
-fn a_draft_that_nobody_decided_on_goes_and_the_old_node_is_untouched() {
+fn an_uncommitted_draft_is_deleted_and_the_old_node_is_untouched() {
     let (test_dir, folder, draft) = drafted();
     drop((folder, draft));
     let folder = open(test_dir.dir()).expect("opened");
@@ -77,10 +78,10 @@ fn a_draft_that_nobody_decided_on_goes_and_the_old_node_is_untouched() {
     assert!(is_all(test_dir.dir(), "old") && !test_dir.dir().join(DRAFT).exists());
 }
 
-/// Cut off after any number of its renames, it is gone on with; each state is made from the one before by one more
-/// step.
+/// A replacement that was interrupted after any number of its renames is resumed. Each tested state has one more step
+/// than the previous one.
 #[test]
-fn what_was_decided_is_finished_from_wherever_it_was_cut_off() {
+fn a_committed_replacement_is_finished_after_an_interruption_at_any_step() {
     let renames: Vec<(String, String)> = {
         let (from, to) = (|part: &str| part.to_string(), |part: &str| format!("before-recovery-17/{part}"));
         let goes = PARTS.iter().map(|part| (from(part), to(part)));

@@ -45,7 +45,7 @@ fn newest(aged: &AgedLog) -> String {
     segment(*aged.segments.end())
 }
 
-/// A middle bit of a page's payload.
+/// Returns the position in the file of a bit inside a page's payload.
 fn bit(page: u64) -> u64 {
     (page * 4096 + 60) * 8 + 3
 }
@@ -303,7 +303,7 @@ fn a_flipped_bit_is_damage_or_touches_no_entry() {
             let number = aged.segments.start() + rng.below(aged.segments.clone().count() as u64);
             let at = rng.below(16 * 4096 * 8);
             disk.flip_bit(&segment(number), at);
-            // `verdict` panics if it opens with anything but what was acknowledged.
+            // `verdict` panics if the log opens with anything but the acknowledged batches.
             let found = std::panic::catch_unwind(|| verdict(&disk, aged.model()));
             let Ok(found) = found else { panic!("round {round}, flip {flip}: bit {at} of segment {number}") };
             assert_ne!(found, Verdict::Torn, "round {round}, flip {flip}: bit {at} of segment {number}");

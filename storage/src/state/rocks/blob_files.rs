@@ -27,7 +27,8 @@ pub struct BlobFile {
     pub garbage_bytes: u64,
 }
 
-/// Returns the blob files of the current state, oldest first. The crate offers them only as part of a description.
+/// Returns the blob files of the current state, oldest first. The `rocksdb` crate exposes them only as part of a
+/// textual description.
 pub fn live(db: &DB) -> Result<Vec<BlobFile>, Error> {
     let unreadable = || Error::Io("RocksDB's list of blob files cannot be read".into());
     let text = db.property_value(properties::SSTABLES).map_err(classified)?.ok_or_else(unreadable)?;

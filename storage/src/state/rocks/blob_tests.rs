@@ -97,7 +97,7 @@ fn reclaiming_removes_deleted_values_with_little_free_space() {
     let folder = temp_dir();
     let rocks = open(folder.path(), Presence::MayCreate);
     (0..6).for_each(|file| put(&rocks, file * 20..(file + 1) * 20));
-    // The oldest file has no garbage, and the newest has nothing else.
+    // The oldest file has no garbage, and the newest has only garbage.
     delete(&rocks, (20..100).filter(|n| n % 4 != 0));
     write(&rocks, [Op::DeleteRange { from: key(100), to: key(120) }].into_iter());
     let before = blob_paths(&folder);
@@ -153,12 +153,14 @@ fn change_time(path: &Path, change: impl Fn(SystemTime) -> SystemTime) {
 fn old_blob_files_are_collected_together_and_none_outlives_the_limit() {
     let folder = temp_dir();
     let (mut collections, step) = (0, DAY + Duration::from_secs(1));
-    // Each day adds a file with one deleted value. Opening again shows that the files' times are enough.
+    // Each day adds a file with one deleted value. The engine is reopened daily, to show that the files' modification
+    // times alone determine the schedule.
     for day in 0..45 {
         blob_paths(&folder).iter().for_each(|path| change_time(path, |time| time - step));
         let rocks = open(folder.path(), Presence::MayCreate);
         put(&rocks, 3 * day..3 * day + 3);
-        // RocksDB would move a delete of the first key next to its table, without merging the two.
+        // Delete the middle key. RocksDB would move a delete of the first key next to that key's table, without merging
+        // the two.
         delete(&rocks, 3 * day + 1..3 * day + 2);
         compact(&rocks);
         if rocks.is_collection_due(PLENTY) {

@@ -12,7 +12,7 @@ use rocksdb::{BottommostLevelCompaction, CompactOptions, properties};
 use std::sync::PoisonError;
 use std::time::{Duration, SystemTime};
 
-/// What a compaction of tables rewrites in one go, at most and roughly.
+/// The approximate maximum size that one compaction of tables rewrites.
 const COMPACTED_AT_A_TIME: u64 = 512 << 20;
 /// How many bytes of live values one step of a collection moves. Other compactions wait for the step.
 const STEP_BYTES: u64 = 128 << 20;
@@ -25,8 +25,8 @@ const BYTES_PER_FILE: u64 = 2 << 20;
 /// While there is any garbage, older blob files are rewritten, so that erased values do not stay on the disk for ever.
 /// RocksDB compacts deletes in tables after the same time.
 pub(super) const AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
-/// A collection rewrites all tables, however few files it empties. So it takes along the files that would reach
-/// [`AGE_MAX`] within this time, and age causes no other collection until this time has passed.
+/// A collection rewrites all tables, however few files it empties. So it also includes the files that would reach
+/// [`AGE_MAX`] within this time, and no other collection is due by age until this time has passed.
 pub(super) const AGE_INTERVAL: Duration = Duration::from_secs(7 * 24 * 3600);
 
 impl Rocks {
@@ -50,7 +50,8 @@ impl Rocks {
     /// Frees all the space that can be freed, whatever it costs.
     pub(super) fn reclaim_all(&self, free_bytes: u64) {
         blob_files::remove_unfinished(&self.db);
-        // What it rewrites at a time lies on the disk twice; a disk that fills up on the way would stop all writes.
+        // The data that a compaction is rewriting is on the disk twice. If the disk filled up meanwhile, all writes
+        // would stop.
         let in_tables = self.number(properties::ESTIMATE_LIVE_DATA_SIZE).saturating_sub(self.live_blob_bytes());
         if free_bytes / 2 <= in_tables.min(COMPACTED_AT_A_TIME) || self.flush().is_err() {
             return;
@@ -86,7 +87,8 @@ impl Rocks {
             return self.blob_files().last().map(|file| file.number);
         }
         let garbage = self.garbage_bytes();
-        // A collection may rewrite all tables and all live values, so it waits for as much garbage if there is space.
+        // A collection may rewrite all tables and all live values. If the disk has space, it therefore waits until
+        // there is a similar amount of garbage.
         let tolerated = self.live_blob_bytes().max(self.table_bytes()).min(free_bytes).max(GARBAGE_BYTES_MIN);
         if garbage < tolerated {
             return None;
@@ -102,7 +104,8 @@ impl Rocks {
 
     /// Returns the newest blob file to rewrite if the oldest has outlived [`AGE_MAX`].
     fn due_by_age(&self) -> Option<u64> {
-        // The files' times alone would keep the interval, but not on a file system whose clock is behind the node's.
+        // The files' modification times alone would enforce the interval, except on a file system whose clock is behind
+        // the node's.
         let collected = *self.collected_by_age.lock().unwrap_or_else(PoisonError::into_inner);
         if self.garbage_bytes() == 0 || collected.is_some_and(|at| at.elapsed().is_ok_and(|ago| ago < AGE_INTERVAL)) {
             return None;
@@ -155,7 +158,7 @@ impl Rocks {
     }
 
     fn blob_files(&self) -> Vec<BlobFile> {
-        // Opening has shown that the list can be read.
+        // The list was read successfully when the database was opened, so an error is not expected.
         blob_files::live(&self.db).unwrap_or_default()
     }
 }

@@ -3,12 +3,12 @@
 use super::Presence;
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, LogLevel, LruCacheOptions, Options};
 
-/// What bounds the engine's memory: block cache and, at most, four write buffers.
+/// The settings that limit the engine's memory, which is the block cache plus at most four write buffers.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Blocks, large values, indexes and filters read from files.
+    /// The size of the cache for the blocks, large values, indexes and filters that are read from files.
     pub block_cache_bytes: usize,
-    /// One memtable; a full one is flushed.
+    /// The size of one memtable. A full memtable is flushed.
     pub write_buffer_bytes: usize,
     /// How many table and blob files of 2 to 8 MiB are kept open. Beyond this, a get must reopen its file, which costs more than
     /// the get.
@@ -16,13 +16,15 @@ pub struct Settings {
 }
 
 impl Default for Settings {
-    /// For a node that idles below 200 MiB, and grows by less than 64 MiB when files are streamed through it.
+    /// Returns settings with which a node idles below 200 MiB, and grows by less than 64 MiB when files are streamed
+    /// through it.
     fn default() -> Settings {
         Settings { block_cache_bytes: 32 << 20, write_buffer_bytes: 8 << 20, open_files: 512 }
     }
 }
 
-/// By default it is split into parts of half a MiB, which a few hot blocks of one part overflow while others lie idle.
+/// Creates a block cache with four shards. By default a shard has half a MiB, so a few hot blocks can overflow one
+/// while others are unused.
 fn cache(bytes: usize) -> Cache {
     let mut options = LruCacheOptions::default();
     options.set_capacity(bytes);
@@ -34,7 +36,7 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     let mut tables = BlockBasedOptions::default();
     let cache = cache(settings.block_cache_bytes);
     tables.set_block_cache(&cache);
-    // Else indexes and filters grow beside the cache, with the data and without a bound.
+    // Otherwise indexes and filters are held outside the cache, and grow with the data without a bound.
     tables.set_cache_index_and_filter_blocks(true);
     tables.set_cache_index_and_filter_blocks_with_high_priority(true);
     tables.set_pin_l0_filter_and_index_blocks_in_cache(true);
@@ -43,7 +45,8 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     tables.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     tables.set_partition_filters(true);
     tables.set_pin_top_level_index_and_filter(true);
-    // A command asks for rows that mostly do not exist yet (request ids): 1 % of those reads touch a file.
+    // Most rows that a command looks up do not exist yet (request ids). With this filter, only 1 % of those reads touch
+    // a file.
     tables.set_bloom_filter(10.0, false);
     tables.set_block_size(8 << 10);
 
@@ -54,16 +57,18 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     options.set_paranoid_checks(true);
     options.set_write_buffer_size(settings.write_buffer_bytes);
     options.set_max_write_buffer_number(4);
-    // Most gets are for rows that are not in the memtable: searching its skip list for them took 6 % of a writing node.
+    // Most gets are for rows that are not in the memtable. Without this filter, searching its skip list for them took 6
+    // % of a writing node's CPU time.
     options.set_memtable_prefix_bloom_ratio(0.02);
     options.set_memtable_whole_key_filtering(true);
     options.set_max_open_files(i32::try_from(settings.open_files).unwrap_or(i32::MAX));
-    // In 64 parts, as by default, some overflow long before all are full.
+    // With the default of 64 shards, some shards of the table cache overflow long before all are full.
     options.set_table_cache_num_shard_bits(2);
     options.set_max_background_jobs(2);
     options.set_compression_type(DBCompressionType::Lz4);
     options.set_level_compaction_dynamic_level_bytes(true);
-    // As large as the four flushes that are merged into it, however small: by default each time rewrites up to 256 MiB.
+    // The base level is as large as the four flushes that are merged into it. By default each merge rewrites up to 256
+    // MiB, however small the flushes are.
     options.set_max_bytes_for_level_base(32 << 20);
     // Small files in the upper levels make short compactions.
     options.set_target_file_size_base(2 << 20);
@@ -75,7 +80,7 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     options.set_blob_cache(&cache);
     // A nearly full disk must have space for the live values of one file, or it cannot free any.
     options.set_blob_file_size(8 << 20);
-    // Spreads a flush's and a compaction's writes out, so that the log's fsync beside them waits less.
+    // Spreads out the writes of flushes and compactions, so that a concurrent fsync of the Raft log waits less.
     options.set_bytes_per_sync(128 << 10);
     options.set_writable_file_max_buffer_size(128 << 10);
     // RocksDB's own info log holds only warnings, in at most four files of 4 MiB.
@@ -83,7 +88,7 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     options.set_keep_log_file_num(4);
     options.set_max_log_file_size(4 << 20);
     options.set_stats_dump_period_sec(0);
-    // Waits for each of those writes before the next, which paces them by the disk; a rate limiter stalled bursts of
-    // large values for 400 ms. The crate has no setter for it.
+    // Waits for each of the `bytes_per_sync` writes before starting the next, so that the disk sets the pace. A rate
+    // limiter stalled bursts of large values for 400 ms. The `rocksdb` crate has no setter for this option.
     options.get_options_from_string("strict_bytes_per_sync=true").expect("an option of the pinned RocksDB")
 }

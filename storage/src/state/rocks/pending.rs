@@ -148,8 +148,8 @@ mod tests {
         view.scan(b""..&[0xff; 3], Order::Ascending, usize::MAX).unwrap()
     }
 
-    /// The suite's batches contain range deletes so often that few are ever buffered together. The values here are too
-    /// long for the row cache.
+    /// The shared engine test suite uses range deletes so often that few of its batches are ever buffered together. The
+    /// values in this test are too long for the row cache.
     #[test]
     fn many_small_batches_agree_with_a_map_and_open_views_do_not_change() {
         let (mut fixture, mut rng, mut model) = (OnDisk::new(), Rng::new(11), BTreeMap::new());

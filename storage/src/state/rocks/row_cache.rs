@@ -171,7 +171,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 mod tests {
     use super::*;
 
-    /// Reads through the cache, as a view that includes batch `seen` and whose snapshot holds `underlying`.
+    /// Reads through the cache, like a view that includes batch `seen` and whose snapshot holds `underlying`.
     fn read(cache: &RowCache, seen: u64, underlying: &'static str) -> Bytes {
         cache.get(Hashed::of(b"k"), seen, || Ok::<_, ()>(Some(underlying.into()))).unwrap().unwrap_or_default()
     }

@@ -91,7 +91,7 @@ pub fn get(fixture: &impl Fixture, key: &str) -> Result<Option<String>, Error> {
     Ok(answer?.map(|value| String::from_utf8_lossy(&value).into_owned()))
 }
 
-/// Keys and values of `range` as one readable line.
+/// Formats the keys and values in `range` as one readable line.
 pub fn line(view: &dyn View, range: Range<&str>, order: Order, limit: usize) -> String {
     let rows = view.scan(range.start.as_bytes()..range.end.as_bytes(), order, limit).expect("scanned");
     let pair =

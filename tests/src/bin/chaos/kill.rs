@@ -7,7 +7,7 @@ use std::fmt;
 use std::time::Duration;
 use tests::{Node, wait};
 
-/// The moment of a kill.
+/// When the node is killed.
 #[derive(Clone, Copy, Debug)]
 pub enum Moment {
     /// This long after the load began.

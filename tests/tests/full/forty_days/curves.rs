@@ -14,7 +14,7 @@ const MIB: f64 = (1 << 20) as f64;
 const TICK_MS: f64 = 10.0;
 const LAST_DAYS: RangeInclusive<usize> = 33..=40;
 
-/// The last days of a curve may exceed the `reference` days by `factor`.
+/// The values on the last days of a curve may exceed those on the `reference` days by at most `factor`.
 struct Rule {
     reference: RangeInclusive<usize>,
     factor: f64,

@@ -19,7 +19,7 @@ const CUSTOMERS_PER_DAY: usize = 6;
 const ORDERS_PER_CUSTOMER: usize = 3;
 const CUSTOMER_DAYS: usize = 7;
 /// Pictures do not compress and are large enough for blob files. In 30 days they leave less garbage than the 8 MiB that
-/// start a collection, so only the age of the files does.
+/// trigger a collection, so only the age of the files can trigger one.
 const PICTURE_BYTES: usize = 24 << 10;
 /// Documents fill the Raft logs and the memtables, and compress to almost nothing.
 const DOCUMENT_BYTES: usize = 640 << 10;

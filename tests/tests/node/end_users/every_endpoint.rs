@@ -161,7 +161,7 @@ fn requests(endpoint: &Endpoint) -> Vec<Value> {
     all.into_iter().map(Value::Object).collect()
 }
 
-/// Returns the reply or, of a watch, the operations and ids up to the end of the existing records.
+/// Returns the reply. For a watch, it returns the operations and ids up to the end of the existing records.
 async fn reply(http: &Http, endpoint: &Endpoint, request: &Value) -> Result<Value> {
     let path = format!("/v1/{}", path(endpoint));
     if endpoint.kind != Kind::Stream {
@@ -196,7 +196,7 @@ async fn differences(endpoint: &Endpoint, beside: &[Http], apart: &[Http]) -> Re
 }
 
 #[tokio::test]
-async fn nothing_is_read_counted_or_changed_that_no_rule_allows() -> Result<()> {
+async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() -> Result<()> {
     let node = node().await?;
     let (owner, beside) = account(&node.caller(), "with").await?;
     let (_, apart) = account(&node.caller(), "without").await?;
@@ -221,7 +221,7 @@ async fn nothing_is_read_counted_or_changed_that_no_rule_allows() -> Result<()> 
         for entry in service.endpoints().filter_map(|endpoint| service.user_entry(endpoint.name)) {
             let newest = service.endpoints().filter(|other| other.public_name() == entry.public.public_name()).last();
             assert_eq!(newest.map(|newest| newest.name), Some(entry.public.name), "open the newest version");
-            // A sign-up must say that the victim's address is taken, and in the other account it would succeed.
+            // A sign-up has to reveal that the victim's address is taken, and in the other account it would succeed.
             let apart = if entry.public.name == "SignUp" { &beside } else { &apart };
             leaks.extend(differences(&entry.public, &beside, apart).await?);
         }

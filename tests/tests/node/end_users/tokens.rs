@@ -1,4 +1,4 @@
-//! What the tokens of end users allow, and when they end.
+//! Tests what the tokens of end users allow, and when they stop being valid.
 
 use super::{call, enter, node, page, reason, with_token};
 use anyhow::{Context, Result};
@@ -46,7 +46,7 @@ async fn access_and_streams_end_with_the_session_the_user_or_the_publishable_tok
 }
 
 #[tokio::test]
-async fn an_end_user_has_no_more_than_the_scopes_and_never_an_operators_rights() -> Result<()> {
+async fn an_end_user_is_limited_to_the_tokens_scopes_and_never_has_operator_rights() -> Result<()> {
     let node = node().await?;
     let (operator, notes) = (node.caller(), json!({"table": "notes"}));
     open_notes(&operator).await?;
@@ -73,7 +73,7 @@ async fn an_end_user_has_no_more_than_the_scopes_and_never_an_operators_rights()
         }
     }
 
-    // No change to a token's text makes it one of another kind or account.
+    // Editing a token's text cannot turn it into a token of another kind or account.
     operator.new_account("other").await?;
     let (publishable, access) = (page.token.unwrap_or_default(), ann.token.unwrap_or_default());
     let unmarked = publishable[..publishable.len() - 8].replace("pub_", "");

@@ -15,7 +15,7 @@ const BUY: &str = "exports.buy = async () => {
     const { balance } = await commons.call('wallet', 'Balance', {});
     await commons.call('wallet', 'Debit', { amount: 1, reference: 'at ' + balance });
     return { receipt: crypto.randomUUID(), time: Date.now() } }";
-/// It pays, and then fails until the cache key `open` exists.
+/// A function that pays, and then fails until the cache key `open` exists.
 const SHIP: &str = "exports.ship = async ({ body }) => {
     await commons.call('wallet', 'Transfer', { from_id: 'default', to_id: 'courier', amount: 1, reference: body.order });
     await commons.call('cache', 'Get', { key: 'open' });

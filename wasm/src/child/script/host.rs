@@ -54,7 +54,8 @@ pub struct Session {
 /// The number of a host call, and its reply.
 type NumberedReply = (u32, HostReply);
 
-/// Ends the check of a script whose top level makes a host call, because a deploy must have no such effects.
+/// The error that ends the deploy-time check of a script whose top level makes a host call, because a deploy must have
+/// no side effects.
 #[derive(Debug)]
 pub struct Unchecked;
 

@@ -19,7 +19,7 @@ use vm::{GLOBAL, MODULE, Vm};
 use wasmtime::{AsContextMut, InstancePre, Memory, Module, Result, Store, ensure, format_err};
 
 const PAGE_BYTES: usize = 4096;
-/// The most that QuickJS allows of its 1 MiB stack.
+/// How much of its 1 MiB stack QuickJS lets a script use.
 const STACK_BYTES: u32 = 512 << 10;
 const FULFILLED: u32 = 1;
 

@@ -139,7 +139,7 @@ mod tests {
     use super::*;
     use services::{cache, user};
 
-    /// Returns how many of 1,000 calls at one moment are admitted.
+    /// Returns how many of 1,000 simultaneous calls are admitted.
     fn admitted(limits: &Arc<Limits>, user: &str, address: &str, endpoint: &Endpoint, now: Instant) -> usize {
         let caller = (user, address.parse().ok());
         (0..1000).filter(|_| limits.admit(&"shop".into(), caller, endpoint, now).is_ok()).count()

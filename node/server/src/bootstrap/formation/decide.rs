@@ -14,7 +14,7 @@ use super::list::List;
 use super::messages::Answer;
 use std::collections::BTreeMap;
 
-/// What all others answered to one question; an error says why there is no answer.
+/// The answers of all other nodes in one round, by address. An error says why a node did not answer.
 pub type Round = BTreeMap<String, Result<Answer, String>>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,13 +23,13 @@ pub enum Next {
     Found,
     /// A cluster exists, and this node may only join that one.
     Join,
-    /// For whom or what.
+    /// This node must wait. Each entry names a node and the reason for waiting.
     Wait(Vec<String>),
-    /// This list will never come together.
+    /// The nodes of this list can never form a cluster.
     Refused { by: String, why: String },
 }
 
-/// `life` is this process.
+/// Decides the next step from the last two rounds. `life` is the random id of this process.
 pub fn next(list: &List, life: u64, before: &Round, now: &Round) -> Next {
     for (address, heard) in now {
         match heard {
@@ -72,7 +72,7 @@ fn lives(heard: Option<&Result<Answer, String>>) -> Option<(u64, Option<u64>)> {
     }
 }
 
-/// What is in the way there, if anything.
+/// Returns why a node is not ready to form the cluster, or `None` if it is ready.
 fn missing(heard: Option<&Result<Answer, String>>) -> Option<String> {
     match heard {
         Some(Ok(Answer::Forming { .. })) => None,
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_founds_once_all_others_have_said_twice_that_they_are_nobodys() {
+    fn the_first_node_creates_the_cluster_once_all_others_twice_report_having_none() {
         assert_eq!(next(&list("a:1"), ME, &ready(), &ready()), Next::Found);
         assert!(matches!(next(&list("a:1"), ME, &Round::new(), &ready()), Next::Wait(_)), "once is not enough");
         let alone = List::of(1, &[], "a:1").unwrap();
@@ -121,20 +121,20 @@ mod tests {
     }
 
     #[test]
-    fn nobody_but_the_first_ever_founds() {
+    fn only_the_first_node_ever_creates_the_cluster() {
         let all = round([forming("a:1", ME, None), forming("c:1", 2, Some(ME))]);
         let Next::Wait(waits) = next(&list("b:1"), 1, &all, &all) else { panic!() };
         assert_eq!(waits, ["a:1: it is to found the cluster"]);
     }
 
     #[test]
-    fn whoever_is_missing_is_named_and_waited_for() {
+    fn a_missing_node_is_named_and_waited_for() {
         let now = round([forming("b:1", 1, Some(ME)), ("c:1".into(), Err("connection refused".into()))]);
         assert_eq!(next(&list("a:1"), ME, &now, &now), Next::Wait(vec!["c:1: connection refused".into()]));
     }
 
     #[test]
-    fn a_member_among_them_means_joining_and_never_founding() {
+    fn a_node_joins_instead_of_creating_if_a_listed_node_has_a_cluster() {
         let now = round([said("b:1", Answer::Member), forming("c:1", 2, Some(ME))]);
         assert_eq!(next(&list("a:1"), ME, &ready(), &now), Next::Join);
         let now = round([said("b:1", Answer::Entering), forming("c:1", 2, Some(ME))]);
@@ -144,21 +144,21 @@ mod tests {
     }
 
     #[test]
-    fn another_life_between_the_rounds_begins_them_anew() {
+    fn a_restart_between_rounds_requires_two_new_rounds() {
         let now = round([forming("b:1", 9, Some(ME)), forming("c:1", 2, Some(ME))]);
         assert!(matches!(next(&list("a:1"), ME, &ready(), &now), Next::Wait(_)));
         assert_eq!(next(&list("a:1"), ME, &now, &now), Next::Found);
     }
 
     #[test]
-    fn who_is_not_the_one_that_the_others_find_at_the_first_address_does_not_found() {
+    fn a_process_creates_no_cluster_unless_the_others_find_it_at_the_first_address() {
         let now = round([forming("b:1", 1, Some(8)), forming("c:1", 2, Some(ME))]);
         let Next::Wait(waits) = next(&list("a:1"), ME, &now, &now) else { panic!() };
         assert_eq!(waits, ["b:1: it has not found this process at a:1 yet"]);
     }
 
     #[test]
-    fn other_lists_and_two_names_of_one_node_are_refused() {
+    fn a_different_list_or_a_node_listed_twice_is_refused() {
         let now = round([said("b:1", Answer::Refused("another list".into())), forming("c:1", 2, Some(ME))]);
         assert!(matches!(next(&list("a:1"), ME, &ready(), &now), Next::Refused { by, .. } if by == "b:1"));
         let mut now = ready();

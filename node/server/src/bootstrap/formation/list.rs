@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-/// All nodes of the cluster that is to be, this one among them. Their order is that of the strings, byte by byte.
+/// The addresses of all nodes of the future cluster, including this one. They are sorted bytewise as strings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct List {
     addresses: BTreeSet<String>,
     own: String,
 }
 
-/// What was typed makes no list. Each sentence says what to type.
+/// The reason why the flags do not form a valid list. Each message says what to type instead.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ListError {
     #[error("--expect 0: a cluster has at least one node")]
@@ -28,7 +28,7 @@ pub enum ListError {
 }
 
 impl List {
-    /// The list of `--expect`, and what others reach this node at.
+    /// Builds the list from `--expect` and `--join`. `own` is the address at which other nodes reach this one.
     pub fn of(expect: u16, join: &[String], own: &str) -> Result<List, ListError> {
         let own = written(own);
         let mut addresses: BTreeSet<String> = join.iter().map(|address| written(address)).collect();
@@ -47,7 +47,7 @@ impl List {
         Ok(List { addresses, own })
     }
 
-    /// Who founds the cluster: the lowest, at whatever node one looks.
+    /// Returns the address of the node that creates the cluster. It is the lowest one, so all nodes agree on it.
     pub fn first(&self) -> &str {
         self.addresses.first().map_or("", String::as_str)
     }
@@ -56,7 +56,7 @@ impl List {
         self.own == self.first()
     }
 
-    /// One node, which is a whole cluster.
+    /// Returns whether this node is the only one in the list.
     pub fn is_alone(&self) -> bool {
         self.addresses.len() == 1
     }
@@ -69,25 +69,25 @@ impl List {
         self.addresses.iter().filter(|address| **address != self.own)
     }
 
-    /// As it is told to others.
+    /// Returns the addresses as they are sent to other nodes.
     pub fn addresses(&self) -> &BTreeSet<String> {
         &self.addresses
     }
 
-    /// The command for a node that is missing.
+    /// Returns the command that starts a missing node.
     pub fn command(&self) -> String {
         let joins: String = self.addresses.iter().map(|address| format!(" --join {address}")).collect();
         format!("commons start --expect {}{joins} --secret-file FILE", self.addresses.len())
     }
 }
 
-/// One way to write an address: `[::1]:7070` has several, and names have no capitals.
+/// Normalises an address. An IP address such as `[::1]:7070` has several spellings, and host names are lowercased.
 fn written(address: &str) -> String {
     let address = address.trim();
     address.parse::<SocketAddr>().map_or_else(|_| address.to_lowercase(), |address| address.to_string())
 }
 
-/// For messages.
+/// Formats addresses for a message.
 pub fn shown(addresses: &BTreeSet<String>) -> String {
     if addresses.is_empty() {
         return "none".into();
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn every_node_reads_the_same_list_whatever_the_order_and_the_spelling() {
+    fn the_list_does_not_depend_on_the_order_or_spelling_of_addresses() {
         let lists =
             [list(3, &["b:1", "[::1]:7070", "C:1"], "b:1"), list(3, &["c:1", "B:1", "[0:0:0:0:0:0:0:1]:7070"], "C:1")]
                 .map(Result::unwrap);
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_is_none_names_what_is_wrong() {
+    fn an_invalid_list_gets_an_error_that_names_the_problem() {
         let said = |made: Result<List, ListError>| made.unwrap_err().to_string();
         assert!(said(list(3, &["a:1", "b:1", "A:1"], "a:1")).contains("given are 2: a:1, b:1"));
         assert!(said(list(2, &["a:1", "b:1"], "c:1")).contains("at c:1, which is not in --join a:1, b:1"));

@@ -3,31 +3,31 @@
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// How do you stand? Asked over and over.
+/// A request for another node's formation state. It is sent repeatedly.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ask {
     pub list: BTreeSet<String>,
-    /// Which of them asks.
+    /// The sender's address in the list.
     pub from: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
-    /// It belongs to a cluster: no other is founded.
+    /// The node belongs to a cluster, so no other cluster may be created.
     Member,
-    /// It belongs to none, and waits with the same list.
+    /// The node belongs to no cluster, and is waiting with the same list.
     Forming {
-        /// Which of the list it is.
+        /// The node's own address in the list.
         at: String,
-        /// Random: this process, and no other.
+        /// A random id that identifies the answering process.
         life: u64,
-        /// The process it found at the first address of the list, when it last asked there.
+        /// The id of the process that the node found at the first address of the list, when it last asked there.
         first: Option<u64>,
     },
-    /// It belongs to none and has no list: it joins whoever lets it in.
+    /// The node belongs to no cluster and has no list. It joins any cluster that admits it.
     Joining,
-    /// It is just being let into a cluster.
+    /// The node is being admitted to a cluster.
     Entering,
-    /// Its list is another one.
+    /// The node was started with a different list.
     Refused(String),
 }

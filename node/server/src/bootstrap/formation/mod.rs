@@ -25,14 +25,14 @@ use waiting::Waiting;
 
 const EVERY: Duration = Duration::from_millis(100);
 
-/// What became of a node that had no cluster.
+/// The result of formation for a node that had no cluster.
 pub enum Formed {
-    /// It is to found the cluster.
+    /// This node must create the cluster.
     Founds,
     Joined(Box<Joined>),
 }
 
-/// Asks until all of the list are there, or one of them belongs to a cluster that lets this node in.
+/// Polls the listed nodes until this node may create the cluster, or an existing cluster admits it.
 pub async fn form(list: &List, waiting: &Waiting, keyring: &Keyring) -> Result<Formed, Refused> {
     let others: Vec<String> = list.others().cloned().collect();
     let mut joiner = Joiner::new(&others, keyring);
@@ -71,7 +71,7 @@ pub async fn form(list: &List, waiting: &Waiting, keyring: &Keyring) -> Result<F
     }
 }
 
-/// Asks all others at once.
+/// Asks all other listed nodes for their state, concurrently.
 async fn round(list: &List, keyring: &Keyring) -> Round {
     let ask = Ask { list: list.addresses().clone(), from: list.own().into() };
     let body = bytes::Bytes::from(wire::codec::encode(&ask).unwrap_or_default());
@@ -82,7 +82,7 @@ async fn round(list: &List, keyring: &Keyring) -> Round {
     join_all(asked).await.into_iter().collect::<BTreeMap<_, _>>()
 }
 
-/// What a node that belongs to a cluster answers, whoever asks.
+/// Returns the answer that a cluster member gives to every formation request.
 pub fn member() -> Result<bytes::Bytes, wire::Error> {
     let answer = wire::codec::encode(&Answer::Member);
     answer.map(bytes::Bytes::from).map_err(|why| wire::error::reasons::BAD_BODY.refuse(why.to_string()))

@@ -20,24 +20,24 @@ use wire::Error;
 use wire::error::reasons;
 use wire::ids::NodeId;
 
-/// Hosts remembered for having been told in the log.
+/// The most nodes with a different list that are remembered, so that each is logged only once.
 const REMEMBERED: usize = 64;
 
-/// Held while this node asks.
+/// The state whose lock is held while this node has a formation or join request in flight.
 #[derive(Default)]
 pub struct Turn {
     /// The node has been admitted to a cluster or is creating one.
     pub over: bool,
-    /// The process that it last found at the first address of the list.
+    /// The id of the process that this node last found at the first address of the list.
     pub first: Option<u64>,
 }
 
-/// A node that belongs to no cluster. Clones are the same.
+/// A node that belongs to no cluster. Clones share the same state.
 #[derive(Clone)]
 pub struct Waiting {
-    /// Without one it joins whoever lets it in.
+    /// The list of `--expect`. Without one, the node joins any cluster that admits it.
     pub list: Option<Arc<List>>,
-    /// Random: this process.
+    /// A random id that identifies this process.
     pub life: u64,
     pub turn: Arc<tokio::sync::Mutex<Turn>>,
     told: Arc<Mutex<BTreeSet<String>>>,
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_gets_no_answer_while_a_question_of_this_nodes_own_is_under_way() {
+    fn the_first_node_gets_no_answer_while_this_node_has_a_request_in_flight() {
         let node = waiting("b:1");
         let mut turn = node.turn.try_lock().unwrap();
         turn.first = Some(5);
@@ -131,14 +131,14 @@ mod tests {
     }
 
     #[test]
-    fn whoever_was_let_in_never_says_again_that_it_is_nobodys() {
+    fn an_admitted_node_never_again_reports_that_it_has_no_cluster() {
         let node = waiting("b:1");
         node.turn.try_lock().unwrap().over = true;
         assert_eq!(node.answer(&ask("a:1")).now_or_never(), Some(Answer::Entering));
     }
 
     #[test]
-    fn another_list_is_refused_with_both_and_a_node_without_one_only_joins() {
+    fn a_list_mismatch_names_both_lists_and_a_node_without_a_list_only_joins() {
         let other = Ask { list: ["a:1", "c:1"].map(String::from).into(), from: "c:1".into() };
         let Some(Answer::Refused(why)) = waiting("a:1").answer(&other).now_or_never() else { panic!() };
         assert!(why.contains("a:1, b:1") && why.contains("a:1, c:1"), "{why}");

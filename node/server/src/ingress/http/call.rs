@@ -21,14 +21,14 @@ use wire::rpc::RequestId;
 use wire::unknown::Strictness;
 use wire::{Error, Format, error::reasons};
 
-/// What calls an endpoint.
+/// The HTTP methods with which an endpoint can be called.
 const METHODS: HeaderValue = HeaderValue::from_static("GET, POST, PUT, PATCH, DELETE, OPTIONS");
 
 pub(super) type Named = Result<Path<String>, PathRejection>;
 type Names = Result<Path<(String, String)>, PathRejection>;
 type LongNames = Result<Path<(String, String, String)>, PathRejection>;
 
-/// `/v1/wallet/Credit`
+/// Handles the short form of a path, such as `/v1/wallet/Credit`.
 pub async fn short(State(ingress): State<Arc<IngressState>>, names: Names, request: Request) -> Response {
     let found = match &names {
         Ok(Path((service, endpoint))) => ingress.catalogue.find(service, endpoint).cloned(),
@@ -37,7 +37,7 @@ pub async fn short(State(ingress): State<Arc<IngressState>>, names: Names, reque
     to(&ingress, found, request).await
 }
 
-/// `/v1/wallet/Wallet/Credit`: M3O's own OpenAPI files have it so.
+/// Handles the long form of a path, such as `/v1/wallet/Wallet/Credit`, which M3O's own OpenAPI files use.
 pub async fn long(State(ingress): State<Arc<IngressState>>, names: LongNames, request: Request) -> Response {
     let found = match &names {
         Ok(Path((service, again, endpoint))) if service.eq_ignore_ascii_case(again) => {
@@ -53,7 +53,7 @@ pub async fn long(State(ingress): State<Arc<IngressState>>, names: LongNames, re
     to(&ingress, found, request).await
 }
 
-/// As [`answer`], a refusal being a response like any other.
+/// Like [`answer`], but turns an error into an HTTP response.
 pub async fn to(
     ingress: &Arc<IngressState>,
     found: Result<Arc<ResolvedEndpoint>, Error>,
@@ -62,7 +62,7 @@ pub async fn to(
     answer(ingress, found, request).await.unwrap_or_else(|error| reply::error(&error))
 }
 
-/// The path is no text.
+/// Returns the error for a path that is not valid UTF-8.
 pub(super) fn no_path(wrong: &PathRejection) -> Error {
     reasons::NO_SUCH_ENDPOINT.refuse(format!("No such API: {}", wrong.body_text())).at("v1")
 }
@@ -98,7 +98,7 @@ pub(super) async fn answer(
     drop(arriving);
     let response = async { respond(ingress, &parts, prepared?).await };
     let mut response = response.await.unwrap_or_else(|error| reply::error(&error));
-    // Errors name them too, because an ignored field is often the cause.
+    // Error responses list the ignored fields too, because such a field is often the cause.
     headers::set_ignored_fields(response.headers_mut(), &ignored);
     Ok(response)
 }
@@ -125,7 +125,7 @@ async fn respond(ingress: &IngressState, parts: &Parts, (resolved, request): Pre
     Ok(response)
 }
 
-/// Hands it inside and waits for it, a little longer than it may take.
+/// Dispatches a call and waits for its result, until shortly after its deadline.
 pub async fn run(
     ingress: &IngressState,
     resolved: &Arc<ResolvedEndpoint>,

@@ -55,7 +55,8 @@ fn token(parts: &Parts) -> Option<String> {
     headers::key(&parts.headers).or_else(subprotocol)
 }
 
-/// Returns a query parameter that looks like an attempt to authenticate. It never does, because URLs end up in logs.
+/// Returns a query parameter that looks like an attempt to authenticate. Such a token is never accepted, because URLs
+/// end up in logs.
 fn token_in_url(parts: &Parts) -> Option<&str> {
     let mut pairs = parts.uri.query()?.split('&').filter_map(|pair| pair.split_once('='));
     pairs.find(|(name, _)| ["token", "access_token"].contains(name)).map(|(_, value)| value)

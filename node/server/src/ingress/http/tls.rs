@@ -21,12 +21,12 @@ const CHECK_EVERY: Duration = Duration::from_hours(1);
 /// `--tls-cert` and `--tls-key`, both PEM.
 #[derive(Clone, Debug)]
 pub struct Files {
-    /// The certificate, then those between it and a root.
+    /// The server's certificate, followed by any intermediate certificates.
     pub cert: PathBuf,
     pub key: PathBuf,
 }
 
-/// The latest pair that was good.
+/// The most recent valid pair of certificate and key.
 pub struct Tls(watch::Receiver<Loaded>);
 
 struct Loaded {
@@ -41,11 +41,11 @@ impl Loaded {
     }
 }
 
-/// What both files hold, or why they cannot be read.
+/// The contents of both files, or the reason why they cannot be read.
 type Contents = Result<[Vec<u8>; 2], String>;
 
 impl Tls {
-    /// Reads them, and goes on doing so until it is dropped. The error names flag and file.
+    /// Loads the files, and keeps reloading them until the result is dropped. An error names the flag and the file.
     pub fn load(files: Files) -> Result<Tls, String> {
         let contents = files.read();
         let (latest, tls) = watch::channel(files.parse(&contents)?);
@@ -71,7 +71,8 @@ impl Tls {
     }
 }
 
-/// Contents are compared, not times: renewals swap links and copy dates.
+/// Reloads the files when they change. It compares contents and not modification times, because renewals swap symbolic
+/// links and preserve timestamps.
 async fn reload(files: Files, mut seen: Contents, latest: watch::Sender<Loaded>) {
     let mut checked_at = Instant::now();
     while tokio::time::timeout(READ_EVERY, latest.closed()).await.is_err() {

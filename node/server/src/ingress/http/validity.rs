@@ -25,11 +25,11 @@ enum State {
 }
 
 impl Validity {
-    /// Reads it from a certificate in DER (RFC 5280, section 4.1).
+    /// Reads the validity period from a certificate in DER (RFC 5280, section 4.1).
     pub fn of(certificate: &[u8]) -> Option<Validity> {
         let signed = elements(certificate)?.into_iter().next()?;
         let fields = elements(&signed)?;
-        // It follows the optional version, the serial number, the signature algorithm and the issuer.
+        // The validity follows the optional version, the serial number, the signature algorithm and the issuer.
         let has_version =
             yasna::parse_der(fields.first()?, |field| field.read_tagged_der()).ok()?.tag() == Tag::context(0);
         let times = elements(fields.get(3 + usize::from(has_version))?)?;
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_forms_of_time_are_read() {
+    fn both_certificate_time_formats_are_parsed() {
         let mut parameters = rcgen::CertificateParams::new(["localhost".into()]).unwrap();
         (parameters.not_before, parameters.not_after) =
             (rcgen::date_time_ymd(2020, 1, 1), rcgen::date_time_ymd(2060, 1, 1));
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn the_doctor_warns_before_the_end_and_fails_outside_the_period() {
+    fn the_doctor_warns_before_expiry_and_fails_outside_the_validity_period() {
         let severity = |days: [i64; 2]| {
             let [not_before, not_after] = days.map(|day| now_s() + day * 86_400);
             Validity { not_before, not_after }.finding(NodeId(2)).map(|found| found.severity).unwrap_or_default()

@@ -393,7 +393,7 @@ impl Connection {
                 self.fail(stream, reasons::TOO_LARGE.refuse(detail).with_outcome(Outcome::Ran));
             }
             Ok(bytes) => Frame::new(kind, stream, bytes).encode(&mut self.out),
-            // Replies are values that were decoded from this codec a moment ago.
+            // This should not happen, because the reply was just decoded with the same codec.
             Err(why) => tracing::error!(%why, "cannot encode a reply, so its call will time out"),
         }
     }

@@ -6,7 +6,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
-/// What a [`super::connection::Connection`] runs over.
+/// The byte stream that a [`super::connection::Connection`] runs over.
 pub trait Socket: AsyncRead + AsyncWrite + Unpin + Send {
     /// Splits the connection into its read and write halves. A plain connection needs no lock for that, and most calls
     /// within a machine use one.

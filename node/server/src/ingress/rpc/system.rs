@@ -33,7 +33,7 @@ pub fn answer(ingress: &IngressState, caller: &Caller, service: &str, endpoint: 
 /// caller's account.
 fn topology(status: &Value, me: u64, account: &str) -> Value {
     let list = |name: &str| status[name].as_array().map(Vec::as_slice).unwrap_or_default();
-    // Group 0 is meta: it owns no slots.
+    // Skip group 0, the meta group, which owns no slots.
     let owners = list("groups").iter().filter(|group| group["id"] != json!(0));
     let names = ["id", "listen", "state", "services"];
     let nodes =
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_topology_is_what_a_client_needs() {
+    fn the_topology_contains_only_the_status_fields_that_clients_need() {
         let status = json!({
             "topology_version": 9, "rows": 5,
             "groups": [{"id": 0, "leader": 1}, {"id": 1, "leader": 2, "applied": 7}, {"id": 2, "leader": null}],

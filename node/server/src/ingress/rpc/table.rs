@@ -23,7 +23,7 @@ pub struct Live {
     pub flow: Flow,
     /// Aborts the call's pending step.
     pub abort: AbortHandle,
-    /// Bytes of its request.
+    /// The size of the call's request in bytes.
     pub bytes: usize,
 }
 

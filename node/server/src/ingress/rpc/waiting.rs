@@ -11,7 +11,8 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
-/// Serves until the future is dropped. The listener stays open, and keeps the connections that were not accepted yet.
+/// Serves until the future is dropped. The listener then stays open, so connections that were not accepted yet remain
+/// queued.
 pub async fn serve_waiting(listener: &TcpListener, trust: &Trust) -> Infallible {
     let limits = Limits::default();
     let (capacity, mut connections) = (Arc::new(Semaphore::new(limits.spare)), JoinSet::new());

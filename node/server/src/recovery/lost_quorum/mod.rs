@@ -36,13 +36,13 @@ use storage::state::Engine;
 use storage::state::rocks::{Presence, Rocks, Settings};
 use wire::ids::{ClusterId, GroupId, NodeId};
 
-/// A new log, and room to work in.
+/// The extra disk space that a recovery needs for a new log and for working space.
 const ROOM_BYTES: u64 = 128 << 20;
 
-/// Why it is not done. Nothing was changed.
+/// Why the recovery was not carried out. Nothing was changed.
 #[derive(Debug, thiserror::Error)]
 pub enum RecoverError {
-    /// The folder, or what is in it, cannot be used.
+    /// The data directory or its contents cannot be used.
     #[error("{0}")]
     Start(Box<StartError>),
     #[error("{} is not a node's data directory: there is nothing to recover", .0.display())]
@@ -77,11 +77,11 @@ pub enum RecoverError {
     File(&'static str, io::Error),
 }
 
-/// What was found.
+/// The result of examining a data directory for recovery.
 pub enum Assessment {
-    /// A recovery that was interrupted is finished by now.
+    /// An earlier recovery was interrupted, and has now been completed.
     Finished(Done),
-    /// It could be done.
+    /// A recovery is possible with this plan.
     Possible(Box<Plan>),
 }
 
@@ -90,24 +90,25 @@ pub struct Plan {
     data: PathBuf,
     folder: DataDir,
     pub me: Identity,
-    /// The cluster as this node, and whoever answered, last knew it.
+    /// The newest cluster metadata that this node or any node that answered has.
     pub meta: Meta,
     pub survivors: Vec<SurvivingReplica>,
     pub others: Vec<Other>,
-    /// The cluster's key, which kept replies are sealed under: it stays.
+    /// The cluster's data key. The new cluster keeps it, because stored replies are encrypted with it.
     data_key: [u8; 32],
     engine: Arc<dyn Engine>,
 }
 
-/// Who lives in the folder now.
+/// The new node that the data directory holds after a recovery.
 pub struct Done {
     pub cluster: ClusterId,
     pub node: NodeId,
-    /// The old node's engines.
+    /// The directory to which the old node's engines were moved.
     pub aside: PathBuf,
 }
 
-/// Looks what could be recovered, and whether it should be. Changes nothing that a start would not.
+/// Determines what can be recovered, and whether a recovery is warranted. It changes nothing that a normal start would
+/// not change.
 pub async fn look(data: &Path) -> Result<Assessment, RecoverError> {
     if !data.is_dir() {
         return Err(RecoverError::NoNode(data.to_path_buf()));
@@ -136,24 +137,24 @@ pub async fn look(data: &Path) -> Result<Assessment, RecoverError> {
     if survivors.is_empty() {
         return Err(RecoverError::Nothing(data.to_path_buf()));
     }
-    // Before anything is said to be possible: without it nothing kept opens again.
+    // Decrypt the data key before reporting that a recovery is possible. Without it, stored data cannot be decrypted.
     let data_key = meta.data_key.open(&keyring).map_err(StartError::from)?;
     let folder_of = data.to_path_buf();
     Ok(Assessment::Possible(Box::new(Plan { data: folder_of, folder, me, meta, survivors, others, data_key, engine })))
 }
 
-/// What both engines hold, the log closed again.
+/// Reads the surviving replicas from the log and the state engine, and closes the log again.
 fn read(folder: &DataDir, me: &Identity, engine: &Arc<dyn Engine>) -> Result<Vec<SurvivingReplica>, RecoverError> {
     storage::replica::claim(&**engine, me.cluster, me.node, false)?;
     let (_, recovered) = Log::open(disk(folder.log())?, &Options::new(me.cluster, me.node))?;
     Ok(surviving_replicas(engine, &recovered)?)
 }
 
-/// The newest that is known here.
+/// Returns the newer of the cached metadata and the metadata in this node's replica of the meta group.
 fn newest(cached: Option<CachedMeta>, survivors: &[SurvivingReplica]) -> Result<Option<Meta>, RecoverError> {
     let held = survivors.iter().find(|one| one.group == GroupId::META).map(SurvivingReplica::meta).transpose();
     let held = match held {
-        // Founded, and stopped before anything was written.
+        // The group was created, but the node stopped before anything was written to it.
         Err(MetaError::Missing(_)) => None,
         held => held?,
     };
@@ -180,12 +181,12 @@ fn refuse_if_it_goes_on(
 }
 
 impl Plan {
-    /// What is here of a group.
+    /// Returns this node's surviving replica of a group, if it has one.
     pub fn of(&self, group: GroupId) -> Option<&SurvivingReplica> {
         self.survivors.iter().find(|survivor| survivor.group == group)
     }
 
-    /// Does it: a crash on the way leaves the old node as it was, or the new one.
+    /// Carries out the recovery. A crash during it leaves either the old node unchanged or the complete new node.
     pub fn carry_out(self) -> Result<Done, RecoverError> {
         self.carry_out_for(&[]).map(|(done, _)| done)
     }
@@ -212,7 +213,7 @@ impl Plan {
         cached_meta::save(draft.dir(), &keyring, &CachedMeta { floor, lost: false, meta })
             .map_err(|error| RecoverError::File("what is known of the cluster", error))?;
         let Plan { mut folder, survivors, engine, .. } = self;
-        // Closed before it is moved.
+        // The engine must be closed before its directory is moved.
         drop((survivors, engine));
         let aside = folder.replace_with(draft, cluster, node)?;
         Ok((Done { cluster, node, aside }, losses))
@@ -224,7 +225,7 @@ impl Plan {
         if free < needs { Err(RecoverError::NoRoom { data: self.data.clone(), needs, free }) } else { Ok(()) }
     }
 
-    /// A replica of each group in a new state engine, on disk and closed when it returns.
+    /// Writes a replica of each group into a new state engine. The engine is on disk and closed when this returns.
     fn copy(
         &self,
         state: &Path,
@@ -269,7 +270,7 @@ fn disk(folder: PathBuf) -> Result<Arc<RealDisk>, StartError> {
     Ok(Arc::new(disk))
 }
 
-/// What a start would say of it is what is said here.
+/// Converts these errors through [`StartError`], so that a recovery reports them as a normal start would.
 macro_rules! as_at_a_start {
     ($($error:ty),*) => { $(
         impl From<$error> for RecoverError {

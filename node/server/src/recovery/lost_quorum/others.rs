@@ -15,7 +15,7 @@ use tokio::time::sleep_until;
 use wire::ids::{Incarnation, NodeId};
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
-/// Who is silent is asked again: it may just be busy, or starting.
+/// How many times a node is probed. One that does not answer may just be busy or starting.
 const TRIES: usize = 3;
 const EVERY: Duration = Duration::from_millis(700);
 
@@ -29,9 +29,9 @@ pub struct Other {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reachability {
-    /// It is there, and of this cluster.
+    /// The node is running and belongs to this cluster.
     Answers,
-    /// Somebody is there who holds another secret.
+    /// A process answered at the address, but it holds a different cluster secret.
     Stranger(String),
     /// Nothing answered, or a node of another cluster did.
     Silent(String),
@@ -78,7 +78,8 @@ async fn knock(node: NodeId, listen: String, me: &Identity, keyring: &Keyring) -
             Ok(Some(refusal)) => match refusal.label() {
                 "trust" => Reachability::Stranger(refusal.to_string()),
                 "joining" | "other_cluster" | "stranger" => Reachability::Silent(refusal.to_string()),
-                // It holds this cluster's secret, whatever else keeps it from talking.
+                // The peer rejected the connection for another reason, but it is running and holds this cluster's
+                // secret.
                 _ => Reachability::Answers,
             },
             Err(why) => Reachability::Silent(why),
@@ -90,7 +91,8 @@ async fn knock(node: NodeId, listen: String, me: &Identity, keyring: &Keyring) -
     Other { node, listen, reachability }
 }
 
-/// What a node knows that is newer. One that does not say is there all the same.
+/// Fetches a node's metadata if it is newer than `meta`. A node that does not answer this request still counts as
+/// running.
 async fn newer(listen: &str, meta: &Meta, me: &Identity, keyring: &Keyring) -> Option<Meta> {
     let body = wire::codec::encode(&MetaRequest::Get { newer_than: meta.version() }).ok()?;
     let deadline = Instant::now() + ANSWER_WITHIN;

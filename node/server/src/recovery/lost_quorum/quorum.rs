@@ -6,41 +6,42 @@ use cluster::topology::ReplicaStage;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
-/// What is left of it.
+/// Which quorums the running nodes still form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Left {
-    /// It never comes back without those that are not there.
+    /// The cluster cannot continue without the missing nodes.
     Nothing,
-    /// Meta decides, with others: they hold rows too, and lost nodes can be taken out.
+    /// The meta group has a quorum, and other nodes are running. They hold rows too, and the lost nodes can be removed.
     OfMeta,
-    /// Every group decides, with this node alone.
+    /// This node alone is a quorum of every group.
     OfAll,
 }
 
-/// With the nodes that are `there`, this one among them; `known`: memberships that replicas here know.
+/// Returns which quorums remain. `there` is the set of running nodes, including this one, and `known` holds the
+/// memberships that this node's replicas know.
 pub fn left(meta: &Meta, known: &BTreeMap<GroupId, Vec<Conf>>, there: &BTreeSet<NodeId>) -> Left {
     let decides = |group: GroupId| match known.get(&group) {
-        // Whichever of them it is by now.
+        // Any of these memberships may be the current one, so each must have a quorum.
         Some(memberships) => memberships.iter().all(|conf| decides(meta, group, conf, there)),
         None => decides(meta, group, &placed(meta, group), there),
     };
     match (decides(GroupId::META), there.len()) {
         (false, _) => Left::Nothing,
         (true, 0 | 1) if meta.topology.owners().all(decides) => Left::OfAll,
-        // A group whose replicas were all elsewhere: nobody but this node could found it anew.
+        // Some group has its quorum on the lost nodes, and only this node is left to create that group again.
         (true, 0 | 1) => Left::Nothing,
         (true, _) => Left::OfMeta,
     }
 }
 
-/// The membership that meta wants, where no replica knows better.
+/// Returns the membership that meta has planned for a group. It is used if no local replica knows the actual one.
 fn placed(meta: &Meta, group: GroupId) -> Conf {
     let here = meta.topology.of(group).filter(|placed| placed.stage == ReplicaStage::Active);
     Conf::of_voters(here.map(|placed| placed.replica))
 }
 
 fn decides(meta: &Meta, group: GroupId, conf: &Conf, there: &BTreeSet<NodeId>) -> bool {
-    // Where a replica was that meta has forgotten nobody knows: it is not there.
+    // The node of a replica that meta no longer lists is unknown, so that replica counts as missing.
     let is_there =
         |replica: &&ReplicaId| meta.topology.node_of(group, **replica).is_some_and(|node| there.contains(&node));
     let most = |voters: &[ReplicaId]| voters.iter().filter(is_there).count() * 2 > voters.len();
@@ -53,7 +54,7 @@ mod tests {
     use cluster::meta::DataKey;
     use cluster::topology::Topology;
 
-    /// One group beside meta, each on these nodes.
+    /// Returns metadata with the meta group on the nodes `of_meta` and one data group on the nodes `of_group`.
     fn meta(of_meta: &[u64], of_group: &[u64]) -> Meta {
         let mut topology = Topology::founded(NodeId(9), 1);
         topology.placed.clear();
@@ -81,28 +82,29 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_is_a_majority_of_those_that_hold_meta() {
+    fn a_quorum_is_a_majority_of_the_nodes_with_a_meta_replica() {
         let three = meta(&[1, 2, 3], &[1, 2, 3]);
         assert_eq!(
             (of(&three, &[1]), of(&three, &[1, 3]), of(&three, &[1, 9])),
             (Left::Nothing, Left::OfMeta, Left::Nothing)
         );
         assert_eq!(of(&meta(&[1, 2], &[1, 2]), &[1]), Left::Nothing);
-        // Whoever holds nothing of meta is none of those who decide.
+        // Nodes without a replica of the meta group do not count towards its quorum.
         assert_eq!(of(&meta(&[1, 2, 3], &[3, 4, 5]), &[1, 4, 5]), Left::Nothing);
-        // Lost is a group, not the cluster: the others' rows are worth more than an empty group.
+        // Only one group is lost, not the cluster. Keeping the other nodes' rows matters more than getting that group
+        // back empty.
         assert_eq!(of(&meta(&[1, 2, 3], &[3, 4, 5]), &[1, 2]), Left::OfMeta);
     }
 
     #[test]
-    fn one_replica_of_each_is_enough_unless_one_is_gone() {
+    fn a_single_node_is_enough_only_if_it_holds_the_sole_replica_of_every_group() {
         assert_eq!(of(&meta(&[1], &[1]), &[1]), Left::OfAll);
         assert_eq!(of(&meta(&[1], &[2]), &[1]), Left::Nothing);
         assert_eq!(of(&meta(&[1], &[2]), &[1, 2]), Left::OfMeta);
     }
 
     #[test]
-    fn a_replica_here_knows_better_and_both_halves_of_a_change_count() {
+    fn local_memberships_override_meta_and_a_joint_config_needs_both_majorities() {
         let meta = meta(&[1, 2, 3, 4], &[1]);
         let ids: Vec<ReplicaId> = meta.topology.of(GroupId::META).map(|placed| placed.replica).collect();
         let joint = Conf { voters_outgoing: vec![ids[0], ids[1]], ..Conf::of_voters([ids[0], ids[2], ids[3]]) };

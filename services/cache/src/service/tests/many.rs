@@ -28,7 +28,7 @@ fn results_come_in_the_order_asked() {
 }
 
 #[test]
-fn one_refusal_leaves_the_others() {
+fn one_refused_entry_does_not_affect_the_others() {
     let cache = cache();
     set("there", "old", 0).on(&cache).unwrap();
     let only_new = SetRequest { if_absent: true, ..entry("there", "new") };
@@ -43,7 +43,7 @@ fn one_refusal_leaves_the_others() {
 
 /// The list is checked first, then each entry's fields, then duplicate keys. A refused call stores nothing.
 #[test]
-fn each_error_of_the_whole_call() {
+fn errors_that_fail_the_whole_call_are_checked_in_order() {
     let many = |n: usize| (0..n).map(|n| entry(&n.to_string(), "v")).collect::<Vec<_>>();
     let cache = cache();
     let rows = [

@@ -96,7 +96,7 @@ fn refused(stored: &str, call: Call, id: &str, reason: Reason, detail: &str) -> 
 
 /// Limits are checked in the order of the fields, before the service runs.
 #[test]
-fn each_field_out_of_its_limits() {
+fn each_field_outside_its_limits_is_rejected() {
     let (long, huge) = ("k".repeat(513), "v".repeat(1_000_001));
     let key_too_long = "key: must be 1 to 512 bytes, it has 513";
     let ttl_too_long = |ttl: &str| format!("ttl: must be at most 315,619,200, it is {ttl}");
@@ -132,7 +132,7 @@ fn each_field_out_of_its_limits() {
 
 /// Errors in the request take precedence over errors caused by the stored value.
 #[test]
-fn each_error_in_order() {
+fn errors_are_reported_in_order_of_precedence() {
     let (min, max) = (i64::MIN.to_string(), i64::MAX.to_string());
     let contradiction = "if_absent and if_version cannot be combined";
     let rows = [
@@ -159,7 +159,7 @@ fn each_error_in_order() {
 
 /// Checks values just inside each limit, and each call's response.
 #[test]
-fn each_rule() {
+fn valid_calls_return_the_expected_responses() {
     let (long, big) = ("k".repeat(512), "v".repeat(65_536));
     let (min, max) = (i64::MIN.to_string(), i64::MAX.to_string());
     let rows = [
@@ -195,7 +195,7 @@ fn each_rule() {
 }
 
 #[test]
-fn a_counter_is_its_decimal_text() {
+fn a_counter_is_stored_as_decimal_text() {
     let cache = cache();
     increment("n", 5).on(&cache).unwrap();
     assert_eq!(get("n").on(&cache).unwrap(), json!(["5", 0]));
@@ -204,7 +204,7 @@ fn a_counter_is_its_decimal_text() {
 }
 
 #[test]
-fn reading_a_counter_makes_none() {
+fn reading_a_missing_counter_does_not_create_it() {
     let cache = cache();
     assert_eq!(increment("n", 0).on(&cache).unwrap(), json!(0));
     assert_eq!(decrement("n", 0).on(&cache).unwrap(), json!(0));
@@ -286,7 +286,7 @@ fn accounts_do_not_see_each_other() {
 }
 
 #[test]
-fn keys_are_listed_by_their_bytes_page_by_page() {
+fn keys_are_listed_in_byte_order_page_by_page() {
     let cache = cache();
     for key in ["foo", "counter", "é", "Z", "foo2", "a/b"] {
         set(key, "v", 0).on(&cache).unwrap();
@@ -325,8 +325,8 @@ fn keys_are_listed_by_their_bytes_page_by_page() {
 fn the_layout_of_rows_is_frozen() {
     let cache = cache();
     set("k", "v", 1).on(&cache).unwrap();
-    // account, service, table, key: format, row version, due, codec version, text, the key's version (zigzag); then the
-    // row's place in the due index.
+    // The row's key holds the account, service, table and cache key. Its value holds the format, row version, expiry
+    // time, codec version, text and the key's version (zigzag). The second line is the row's entry in the expiry index.
     let row = "016c6f63616c0001636163686500656e747279006b0001";
     assert_eq!(
         cache.dump(),

@@ -7,7 +7,7 @@ fn set_at(cache: &Sandbox, key: &str) -> i64 {
 }
 
 #[test]
-fn every_change_has_a_greater_version_and_reading_has_none() {
+fn every_change_increases_the_version_and_reads_do_not() {
     let cache = cache();
     let first = set_at(&cache, "k");
     assert_eq!((first, version(&cache, "k"), version(&cache, "absent")), (1, 1, 0));
@@ -24,7 +24,7 @@ fn every_change_has_a_greater_version_and_reading_has_none() {
 }
 
 #[test]
-fn also_over_deletion_and_expiry() {
+fn versions_increase_across_deletion_and_expiry() {
     for (gone, swept) in [("delete", false), ("take", false), ("expire", false), ("expire", true), ("delete", true)] {
         for step in [Duration::ZERO, Duration::from_nanos(1), Duration::from_nanos(3)] {
             let cache = cache();
@@ -47,7 +47,7 @@ fn also_over_deletion_and_expiry() {
 
 /// A counter keeps its expiry time, and may change just before it.
 #[test]
-fn also_when_it_changes_right_before_it_expires() {
+fn versions_increase_even_if_a_key_changes_just_before_it_expires() {
     for swept in [false, true] {
         let cache = cache();
         set("n", "1", 1).on(&cache).unwrap();
@@ -64,7 +64,7 @@ fn also_when_it_changes_right_before_it_expires() {
 }
 
 #[test]
-fn what_remembers_a_version_goes_once_the_clock_does() {
+fn the_version_of_a_deleted_key_is_kept_only_until_the_clock_passes_it() {
     let cache = cache();
     set_at(&cache, "k");
     delete("k").on(&cache).unwrap();

@@ -13,8 +13,9 @@ use super::commands::FIELDS;
 use super::fields::{escape, values};
 use crate::api::ContactInfo;
 
-/// A spreadsheet runs a cell that begins with one of these as a formula, so the export puts an apostrophe before it.
-/// The apostrophe is in the list so that the import can tell the guard from the text.
+/// A spreadsheet runs a cell that begins with one of these characters as a formula, so the export guards the cell with
+/// a leading apostrophe. The apostrophe is in the list too, so that the import can distinguish a guard from an
+/// apostrophe in the text.
 const GUARDED: [char; 7] = ['=', '+', '-', '@', '\t', '\r', '\''];
 
 fn is_list(field: &str) -> bool {

@@ -43,7 +43,8 @@ fn find_header(text: &str) -> Option<(u8, u32)> {
     let mut best = None;
     for delimiter in DELIMITERS {
         for (line, row) in rows(head, delimiter).take(HEAD_ROWS).flatten() {
-            // A cell with a tab or an @ is data, or several headings that another delimiter separates.
+            // A cell that contains a tab or an @ is not a heading. It is either data, or several headings with a
+            // different delimiter.
             let headings =
                 row.iter().take(COLUMNS_MAX).filter(|cell| !cell.trim().contains(['\t', ';', ',', '|', '@']));
             let columns: Vec<Column> = headings.map(Column::of).collect();
@@ -85,7 +86,8 @@ struct Layout {
     columns: Vec<Column>,
     /// Whether the file has all the columns of `Export`. Only such a file uses backslashes as escapes.
     is_export: bool,
-    /// Beside a column of first names, `Name` holds the family name, and beside family names it holds the first name.
+    /// The part of the name that the `Name` column holds: the family name if the file has a column of first names, and
+    /// the first name if it has a column of family names.
     missing_name_part: Option<NamePart>,
 }
 
@@ -225,7 +227,8 @@ fn heading_text(cell: &str) -> &str {
 
 /// Returns a cell without the spaces around it, the export's formula guard, or Excel's `="0123"` for text.
 fn cell_text(cell: &str) -> &str {
-    // In a list, the space after a colon tells a label without a value from a value.
+    // In a list, the space after a final colon is kept, because it distinguishes a label without a value from a plain
+    // value.
     let cell = if cell.ends_with(": ") { cell.trim_start() } else { cell.trim() };
     let unguarded = cell.strip_prefix('\'').filter(|rest| rest.starts_with(GUARDED));
     unguarded.or_else(|| cell.strip_prefix("=\"")?.strip_suffix('"').filter(|text| !text.contains('"'))).unwrap_or(cell)

@@ -11,7 +11,7 @@ pub fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = Result<(u32, Stri
         ReaderBuilder::new().has_headers(false).flexible(true).delimiter(delimiter).from_reader(text.as_bytes());
     let numbered = |row: StringRecord| {
         let (line, byte) = row.position().map_or((1, 0), |position| (position.line(), position.byte()));
-        // The position is that of the empty lines before the row.
+        // The reported position is at the start of any empty lines before the row, so those lines are added.
         let empty_lines = text.bytes().skip(byte as usize).take_while(|byte| *byte == b'\n').count();
         (line as u32 + empty_lines as u32, row)
     };

@@ -163,7 +163,7 @@ fn bad_cards_and_rows_are_skipped_and_reported() {
 }
 
 #[test]
-fn what_is_not_kept_in_a_field_is_reported() {
+fn properties_that_are_not_stored_in_a_field_get_a_warning() {
     let lines = format!("FN:A\nORG:B\nPHOTO;ENCODING=b:AAAA\nUID:1\nTEL;PREF=1:2\nX-BIG:{}", "a".repeat(20_000));
     let (_, ImportV2Response { warnings, .. }) = import(request(&card("3.0", &lines).repeat(2)));
     let reported: Vec<_> = warnings.iter().map(|it| (it.property.as_str(), it.count, it.line)).collect();
@@ -210,6 +210,6 @@ fn during_an_upgrade_the_released_endpoint_reads_the_same_files() {
 }
 
 #[test]
-fn the_examples_are_true() {
+fn the_documented_examples_pass() {
     Sandbox::check_examples(service());
 }

@@ -21,7 +21,7 @@ fn import(on: &Sandbox, format: Format, content: &str) -> Result<ContactInfo> {
 }
 
 #[test]
-fn what_is_refused_changes_nothing() {
+fn rejected_requests_change_nothing() {
     let on = Sandbox::new(service());
     let id = create(&on, named("a")).id;
     let (rows, update) = (on.dump(), || UpdateRequest { id: id.clone(), ..Default::default() });
@@ -49,7 +49,7 @@ fn what_is_refused_changes_nothing() {
 }
 
 #[test]
-fn an_update_replaces_everything_and_brings_nothing_back() {
+fn an_update_replaces_all_fields_and_does_not_restore_a_deleted_contact() {
     let on = Sandbox::new(service());
     let old = create(&on, CreateRequest { note: "n".into(), ..named("a") });
     on.advance(Duration::from_millis(1500));
@@ -65,7 +65,7 @@ fn an_update_replaces_everything_and_brings_nothing_back() {
 }
 
 #[test]
-fn contacts_are_listed_as_they_were_made() {
+fn contacts_are_listed_in_creation_order() {
     let on = Sandbox::new(service());
     let all: Vec<_> =
         (0..35).map(|n| create(&on, CreateRequest { tags: vec![(n / 10).to_string()], ..named("a") })).collect();
@@ -138,7 +138,7 @@ fn an_exported_birthday_is_valid_in_vcard_4() {
 }
 
 #[test]
-fn birthdays_reach_over_the_end_of_the_year() {
+fn upcoming_birthdays_wrap_around_the_end_of_the_year() {
     let on = Sandbox::new(service());
     for birthday in ["2000-02-29", "--01-01", "19801231", "1980-12-30", "in spring", "--13-01"] {
         create(&on, CreateRequest { birthday: birthday.into(), ..named("a") });
@@ -173,7 +173,7 @@ fn the_released_import_refuses_a_file_with_one_bad_contact() {
 }
 
 #[test]
-fn no_cell_is_a_formula() {
+fn exported_csv_cells_cannot_run_as_formulas() {
     assert!(csv::write(&[commands::draft(named("=1+1")).unwrap()]).ends_with("\r\n'=1+1,,,,,,,,\r\n"));
 }
 
@@ -181,7 +181,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_is_exported_is_imported_unchanged(
+    fn exported_contacts_are_imported_unchanged(
         entries in proptest::collection::vec(
             (1..9_usize, "[n,;:\"'^\\\\\n =]{0,6}", "[n€,;:\"'^\\\\\n\t =]{1,60}"),
             0..8,

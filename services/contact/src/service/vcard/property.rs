@@ -14,7 +14,7 @@ use vparser::{ContentLine, Parser};
 
 const QUOTED_PRINTABLE: &str = "QUOTED-PRINTABLE";
 
-/// What a backslash escapes. In version 2.1 it is ordinary text except before a separator.
+/// The characters that a backslash escapes. In version 2.1, a backslash is ordinary text except before a separator.
 #[derive(Clone, Copy)]
 pub struct Escapes(&'static str);
 
@@ -29,7 +29,8 @@ pub struct Property {
     pub line: u32,
     /// Ties properties together, such as `item1.TEL` and `item1.X-ABLabel`. In upper case.
     pub group: String,
-    /// In upper case. It is empty for a line that is not a property, and then the value is the whole line.
+    /// The property's name in upper case. It is empty for a line that is not a property, and then the value is the
+    /// whole line.
     pub name: String,
     /// Names in upper case, and values without quotes.
     pub parameters: Vec<(String, String)>,
@@ -81,7 +82,7 @@ impl Property {
             let digits: String = self.value.split_whitespace().collect();
             BASE64_STANDARD_NO_PAD.decode(digits.trim_end_matches('=')).ok()?
         } else {
-            // The file was decoded as a whole, so `CHARSET` has nothing left to say.
+            // The file was already decoded as a whole, so the `CHARSET` parameter is ignored.
             return Some(self.value.clone());
         };
         Some(to_text(&bytes, self.parameter("CHARSET")))

@@ -80,7 +80,7 @@ fn a_one_off_job_runs_once_however_late() {
 }
 
 #[test]
-fn a_one_off_run_is_lost_neither_to_a_pause_nor_to_a_triggered_run() {
+fn a_one_off_run_still_happens_after_a_pause_or_a_triggered_run() {
     let world = World::new();
     world.on.call(once(60)).unwrap();
     world.on.call(PauseRequest { id: "a".into() }).unwrap();

@@ -14,7 +14,7 @@ use wire::Rfc3339;
 const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// A sandbox whose callbacks answer with a status that the test sets; 0 = nobody answers.
+/// A sandbox whose callbacks reply with a status that the test sets. Status 0 means that there is no reply.
 struct World {
     on: Sandbox,
     status: Arc<AtomicU16>,
@@ -69,7 +69,7 @@ fn header(fetch: &Fetch, name: &str) -> String {
 }
 
 #[test]
-fn it_calls_when_it_is_due_and_says_what_for() {
+fn a_job_calls_its_callback_when_due_and_identifies_the_run() {
     let world = World::new();
     let secret = world.schedule("a", "*/5 * * * *").unwrap().secret;
     world.on.advance(5 * MINUTE - Duration::from_nanos(1));
@@ -88,7 +88,7 @@ fn it_calls_when_it_is_due_and_says_what_for() {
 }
 
 #[test]
-fn what_is_no_schedule_or_no_callback_is_refused_by_name_and_never_stored() {
+fn an_invalid_schedule_or_callback_is_rejected_with_its_reason_and_not_stored() {
     let world = World::new();
     for interval in ["* * * *", "60 * * * *", "* * 30 2 *", "@every 5s", "@sometimes", "CRON_TZ=Mars/Base * * * * *"] {
         let refused = world.schedule("a", interval).unwrap_err();
@@ -111,7 +111,7 @@ fn what_is_no_schedule_or_no_callback_is_refused_by_name_and_never_stored() {
 }
 
 #[test]
-fn a_call_that_fails_is_repeated_while_that_makes_sense() {
+fn a_failed_call_is_retried_only_while_a_retry_can_help() {
     let world = World::new();
     world.schedule("a", "@hourly").unwrap();
     for (status, calls) in [(0, 5), (500, 5), (429, 5), (408, 5), (404, 1), (301, 1)] {
@@ -125,13 +125,13 @@ fn a_call_that_fails_is_repeated_while_that_makes_sense() {
         let run = &world.on.call(RunsRequest { id: "a".into() }).unwrap().runs[0];
         assert_eq!(run.status, "failed");
         assert!(run.error.contains(&status.to_string()) || status == 0, "{run:?}");
-        // To the next full hour.
+        // Advance to the next full hour.
         world.on.advance(HOUR - 20 * MINUTE);
         world.answer(200);
         world.on.advance(20 * MINUTE);
         world.on.advance(HOUR - 20 * MINUTE);
     }
-    // Within a minute there is no time for more than the call and two more.
+    // A job that runs every minute has time for only the first call and two retries.
     world.answer(503);
     world.schedule("b", "* * * * *").unwrap();
     let before = world.on.fetches().len();
@@ -146,7 +146,7 @@ fn a_call_that_fails_is_repeated_while_that_makes_sense() {
 }
 
 #[test]
-fn it_is_tried_again_and_answered_well() {
+fn a_run_is_done_when_its_retry_succeeds() {
     let world = World::new();
     world.schedule("a", "@hourly").unwrap();
     world.answer(500);
@@ -160,7 +160,7 @@ fn it_is_tried_again_and_answered_well() {
 }
 
 #[test]
-fn a_node_that_dies_with_a_call_has_it_made_by_another() {
+fn another_node_repeats_a_call_whose_node_died() {
     for calls in 0..7 {
         let world = World::new();
         world.schedule("a", "@hourly").unwrap();
@@ -174,10 +174,10 @@ fn a_node_that_dies_with_a_call_has_it_made_by_another() {
 }
 
 #[test]
-fn one_run_at_a_time_and_none_in_a_burst() {
+fn runs_do_not_overlap_and_missed_runs_do_not_start_in_a_burst() {
     let world = World::new();
     world.schedule("a", "*/10 * * * *").unwrap();
-    // Three hours in which nothing runs: one run is made up for.
+    // After three hours in which nothing ran, only one catch-up run starts.
     world.on.advance(3 * HOUR + MINUTE);
     let runs = world.on.call(RunsRequest { id: "a".into() }).unwrap().runs;
     assert_eq!((runs.len(), runs[0].status.as_str(), runs[0].missed), (1, "done", 17));
@@ -187,7 +187,7 @@ fn one_run_at_a_time_and_none_in_a_burst() {
     let runs = world.on.call(RunsRequest { id: "d".into() }).unwrap().runs;
     assert_eq!((runs.len(), runs[0].status.as_str()), (1, "missed"), "over an hour late is too late");
     assert_eq!(world.job("d").next, "1970-01-03T00:00:00Z");
-    // A call that does not end, and the next time comes.
+    // The node is lost during a call, so the run is still in progress when the next one is triggered.
     world.on.lose_node_after(1);
     let last = world.runs("a")[0].1;
     world.on.call(TriggerRequest { id: "a".into() }).unwrap();
@@ -197,7 +197,7 @@ fn one_run_at_a_time_and_none_in_a_burst() {
 }
 
 #[test]
-fn held_it_does_not_run_and_with_too_many_failures_it_is_held() {
+fn a_paused_job_does_not_run_and_too_many_failures_pause_a_job() {
     let world = World::new();
     world.schedule("a", "@every 1h").unwrap();
     let held = world.on.call(PauseRequest { id: "a".into() }).unwrap().job;
@@ -216,7 +216,7 @@ fn held_it_does_not_run_and_with_too_many_failures_it_is_held() {
 }
 
 #[test]
-fn nothing_is_left_of_a_job_that_is_deleted_even_while_it_runs() {
+fn deleting_a_job_leaves_no_rows_even_during_a_run() {
     let world = World::new();
     let id = world.schedule("", "@hourly").unwrap().job.id;
     assert_eq!(id.len(), 36);
@@ -240,6 +240,6 @@ fn accounts_do_not_see_each_others_jobs() {
 }
 
 #[test]
-fn the_examples_are_true() {
+fn the_documented_examples_pass() {
     Sandbox::check_examples(service());
 }

@@ -49,7 +49,7 @@ pub async fn batch(cx: Cx, user: EndUser, BatchRequest { table, mut writes }: Ba
         let table = pin(&cx, table).await?;
         commit_judged(&cx, UserCommitRequest { table, user: user.id, writes, ..Default::default() }).await
     };
-    // A table without rules refuses the first write, and a table that does not exist must look the same.
+    // A table without rules rejects the first write, and a table that does not exist must give the same error.
     commit.await.map_err(|error| if error.is(&NO_TABLE) { of_write(hide_table(error), 0, count) } else { error })
 }
 

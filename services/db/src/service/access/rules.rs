@@ -18,8 +18,8 @@ use service_support_query::syntax::{Expr, Params};
 
 pub static RULES: Row<StoredRules> = Row::new("rules");
 
-/// The entry in the change log for a new read rule. It takes up a version, so that a watcher's position tells under
-/// which rule it has read. It is never sent to watchers.
+/// The change log entry that marks a new read rule. It uses up a version, so that a watcher's position shows which rule
+/// applied to its earlier reads. It is never sent to watchers.
 pub const RULE_CHANGE: &str = "rules";
 
 #[derive(Default, Serialize, Deserialize)]
@@ -29,12 +29,13 @@ pub struct StoredRules {
     pub read_since: i64,
 }
 
-/// The one refusal of end users. It is the same whether the table, a rule or a record is missing, or a rule says no.
+/// Returns the only error with which end users are denied access. It is the same whether the table, a rule or a record
+/// is missing, or a rule forbids the access.
 pub fn not_allowed() -> Error {
     NOT_ALLOWED.because("no rule of the table allows this, or the table or the record does not exist")
 }
 
-/// Turns the error for a table that does not exist into that for a table without rules.
+/// Replaces the error for a table that does not exist with the error for a table without rules.
 pub fn hide_table(error: Error) -> Error {
     if error.is(&NO_TABLE) { not_allowed() } else { error }
 }

@@ -55,7 +55,7 @@ pub fn shown(found: &Merged, order_by: &str, direction: Direction) -> Result<Rea
     if let (Some((last, _)), Some(_)) = (found.hits.last_key_value(), &found.beyond) {
         reply.cursor = SortKey(last.0.clone()).cursor(order_by, direction);
     }
-    // A record that moved between two steps was met twice.
+    // A record that moved between two steps can appear twice, so duplicates are removed.
     let mut seen = BTreeSet::new();
     for hit in found.hits.values().filter(|hit| seen.insert(&hit.id)) {
         reply.records.push(JsonObject(part::object(&hit.json)?));
@@ -90,7 +90,7 @@ async fn page(cx: &Cx, user: Option<&str>, req: ReadV2Request) -> Result<Merged>
     let (part, bindings) = bind(cx, user, table, params).await?;
     let mut first = StepRequest { part, id, query, order_by, order, fields, after, ..Default::default() };
     if offset > 0 {
-        // What is left out may be gigabytes: only where it ends is asked for.
+        // The skipped records may take up gigabytes, so only their keys are read to find where the page starts.
         let mut skipped = merge::run(cx, StepRequest { keys_only: true, ..first.clone() }, &bindings, offset).await?;
         let Some((last, _)) = skipped.beyond.and(skipped.hits.pop_last()) else { return Ok(Merged::default()) };
         first.after = last;
@@ -184,7 +184,7 @@ pub async fn watch(cx: Cx, req: WatchRequest, mut out: Sink<Change>) -> Result<(
         0 => call(&cx, LookRequest { part: table.clone() }).await?.table.version,
         after => after,
     };
-    // Before it is live, so that a version that is gone is the answer of the call.
+    // Read the first changes before the stream goes live, so that an expired version fails the call itself.
     let mut news = Some(call(&cx, ChangesRequest { table: table.clone(), after }).await?);
     out.live();
     let nothing = Changes::default();

@@ -61,7 +61,7 @@ pub fn check_all(cx: &Cx, writes: &mut [Write]) -> Result<()> {
 
 pub async fn batch(cx: Cx, BatchRequest { table, mut writes }: BatchRequest) -> Result<BatchResponse> {
     check_all(&cx, &mut writes)?;
-    // A second round only if the table is dropped between the two calls.
+    // The loop repeats only if the table is dropped between the lookup and the commit.
     loop {
         let table = match without_table(&writes) {
             None => open(&cx, table.clone()).await?,

@@ -24,13 +24,13 @@ use service_support_query::sort_key::{SortKey, Span};
 pub static SCANNED: Table<i64, i64> = Table::new("arrays_scanned");
 const COMPLETE: i64 = i64::MAX;
 
-/// The records that a plan must test besides those that the values of its index lead to.
+/// The extra records that a plan must test, in addition to the records that it finds by their values in the index.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Extra {
     Nothing = 0,
-    /// Those in the index's list.
+    /// The records in the index's list.
     Listed = 1,
-    /// Those filed under "missing", because the list is not complete.
+    /// The records that are indexed as "missing". They are tested while the list is incomplete.
     Missing = 2,
 }
 

@@ -18,10 +18,12 @@ use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
 use std::time::Duration;
 
-/// The entries of all indexes. Each value is the `created` that gives the record's [`place`].
+/// The entries of all indexes. Each value is a record's `created` version, from which [`place`] computes the record's
+/// key.
 pub static ENTRIES: Table<SortKey, i64> = Table::new("entries");
 
-/// The records that one command of a build indexes. Tests use few, so that they can write in the middle of a build.
+/// The number of records that one command of an index build handles. Tests use few, so that they can write in the
+/// middle of a build.
 pub const BUILD_ROWS: usize = if cfg!(test) { 5 } else { 1000 };
 pub const BUILD_BYTES: usize = 2 << 20;
 pub const BUILD_PAUSE: Duration = Duration::from_millis(1);
@@ -37,7 +39,8 @@ pub struct FieldIndex {
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum State {
-    /// Records up to this one are in it, and every value that was written since it began.
+    /// The index is being built. It contains the records up to this `created` version, and every value written since
+    /// the build began.
     Building(i64),
     Ready,
     Failed(String),

@@ -22,11 +22,11 @@ use std::time::Duration;
 /// By `created`: the words under which a record has postings. A table has at most one search index.
 pub static INDEXED: Table<i64, BTreeSet<String>> = Table::new("indexed_words").large();
 
-/// The timer waits this long after a write, so that it indexes the writes of that time together.
+/// The timer waits this long after a write, so that all writes in that period are indexed together.
 pub const INDEX_DELAY: Duration = Duration::from_millis(100);
 const TIMER: &str = "words";
 const NAME_START: &str = "search[";
-/// The length of a field in the head's messages to other parts.
+/// The longest name of a search index. It equals the limit on a field name in the head's messages to other parts.
 const NAME_BYTES_MAX: usize = 256;
 /// Postings have only the start of a long word. That is enough, because every record that is found is tested.
 const WORD_BYTES_MAX: usize = 32;
@@ -44,7 +44,8 @@ pub fn name(fields: &[String]) -> Result<String> {
     Ok(name)
 }
 
-/// Returns whether an index of this name is a search index. No canonical field starts like one.
+/// Returns whether an index with this name is a search index. No canonical field starts like the name of a search
+/// index.
 pub fn is_search(name: &str) -> bool {
     name.starts_with(NAME_START)
 }
@@ -67,7 +68,7 @@ fn starting(index: &FieldIndex, start: &str) -> SortKey {
     index.by_creation().then(&SortKey(shortened(start).into()))
 }
 
-/// The common prefix of a word's postings. No word has a zero byte, so one ends it.
+/// Returns the common prefix of a word's postings. The prefix ends with a zero byte, which no word contains.
 fn of_word(index: &FieldIndex, word: &str) -> SortKey {
     starting(index, word).then(&SortKey(vec![0]))
 }

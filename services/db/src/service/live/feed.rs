@@ -40,7 +40,7 @@ pub fn needs_records(filter: &Filter) -> Result<bool> {
     Ok(filter.records || rules::condition("", &filter.query, &filter.bindings)? != ALWAYS)
 }
 
-/// Returns the effects of the first changes, and at least of one.
+/// Returns the effects of as many leading changes as the work limit allows. At least one change is examined.
 fn examine(view: &View, filter: &Filter, changes: &[Logged]) -> Result<Vec<Effect>> {
     let (query, rule) =
         (rules::condition("", &filter.query, &filter.bindings)?, rules::condition("", "", &filter.bindings)?);

@@ -10,12 +10,12 @@ use crate::service::table::part::{self, Part, Record};
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// It exists while a table without a read rule keeps a history.
+/// This row exists while a table without a read rule keeps a history.
 pub static WATCHED: Row<()> = Row::new("watched").expiring();
 pub static TALLY: Row<Tally> = Row::new("history");
-/// By the record's own version.
+/// The replaced records, keyed by the record's own version.
 pub static PAST: Table<i64, Record> = Table::new("past").large().expiring();
-/// By the version of the change that replaced the record.
+/// The entries of the history, keyed by the version of the change that replaced the record.
 pub static REPLACED: Table<i64, Replaced> = Table::new("replaced").expiring();
 
 pub const KEPT_FOR: Duration = Duration::from_secs(86_400);
@@ -23,7 +23,7 @@ pub const KEPT_FOR: Duration = Duration::from_secs(86_400);
 pub const RENEW_AFTER: Duration = Duration::from_secs(3600);
 /// The size of one part's history. Tests keep little, so that old records are pruned.
 pub const HISTORY_BYTES: u64 = if cfg!(test) { 1 << 20 } else { 16 << 20 };
-/// Each record counts as this much more than its size, which bounds their number.
+/// The bytes counted for each record in addition to its size. This overhead bounds the number of records.
 const ROW_BYTES: u64 = 1 << 10;
 /// One command stops adding records at this size, to stay within what a command may change.
 const COMMAND_BYTES: u64 = 512 << 10;

@@ -51,7 +51,7 @@ struct Watcher {
     cx: Cx,
     out: Sink<ChangeV2>,
     req: WatchV2Request,
-    /// It is absent for an ordinary token.
+    /// The id of the end user, or `None` for an ordinary token.
     user: Option<String>,
     /// The id of the table, once it exists.
     table: String,
@@ -94,7 +94,8 @@ impl Watcher {
         }
     }
 
-    /// Whether the request is one of the released endpoint, whose callers know no other items than its changes.
+    /// Returns whether the request uses only the options of the released endpoint, whose callers expect only change
+    /// items.
     fn is_plain(&self) -> bool {
         self.user.is_none() && self.req.query.is_empty() && !self.req.records && !self.req.existing
     }
@@ -107,7 +108,7 @@ impl Watcher {
         };
         let is_other_table = self.table.is_empty() || !["", self.table.as_str()].contains(&self.req.table_id.as_str());
         if is_other_table && self.position.take().is_some() && !self.req.existing {
-            // A closed table must look like one that does not exist.
+            // To an end user, a table without a read rule must look like a table that does not exist.
             self.filter().await?;
             return Err(CHANGES_GONE
                 .because("after: this version belongs to a table that no longer has this name")
@@ -149,7 +150,7 @@ impl Watcher {
         }
         let after = *self.position.get_or_insert(filter.opened);
         let mut request = FeedRequest { table: self.table.clone(), after, filter };
-        // This comes before the stream is live, so that a version that is gone is the answer of the call.
+        // Read the first changes before the stream goes live, so that an expired version fails the call itself.
         let mut feed = call(&self.cx, request.clone()).await?;
         self.out.live();
         let nothing = Feed::default();
@@ -196,7 +197,7 @@ impl Watcher {
         let mut step = StepRequest { part: self.table.clone(), query: filter.query.clone(), ..Default::default() };
         loop {
             let page = merge::run(&self.cx, step.clone(), &filter.bindings, PAGE_ROWS).await?;
-            // The first page is read first, so that a query that is refused is the answer of the call.
+            // The stream goes live only after the first page is read, so that a rejected query fails the call itself.
             if step.after.0.is_empty() {
                 self.mark(0, "truncate").await?;
             }
@@ -246,7 +247,8 @@ impl Watcher {
     }
 }
 
-/// Returns what a change is for the watcher, if it is anything. There is no effect if the watcher sees every change.
+/// Converts a change to the item that the watcher receives, if any. `effect` is `None` if the watcher sees every
+/// change.
 fn item(Logged { version, op, id }: Logged, effect: Option<Effect>, reads_all: bool) -> Result<Option<ChangeV2>> {
     if op == RULE_CHANGE {
         return Ok(None);

@@ -14,9 +14,9 @@ const PAGE_BYTES: usize = 4 << 20;
 /// What a query found.
 #[derive(Default)]
 pub struct Merged {
-    /// By their keys.
+    /// The matches, by their sort keys.
     pub hits: BTreeMap<Bytes, Hit>,
-    /// The first match that the page has no room for.
+    /// The key of the first match that does not fit on the page.
     pub beyond: Option<Bytes>,
     pub totals: AggregateResponse,
     pub plan: ExplainResponse,
@@ -25,9 +25,10 @@ pub struct Merged {
     bytes: usize,
 }
 
-/// The first `limit` matches of what `first` asks a table's head; with a limit of 0, their totals.
+/// Runs the query in `first`, starting at the table's head, and returns the first `limit` matches. With a limit of 0,
+/// it returns the totals of all matches.
 pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -> Result<Merged> {
-    // One more tells whether there is another page.
+    // Ask for one extra match, which shows whether there is another page.
     let first = StepRequest { want: if limit == 0 { 0 } else { limit + 1 }, ..first };
     let head = steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0);
     let other = |other: &Other| StepRequest { part: other.part.clone(), mark: other.mark, ..first.clone() };
@@ -41,7 +42,7 @@ pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -
         }
         let asked = std::mem::take(&mut waiting);
         if asked.iter().any(|request| request.way != 0) {
-            // tidy: sleep because a lone node answers steps on the spot: other calls, and this one's deadline, get their turn
+            // tidy: sleep because a single node answers steps without yielding, which would block other calls and this call's deadline
             cx.sleep(Duration::from_micros(1)).await;
         }
         for (answer, request) in steps(cx, &asked, bindings).await?.into_iter().zip(asked) {
@@ -81,8 +82,8 @@ async fn steps(cx: &Cx, requests: &[StepRequest], bindings: &Bindings) -> Result
 }
 
 impl Merged {
-    /// Returns the part's next step, if that could still add something, and the first step through its
-    /// [extra records](crate::service::index::arrays), if it has any.
+    /// Merges the result of a step. Returns the part's next step, if that could still add matches, and the first step
+    /// through the part's [extra records](crate::service::index::arrays), if it has any.
     fn take(&mut self, asked: StepRequest, step: Stepped, limit: i32) -> Vec<StepRequest> {
         add(&mut self.totals, &step.totals);
         self.plan.examined += step.plan.examined;

@@ -45,7 +45,7 @@ pub struct Comparison {
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Test {
-    /// `==` is a list of one.
+    /// The field equals one of these values. `==` is stored as a list of one value.
     In(Vec<Value>),
     Beside(Side, Value),
     Contains(Value),
@@ -88,7 +88,8 @@ fn user_comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
     if user == NOBODY {
         return Ok(is("id", Test::In(vec![user])));
     }
-    // The test is of the field `id`, so a record with the user's id decides it.
+    // The comparison was parsed as a test of the field `id`, so it is evaluated against a dummy record with the user's
+    // id.
     match holds(&test, &Document { id: user, data: Params::new() }) {
         Some(true) => Ok(ALWAYS),
         Some(false) => Ok(NEVER),
@@ -96,8 +97,8 @@ fn user_comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
     }
 }
 
-/// Returns a query that matches the same records, and that is [`ALWAYS`] or [`NEVER`] or has neither
-/// outside `any(…)`.
+/// Returns a query that matches the same records. The result is either [`ALWAYS`] or [`NEVER`] itself, or contains
+/// these constants only inside `any(…)`.
 pub fn simplify(query: Query) -> Query {
     simplified(query, false)
 }

@@ -17,10 +17,12 @@ use std::collections::BTreeSet;
 /// If several indexes could serve, up to this many entries of each are counted. That avoids keeping statistics.
 const PROBE_ROWS: usize = 256;
 
-/// A plan that reads an index's extra records has the id of the index's own plan, with the [`Extra`] from this bit up.
+/// The id of a plan that reads an index's extra records is the id of the index's own plan, combined with the [`Extra`]
+/// shifted left by this many bits.
 const EXTRA_SHIFT: u32 = 48;
 
-/// The plans for the words of a search have the id of their index's plan, with the word's rank from this bit up.
+/// The id of a plan for a search word is the id of its index's plan, combined with the word's rank shifted left by this
+/// many bits.
 const TERM_SHIFT: u32 = 40;
 /// The planner compares the postings of this many of a search's words.
 const TERMS_MAX: usize = 8;
@@ -29,11 +31,12 @@ const TERMS_MAX: usize = 8;
 pub struct Plan {
     /// Identifies the plan among those of its query. It is never 0.
     pub id: i64,
-    /// The field of its index; `None`: spans are of the records themselves.
+    /// The field of the index that the plan reads, or `None` if the spans cover the records themselves.
     pub index: Option<String>,
     /// The spans are sorted and do not overlap.
     pub spans: Vec<Span>,
-    /// Rows come in the order that was asked for: their keys are this, then their place in that order.
+    /// Set if the rows are read in the requested order. Each row's key is then this prefix followed by its sort key in
+    /// that order.
     pub ordered: Option<SortKey>,
     /// The records that a second plan must read. It is set only in the first step of a query.
     pub extra: Extra,
@@ -56,7 +59,7 @@ pub enum Values {
     Ranges(Vec<Span>),
 }
 
-/// The cheapest plan; or, once a query has begun on one, the plan with the id `resumed`.
+/// Returns the cheapest plan or, if the query has already started with a plan, the plan with the id `resumed`.
 pub fn choose(
     view: &View,
     part: &Part,
@@ -70,7 +73,7 @@ pub fn choose(
     let mut plans = vec![];
     for index in ready {
         if postings::is_search(&index.field) {
-            // A search is ordered by the name of the index whose fields it scores.
+            // In a search, `order_by` holds the name of the search index whose fields are scored.
             plans.extend(
                 wanted.filter(|_| index.field == order_by).into_iter().flat_map(|wanted| by_words(index, wanted)),
             );
@@ -160,7 +163,7 @@ fn probe(view: &View, plan: &Plan, most: usize) -> Result<usize> {
     plan.spans.iter().try_fold(0, add)
 }
 
-/// `None`: the index helps neither to find nor to sort.
+/// Returns the plan that reads `index`, or `None` if the index helps with neither filtering nor sorting.
 fn by_index(index: &FieldIndex, values: Option<Values>, extra: Extra, order_by: &str) -> Option<Plan> {
     let id = index.number + 2;
     let plan =

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use wire::exact;
 
-/// Few in tests, so that small tables take many steps.
+/// The most rows that one step reads. Tests use few, so that small tables take many steps.
 const STEP_ROWS: i32 = if cfg!(test) { 7 } else { 10_000 };
 const STEP_BYTES: usize = 4 << 20;
 /// Splitting and scoring a word is about as much work as reading this many bytes.
@@ -107,7 +107,8 @@ impl Step<'_> {
                 postings::record(view, index, term, &row, created)?.map_or(Ok(()), |record| self.examine(record))?;
                 return Ok(self.passed(row));
             }
-            // In the order of creation the entry alone tells that a record is not on the page.
+            // When records are sorted by creation, the index entry alone shows whether a record is past the page, which
+            // saves reading it.
             if !self.req.order_by.is_empty() || self.has_room_for(&place(created).directed(self.direction)) {
                 self.examine(record_at(view, created)?)?;
             }

@@ -67,7 +67,7 @@ impl Document {
 }
 
 impl<'a> Object<'a> {
-    /// Returns the object that an item of an array is, if it is one.
+    /// Returns an item of an array as an object, or `None` if the item is not an object.
     pub fn of_item(item: &'a Value) -> Option<Object<'a>> {
         item.as_object().filter(|_| !is_scalar(item)).map(|data| Object { id: None, data })
     }

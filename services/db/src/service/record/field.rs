@@ -18,8 +18,8 @@ use winnow::combinator::opt;
 use winnow::prelude::*;
 use winnow::token::{one_of, take_while};
 
-/// Added to nanoseconds since 1970, it makes every instant of the years 0 to 9999 a positive number of 21 digits or
-/// fewer.
+/// This bias is added to the nanoseconds since 1970. It makes every instant of the years 0 to 9999 a positive number of
+/// at most 21 digits.
 const INSTANT_BIAS_NS: i128 = 10_i128.pow(20);
 
 /// Returns the canonical text of a field that is given on its own, as in `orderBy`.
@@ -37,7 +37,7 @@ pub fn canonical(text: &str) -> Result<String> {
     })
 }
 
-/// As [`canonical`], where only a stored value makes sense and `instant()` does not.
+/// Like [`canonical`], but rejects `instant()`. It is for places where only a stored value makes sense.
 pub fn canonical_path(text: &str) -> Result<String> {
     let field = canonical(text)?;
     match instant_path(&field) {
@@ -136,7 +136,7 @@ pub fn instant(value: &Value) -> Option<Value> {
     Some(format!("t{:021}", ns + INSTANT_BIAS_NS).into())
 }
 
-/// Returns the canonical paths of a request's list of `fields`, as [`outermost`] leaves them.
+/// Returns the canonical paths of a request's list of `fields`, reduced by [`outermost`].
 pub fn outermost_paths(fields: &[String]) -> Result<Vec<String>> {
     Ok(outermost(fields.iter().map(|field| canonical_path(field)).collect::<Result<_>>()?))
 }

@@ -16,9 +16,10 @@ use std::collections::BTreeMap;
 
 /// The number of parts besides the head.
 const PARTS: u64 = 16;
-/// A head of this size takes no more records, however few it has.
+/// A head of this size accepts no new records, even if it has few records.
 const SPLIT_BYTES: u64 = 1 << 30;
-/// With the entries of all indexes of all writes, this stays within what one command of a part may change.
+/// The size limit of a batch. It keeps the writes and all their index entries within what one command of a part may
+/// change.
 const BATCH_BYTES_MAX: usize = 1 << 20;
 
 /// Where a record is.
@@ -27,19 +28,20 @@ enum Location {
     Remote(Stub),
 }
 
-/// Writes that are being decided on.
+/// The state of a commit while the head checks and applies its writes.
 struct Commit<'a> {
     state: TableState,
     /// The rules, if the writes are an end user's.
     guard: Option<&'a Guard>,
-    /// It is present if the table keeps a history.
+    /// The recorder of replaced records, if the table keeps a history.
     recorder: Option<Recorder>,
     /// The changes whose old records the other parts must add to their histories.
     replaced: BTreeMap<u8, Vec<Logged>>,
     bytes: usize,
     patches: BTreeMap<u8, Vec<Patch>>,
     removals: BTreeMap<u8, Vec<String>>,
-    /// Takes the new records that the head has no room for: all to one part, so that they are one message.
+    /// The part that receives the new records that do not fit in the head. They all go to one part, so that they need
+    /// only one message.
     spill_to: u8,
 }
 
@@ -77,13 +79,13 @@ pub fn apply(tx: &mut Tx, state: TableState, writes: Vec<Write>, guard: Option<&
     commit.state.save(tx).map(|_| reply)
 }
 
-/// An endpoint of its own, so that a full disk lets it through.
+/// Deletes one record. This is a separate endpoint, so that it can be allowed when the disk is full.
 pub fn erase(tx: &mut Tx, EraseRequest { table, id, if_version }: EraseRequest) -> Result<Done> {
     let writes = vec![Write { op: Op::Delete, id, if_version, ..Default::default() }];
     commit(tx, CommitRequest { table, writes }).map(|_| Done {})
 }
 
-/// Says which of several writes is refused.
+/// Adds the index of the rejected write to the error, if the batch has several writes.
 pub fn of_write(error: Error, at: usize, count: usize) -> Error {
     if count == 1 { error } else { Error { detail: format!("writes[{at}]: {}", error.detail), ..error } }
 }
@@ -112,7 +114,8 @@ impl Commit<'_> {
         match (write.op, version) {
             (Op::Create, Some(_)) => return Err(ALREADY_EXISTS.because("record already exists")),
             (Op::Update, None) => return Err(not_found()),
-            // An end user may be allowed to write a record and not to read it.
+            // An end user may be allowed to write a record but not to read it, so this error does not reveal the
+            // current version.
             (_, Some(version)) if self.guard.is_some() && ![0, version].contains(&write.if_version) => {
                 return Err(OTHER_VERSION.because(format!("the version is not {}", write.if_version)));
             }
@@ -184,7 +187,8 @@ impl Commit<'_> {
         Ok(version)
     }
 
-    /// A unique index has to see all records, so they stay with it.
+    /// Returns whether the head accepts new records. It always does if the table has a unique index, because that index
+    /// must see all records.
     fn has_room(&self) -> bool {
         let TableState { head, own, .. } = &self.state;
         (own.count < head.split_rows && own.bytes < SPLIT_BYTES)
@@ -199,7 +203,7 @@ impl Commit<'_> {
         }
         tx.put_at(&STUBS, &SortKey::text(&patch.id), &stub)?;
         self.patches.entry(stub.part).or_default().push(patch);
-        // Two braces, and one comma less.
+        // Each field's size includes a comma. The JSON object adds two braces and has no comma after its last field.
         Ok(stub.sizes.values().sum::<usize>() + 1)
     }
 }

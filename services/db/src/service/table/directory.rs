@@ -5,10 +5,10 @@ use sdk::prelude::*;
 
 const TABLES_MAX: usize = 1000;
 
-/// Name → id.
+/// The id of each table, by name.
 pub static NAMES: Table<String, String> = Table::new("names");
 
-/// `My-Table` and `my_table` are one table.
+/// Validates and normalises a table name, so that `My-Table` and `my_table` name the same table.
 fn name(given: &str) -> Result<String> {
     if !given.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte)) {
         return Err(BAD_TABLE.because(format!("table name {given} is invalid")));
@@ -28,7 +28,7 @@ pub fn open(tx: &mut Tx, req: OpenRequest) -> Result<Found> {
     if tx.scan(&NAMES).take(TABLES_MAX)?.len() == TABLES_MAX {
         return Err(FULL.because(format!("an account has at most {TABLES_MAX} tables")));
     }
-    // Shorter than a UUID, for it is in the key of every row.
+    // The id is shorter than a UUID, because it is part of the key of every row.
     let table = format!("{:016x}", tx.random());
     tx.put_at(&NAMES, &name, &table)?;
     Ok(Found { table })

@@ -18,7 +18,8 @@ pub static CHANGES: Table<i64, (String, String)> = Table::new("changes");
 /// Tests keep few changes, so that the ring buffer wraps around.
 pub const CHANGES_KEPT: i64 = if cfg!(test) { 300 } else { 10_000 };
 const SPLIT_ROWS: i64 = 1_000_000;
-/// Longer than a handler can be retried with a table id that it looked up: a job's calls are kept for seven days.
+/// How long a dropped table stays marked as dropped. This is longer than a handler can be retried with a table id that
+/// it looked up, because a job's calls are kept for seven days.
 pub const DROPPED_FOR: Duration = Duration::from_secs(8 * 86_400);
 
 #[derive(Serialize, Deserialize)]
@@ -30,11 +31,12 @@ pub struct Head {
     pub max_rows: i64,
     pub scan_rows: i64,
     indexes_made: i64,
-    /// By part: how many messages it was sent.
+    /// The number of messages that have been sent to each part.
     marks: BTreeMap<u8, i64>,
 }
 
-/// Enough of a record in another part to decide on every write to it here.
+/// The head's summary of a record in another part. It holds enough for the head to accept or reject any write to that
+/// record.
 #[derive(Serialize, Deserialize)]
 pub struct Stub {
     pub part: u8,
@@ -80,7 +82,7 @@ impl TableState {
         Other { part: format!("{}#{part}", self.table), mark: self.head.marks.get(&part).copied().unwrap_or(0) }
     }
 
-    /// The parts beside the head that may hold records.
+    /// Returns the parts other than the head that may hold records.
     pub fn others(&self) -> Vec<Other> {
         self.parts().into_iter().filter(|_| self.is_spread()).map(|part| self.other(part)).collect()
     }

@@ -11,9 +11,9 @@ use wire::error::reasons::STORAGE;
 use wire::exact;
 
 pub static PART: Row<Part> = Row::new("part");
-/// By [`place`].
+/// The records, keyed by [`place`].
 pub static RECORDS: Table<SortKey, Record> = Table::new("records").large();
-/// All that is left of a dropped table: a write that was on its way must not bring it back.
+/// The tombstone of a dropped table. It keeps a write that was still in flight from recreating the table.
 pub static DROPPED: Row<()> = Row::new("dropped").expiring();
 
 #[derive(Default, Serialize, Deserialize)]
@@ -28,14 +28,14 @@ pub struct Part {
 #[derive(Serialize, Deserialize)]
 pub struct Record {
     pub id: String,
-    /// Its first version.
+    /// The version at which the record was created.
     pub created: i64,
     pub version: i64,
     pub json: String,
 }
 
 impl Record {
-    /// Returns the record that `patch` makes of `old`.
+    /// Returns the record that results from applying `patch` to `old`.
     pub fn patched(old: Option<&Record>, patch: Patch) -> Result<Record> {
         let mut data = old.map(|old| object(&old.json)).transpose()?.unwrap_or_default();
         data.retain(|name, _| !patch.unset.contains(name));
@@ -71,7 +71,7 @@ pub fn record(rows: &impl Read, id: &str) -> Result<Option<Record>> {
 }
 
 impl Part {
-    /// Empty if nothing was ever written; refused if the table is dropped.
+    /// Loads the part's state, which is empty if nothing was ever written. It fails if the table has been dropped.
     pub fn load(rows: &impl Read) -> Result<Part> {
         match rows.get(&PART)? {
             Some(part) => Ok(part),
@@ -80,7 +80,7 @@ impl Part {
         }
     }
 
-    /// Returns the size that the record has now.
+    /// Applies `patch` to a record and its index entries, and returns the record's new size.
     pub fn store(&mut self, tx: &mut Tx, old: Option<Record>, patch: Patch) -> Result<usize> {
         let new = Record::patched(old.as_ref(), patch)?;
         let created = new.created;

@@ -97,12 +97,12 @@ fn a_query_cannot_escape_the_rule() {
     let unbalanced = as_user::<ReadV2Request>(&s, "ann", json!({"query": "id == 'a') or (id == 'b'"}));
     assert!(unbalanced.unwrap_err().is(&BAD_QUERY));
     assert_eq!(ids_of(&s, "' or owner != '", json!({})), "");
-    // A cursor would tell that a hidden record follows.
+    // A cursor would reveal that a hidden record follows.
     assert_eq!(as_user::<ReadV2Request>(&s, "bob", json!({"limit": 1})).unwrap().cursor, "");
 }
 
 #[test]
-fn refusals_do_not_tell_a_hidden_record_from_a_missing_one() {
+fn errors_do_not_distinguish_a_hidden_record_from_a_missing_one() {
     for split_rows in [0, 1] {
         let s = owned(split_rows);
         let errors = |id: &str, if_version: i64| {
@@ -120,7 +120,7 @@ fn refusals_do_not_tell_a_hidden_record_from_a_missing_one() {
 }
 
 #[test]
-fn a_record_cannot_pass_for_another() {
+fn an_end_user_cannot_give_a_record_the_id_field_of_another_record() {
     let s = owned(0);
     for record in [json!({"id": "b"}), json!({"_id": "b"})] {
         assert!(as_user::<UpdateRequest>(&s, "ann", json!({"id": "a", "record": record})).unwrap_err().is(&BAD_ID));

@@ -258,7 +258,7 @@ fn watch(sandbox: &Sandbox, shared: &Arc<Mutex<Model>>) {
     let user = end_user(user);
     let changes = if model.rules[0].0.is_empty() { 0 } else { changes };
     drop(model);
-    // Changes that a refused stream has not waited for must not happen during a later one.
+    // A rejected stream leaves its queued changes unused. This flag keeps them from running during a later stream.
     let is_open = Arc::new(Mutex::new(true));
     for _ in 0..changes {
         let (shared, is_open) = (shared.clone(), is_open.clone());

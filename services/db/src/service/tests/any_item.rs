@@ -87,7 +87,7 @@ fn negation_admits_no_caller_who_is_not_signed_in() {
 }
 
 #[test]
-fn any_waits_for_format_5() {
+fn any_is_rejected_until_format_5_is_active() {
     let sandbox = teams(0);
     set_rules(&sandbox, "true");
     sandbox.set_format(Format::V4);

@@ -37,12 +37,12 @@ fn the_planner_reads_no_more_than_it_must() {
     }
     s.ask::<ConfigureTableRequest>(json!({"scan_rows": 10})).unwrap();
     s.refuses::<ReadRequest>(json!({"query": "m == 50"}), NEEDS_INDEX, "CreateIndex");
-    // No page reads those before it again.
+    // A later page does not read the rows of earlier pages again.
     assert_eq!(read(&s, json!({"orderBy": "n", "order": "desc", "limit": 5}))[59]["n"], 0);
 }
 
 #[test]
-fn a_table_that_has_spread_is_indexed_in_every_part() {
+fn a_table_with_several_parts_is_indexed_in_every_part() {
     let s = sixty(10);
     s.refuses::<CreateIndexRequest>(json!({"field": "n", "unique": true}), SPREAD, "spread");
     s.ask::<CreateIndexRequest>(json!({"field": "n"})).unwrap();
@@ -56,7 +56,7 @@ fn a_table_that_has_spread_is_indexed_in_every_part() {
 }
 
 #[test]
-fn a_unique_value_is_one_records_until_that_gives_it_up() {
+fn a_unique_value_can_be_reused_only_after_its_record_releases_it() {
     let s = holding(1, json!([{"id": "a", "v": 1}]));
     assert!(s.ask::<CreateIndexRequest>(json!({"field": "v", "unique": true})).unwrap().ready);
     for v in [Value::Null, Value::Null, json!("1"), json!("x".repeat(600)), json!("x".repeat(601))] {
@@ -70,7 +70,7 @@ fn a_unique_value_is_one_records_until_that_gives_it_up() {
 }
 
 #[test]
-fn a_unique_index_over_doubles_fails_and_leaves_nothing() {
+fn a_unique_index_over_duplicate_values_fails_and_leaves_no_rows() {
     let s = sixty(0);
     let rows = s.row_count();
     s.refuses::<CreateIndexRequest>(json!({"field": "odd", "unique": true}), NOT_UNIQUE, "r2");
@@ -85,7 +85,7 @@ fn a_unique_index_over_doubles_fails_and_leaves_nothing() {
 }
 
 #[test]
-fn indexes_are_few_and_can_be_dropped_under_a_query() {
+fn the_number_of_indexes_is_limited_and_an_index_can_be_dropped_during_a_query() {
     let s = holding(0, json!([]));
     ('a'..='h').for_each(|field| assert!(s.ask::<CreateIndexRequest>(json!({"field": field})).is_ok()));
     for (field, reason) in [("1", BAD_PATH), ("id", ALREADY_EXISTS), ("a", ALREADY_EXISTS), ("i", FULL)] {

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn what_queries_match() {
+fn queries_match_the_expected_records() {
     let sandbox = holding(
         0,
         json!([
@@ -52,7 +52,7 @@ fn what_queries_match() {
 }
 
 #[test]
-fn a_query_that_does_not_parse_says_where_though_there_is_no_table() {
+fn a_syntax_error_reports_its_position_even_if_the_table_does_not_exist() {
     for (query, why) in [
         ("a = 1", "3: expected an operator"),
         ("a == ", "6: expected a value"),

@@ -12,7 +12,7 @@ fn watch(sandbox: &Sandbox, user: Option<&str>, request: Value) -> sdk::Result<V
     }
 }
 
-/// Each item as its version, operation, id and field `n`.
+/// Returns each item that a watcher receives as its version, operation, id and field `n`.
 fn heard(sandbox: &Sandbox, user: Option<&str>, request: Value) -> Vec<String> {
     let shown = |item: ChangeV2| {
         let n = item.record.0.get("n").map(Value::to_string).unwrap_or_default();
@@ -30,7 +30,7 @@ fn delete(sandbox: &Sandbox, id: &str) {
 }
 
 #[test]
-fn records_enter_and_leave_a_query_live_and_after_a_break() {
+fn records_enter_and_leave_a_query_both_live_and_after_resuming() {
     for split_rows in [0, 1] {
         let s = holding(split_rows, json!([{"id": "a", "n": 5}, {"id": "b", "n": 0}]));
         for (id, n) in [("b", 1), ("b", 6), ("b", 7), ("b", 2), ("c", 8)] {
@@ -65,7 +65,7 @@ fn a_watcher_waits_for_its_table_and_a_plain_one_gets_only_changes() {
 }
 
 #[test]
-fn a_dropped_table_empties_the_result_and_its_versions_are_not_those_of_its_successor() {
+fn dropping_a_table_empties_the_result_and_old_versions_do_not_apply_to_a_new_table() {
     let s = Sandbox::new(service());
     later(&s, json!({"id": "a", "n": 1}));
     s.meanwhile(|s| assert!(s.call(DropTableRequest::default()).is_ok()));
@@ -107,7 +107,7 @@ fn a_new_read_rule_takes_effect_on_open_streams_and_on_those_that_resume() {
 }
 
 #[test]
-fn a_replay_shows_an_end_user_no_content_that_is_gone() {
+fn a_replay_does_not_show_an_end_user_edited_or_deleted_content() {
     let s = holding(0, json!([{"id": "first"}]));
     set_rules(&s, "public == true");
     for (id, n, public) in [("a", 1, true), ("a", 2, true), ("b", 3, true), ("b", 4, false), ("c", 5, false)] {

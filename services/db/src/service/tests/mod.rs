@@ -14,7 +14,7 @@ use sdk::{EndUser, Sandbox};
 use serde_json::{Value, json};
 use service_support_query::by_json::{ByJson, nested};
 
-/// The default table with these records, of which the head takes `split_rows` (0 = all).
+/// Returns a sandbox whose default table has these records. The head holds `split_rows` of them, or all if that is 0.
 fn holding(split_rows: i64, records: Value) -> Sandbox {
     let sandbox = Sandbox::new(service());
     sandbox.call(ConfigureTableRequest { split_rows, ..Default::default() }).unwrap();
@@ -24,7 +24,7 @@ fn holding(split_rows: i64, records: Value) -> Sandbox {
     sandbox
 }
 
-/// The records on all pages.
+/// Runs a read and returns the records of all its pages.
 fn read(sandbox: &Sandbox, mut request: Value) -> Value {
     let mut records = vec![];
     loop {
@@ -37,7 +37,7 @@ fn read(sandbox: &Sandbox, mut request: Value) -> Value {
     }
 }
 
-/// Their ids, run together.
+/// Runs a read and returns the concatenated ids of its records.
 fn ids(sandbox: &Sandbox, request: Value) -> String {
     read(sandbox, request).as_array().unwrap().iter().map(|record| record["id"].as_str().unwrap()).collect()
 }

@@ -104,14 +104,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 48, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_table_is_a_list_of_records(split_rows in select(vec![0, 0, 1, 12]), acts in vec(act(), 1..200)) {
+    fn a_table_behaves_like_a_plain_list_of_records(split_rows in select(vec![0, 0, 1, 12]), acts in vec(act(), 1..200)) {
         let (sandbox, mut model) = (holding(split_rows, json!([])), vec![]);
         acts.into_iter().for_each(|act| play(&sandbox, &mut model, act));
         prop_assert_eq!(sandbox.parked(), []);
     }
 
     #[test]
-    fn any_text_is_a_query_or_is_told_where_not(text in r#"(a|é|not|or|in|exists|==|<|1|e|0x|[-. ,'"`\\()\[\]]){0,12}"#) {
+    fn any_text_parses_as_a_query_or_gets_a_syntax_error(text in r#"(a|é|not|or|in|exists|==|<|1|e|0x|[-. ,'"`\\()\[\]]){0,12}"#) {
         let parsed = query::parse("", &text, &Default::default());
         prop_assert!(parsed.err().is_none_or(|error| error.detail.contains(": expected ")));
     }

@@ -4,7 +4,7 @@ use super::*;
 use wire::error::reasons::{BAD_FIELD, SETTLING};
 
 #[test]
-fn where_ids_come_from_and_how_they_are_shown() {
+fn record_ids_are_given_or_generated_and_appear_in_the_returned_records() {
     let s = Sandbox::new(service());
     let drawn = s.ask::<CreateRequest>(json!({"record": {"n": u64::MAX, "id": ""}})).unwrap().id;
     s.ask::<CreateRequest>(json!({"id": "a", "record": {"o": {"p": 1, "q": 2}}})).unwrap();
@@ -20,7 +20,7 @@ fn where_ids_come_from_and_how_they_are_shown() {
 }
 
 #[test]
-fn an_update_merges_and_what_is_refused_changes_nothing() {
+fn an_update_merges_fields_and_a_rejected_write_changes_nothing() {
     for split_rows in [0, 1] {
         let s = holding(split_rows, json!([{"id": "a"}, {"id": "b", "o": {"p": 1}, "n": 1, "stays": 1, "goes": 1}]));
         let update = json!({"id": "b", "record": {"o": {"q": 2}, "n": null}, "unset": ["goes"], "if_version": 2});
@@ -39,7 +39,7 @@ fn an_update_merges_and_what_is_refused_changes_nothing() {
 }
 
 #[test]
-fn no_refusal_read_or_delete_makes_a_table() {
+fn rejected_writes_reads_and_deletes_do_not_create_a_table() {
     let s = Sandbox::new(service());
     s.refuses::<CreateRequest>(json!({}), BAD_RECORD, "missing record");
     s.refuses::<CreateRequest>(json!({"record": nested(33)}), BAD_RECORD, "deeper than 32");
@@ -105,7 +105,7 @@ fn records_batches_and_pages_are_bounded_in_bytes() {
 }
 
 #[test]
-fn a_read_waits_for_what_the_head_has_decided() {
+fn a_read_waits_until_committed_writes_have_reached_their_part() {
     let s = holding(1, json!([{"id": "a"}]));
     s.hold_messages();
     s.refuses::<CreateRequest>(json!({"record": {"id": "b"}}), SETTLING, "");
@@ -114,7 +114,7 @@ fn a_read_waits_for_what_the_head_has_decided() {
 }
 
 #[test]
-fn totals_are_of_numbers_in_all_parts() {
+fn aggregates_cover_the_numeric_values_of_all_parts() {
     let s = holding(1, json!([{"n": -1, "x": 1e308}, {"n": 2.5, "x": 1e308}, {"n": "7"}, {"n": 3}]));
     let want = AggregateResponse { count: 3, sum: 4.5, avg: 1.5, min: -1.0, max: 3.0 };
     assert_eq!(s.ask::<AggregateRequest>(json!({"field": "n"})).unwrap(), want);
@@ -122,7 +122,7 @@ fn totals_are_of_numbers_in_all_parts() {
 }
 
 #[test]
-fn a_watcher_hears_every_change_or_that_it_is_too_late() {
+fn a_watcher_receives_every_change_or_an_error_if_the_changes_have_expired() {
     let s = holding(1, json!([{"id": "a"}]));
     let upsert = |s: &Sandbox| assert!(s.ask::<UpdateRequest>(json!({"record": {"id": "b"}, "upsert": true})).is_ok());
     s.meanwhile(upsert);
@@ -144,7 +144,7 @@ fn no_field_is_copied_twice() {
 }
 
 #[test]
-fn a_step_pays_for_each_search_through_a_record() {
+fn each_contains_test_counts_towards_the_work_limit_of_a_step() {
     let filling = "x".repeat(100_000);
     let s = holding(0, json!([{"s": filling}, {"s": filling}]));
     let part = s.call(inner::PinRequest::default()).unwrap().table;

@@ -13,7 +13,7 @@ fn finish_indexing(sandbox: &Sandbox) {
     finish_builds(sandbox);
 }
 
-/// The ids on all pages, run together.
+/// Runs a search and returns the concatenated ids of all its pages.
 fn found(sandbox: &Sandbox, text: &str) -> String {
     let (mut request, mut ids) = (SearchRequest::default().text(text.into()).limit(2), vec![]);
     loop {

@@ -49,7 +49,7 @@ fn sendgrid_is_asked_again_only_if_it_certainly_did_not_take_the_mail() {
 }
 
 #[test]
-fn a_mail_is_sent_at_most_once_wherever_its_node_dies() {
+fn a_mail_is_sent_at_most_once_no_matter_when_its_node_dies() {
     let mut seen = BTreeSet::new();
     for (refusals, calls) in (0..2).flat_map(|refusals| (0..8).map(move |calls| (refusals, calls))) {
         let (on, smtp) = with_smtp();

@@ -35,7 +35,7 @@ fn addresses_are_parsed_as_people_write_them() {
 }
 
 #[test]
-fn rules_in_their_order() {
+fn validation_errors_are_reported_in_order_of_precedence() {
     let on = sandbox(Fallback::None);
     let half = || "a".repeat((256 << 10) + 1);
     for (index, (request, reason)) in [
@@ -84,7 +84,7 @@ fn a_timeout_during_the_spam_check_is_reported_as_a_timeout() {
 }
 
 #[test]
-fn a_callers_text_stays_text_in_the_headers() {
+fn text_from_the_caller_cannot_inject_headers_or_addresses() {
     let (on, smtp) = with_smtp();
     on.configure("email.spam_check", "off");
     let texts = ["Acme, \"Inc\" \\ <a@evil.example>", "=?utf-8?q?a=0D=0ABcc:_b?=", "Grüße 😀 ", "a; b: (c)"];
@@ -126,7 +126,7 @@ fn smtp_gets_both_bodies_the_files_and_no_bcc_header() {
 }
 
 #[test]
-fn sendgrid_comes_from_the_flags_until_the_settings_name_it() {
+fn sendgrid_is_configured_by_the_flags_until_the_settings_configure_it() {
     let (url, key, from) = ("https://flags.example/send".to_string(), "k".into(), "flags@example.org".into());
     let on = sandbox(Fallback::SendGrid { url: url.clone(), key, from });
     let headers = vec![("x-message-id".into(), "sg1".into())];

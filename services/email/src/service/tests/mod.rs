@@ -54,6 +54,6 @@ fn mail() -> SendRequest {
 }
 
 #[test]
-fn examples() {
+fn the_documented_examples_pass() {
     sandbox(Fallback::Outbox).run_examples();
 }

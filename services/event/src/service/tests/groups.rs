@@ -18,7 +18,7 @@ fn group_of(events: &Sandbox) -> Group {
 }
 
 #[test]
-fn a_group_goes_on_where_it_was() {
+fn a_group_resumes_from_its_last_position() {
     let events = events();
     (0..40).for_each(|n| drop(publish(&events, &format!("{n} "))));
     let first = events.first_items(ConsumeRequest { topic: topic(), ..of_group() }, 5).unwrap();
@@ -34,7 +34,7 @@ fn a_group_goes_on_where_it_was() {
 }
 
 #[test]
-fn what_a_lost_consumer_had_goes_to_another() {
+fn the_events_of_a_lost_consumer_go_to_another_consumer() {
     let events = events();
     (0..4).for_each(|n| drop(publish(&events, &format!("{n}"))));
     events
@@ -89,7 +89,7 @@ impl Model {
 }
 
 #[test]
-fn each_event_is_dealt_with_in_the_order_of_its_key_whoever_is_lost() {
+fn every_event_is_processed_in_key_order_even_when_consumers_are_lost() {
     for seed in 0..300 {
         let random = &mut SmallRng::seed_from_u64(seed);
         let (events, mut model) = (events(), Model::default());
@@ -159,7 +159,7 @@ fn each_event_is_dealt_with_in_the_order_of_its_key_whoever_is_lost() {
 }
 
 #[test]
-fn a_waiting_consumer_receives_what_others_released() {
+fn a_waiting_consumer_receives_the_events_that_others_released() {
     let events = events();
     publish_as(&events, "0", "x");
     publish_as(&events, "1", "x");
@@ -167,13 +167,13 @@ fn a_waiting_consumer_receives_what_others_released() {
         .call(JoinRequest { topic: topic(), group: group(), offset: Time(1), member: "a".into(), ..Default::default() })
         .unwrap();
     let given = next(&events, "a", &[], &[], 1);
-    // All its remaining events are waiting for that one's key.
+    // The new consumer has to wait, because the only remaining event has the same key as the event that `a` holds.
     events.meanwhile(move |events| drop(next(events, "a", &given.seqs, &[], 0)));
     assert_eq!(values(&consume(&events, of_group()).unwrap()), "1");
 }
 
 #[test]
-fn a_consumer_has_the_whole_time_for_each_event_and_others_get_only_what_it_had_no_turn_for() {
+fn each_event_gets_the_full_ack_wait_and_a_timeout_fails_only_the_oldest_event() {
     let events = events();
     let request = || ConsumeRequest { manual_ack: true, ack_wait: 10, ..of_group() };
     let ack =
@@ -195,7 +195,7 @@ fn a_consumer_has_the_whole_time_for_each_event_and_others_get_only_what_it_had_
 }
 
 #[test]
-fn an_event_waits_for_its_ack_and_is_dead_after_five_tries() {
+fn an_unacknowledged_event_becomes_a_dead_letter_after_five_attempts() {
     let events = events();
     // Format 4 adds a back-off, which `retries` tests.
     events.set_format(sdk::Format::V3);
@@ -226,7 +226,7 @@ fn an_event_waits_for_its_ack_and_is_dead_after_five_tries() {
 }
 
 #[test]
-fn the_timer_of_an_event_that_was_dealt_with_fails_no_later_one_early_or_late() {
+fn the_timer_of_an_acknowledged_event_does_not_shift_the_next_events_deadline() {
     let events = events();
     let request = || ConsumeRequest { manual_ack: true, ack_wait: 10, ..of_group() };
     let ids = ["a", "b"].map(|value| publish(&events, value));

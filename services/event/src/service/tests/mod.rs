@@ -16,7 +16,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 
 fn events() -> Sandbox {
     let sandbox = Sandbox::new(service());
-    // In 1970 nothing is seven days old.
+    // Move the clock away from 1970, when no event could be seven days old.
     sandbox.advance(DAY * 20_000);
     sandbox
 }
@@ -52,12 +52,12 @@ fn refused<T: std::fmt::Debug>(what: sdk::Result<T>, id: &str, reason: Reason) {
 }
 
 #[test]
-fn the_examples() {
+fn the_documented_examples_pass() {
     Sandbox::check_examples(service());
 }
 
 #[test]
-fn what_was_published_is_read_in_its_order() {
+fn events_are_read_in_the_order_of_publishing() {
     let events = events();
     let ids: Vec<String> = (0..30).map(|n| publish(&events, &format!("{n} "))).collect();
     let read = |limit, offset| events.call(ReadRequest { topic: topic(), limit, offset }).unwrap().events;
@@ -82,7 +82,7 @@ fn a_batch_is_published_whole_and_in_order() {
 }
 
 #[test]
-fn a_consumer_gets_what_comes_from_its_start_on() {
+fn a_consumer_receives_the_events_from_its_starting_position_onwards() {
     let events = events();
     publish(&events, "a");
     events.advance(DAY);

@@ -9,12 +9,12 @@ const MEMBERS: [&str; 2] = ["a", "b"];
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Phase {
-    /// It enters the topic at this time.
+    /// The event enters the topic at this time.
     Delayed(u64),
     Ready,
-    /// A consumer holds it, and must acknowledge it by this time.
+    /// A consumer holds the event, and must acknowledge it by this time.
     Held(&'static str, u64),
-    /// It has failed, and may be delivered from this time on.
+    /// The event has failed, and may be delivered again from this time on.
     Waiting(u64),
     Dead,
     Done,
@@ -167,7 +167,7 @@ fn the_queue_delivers_exactly_what_the_model_does() {
         configure(&model.events, max_attempts as i32, backoff_ms as i32, 3 * backoff_ms as i32);
         model.publish("", 0);
         for _ in 0..120 {
-            // Most steps concern a job on which they have an effect.
+            // Most steps pick a job that is still active, so that they have an effect.
             let is_active = |job: &Job| matches!(job.phase, Phase::Held(..) | Phase::Waiting(_) | Phase::Dead);
             let active: Vec<usize> = (0..model.jobs.len()).filter(|n| is_active(&model.jobs[*n])).collect();
             let n = active.get(random.random_range(0..=active.len())).copied().unwrap_or(0);

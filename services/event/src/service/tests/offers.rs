@@ -13,7 +13,7 @@ const ACK_WAIT: Duration = Duration::from_secs(2);
 /// A consumer that makes the calls of the stream one at a time.
 struct Consumer {
     events: Sandbox,
-    /// The query with which it waits.
+    /// The query with which the consumer waits for an offer.
     waiting: OfferRequest,
     /// The events that it has received and not reported.
     done: Vec<u64>,
@@ -94,7 +94,7 @@ fn idle_consumers_get_offers_in_turn_and_the_others_are_not_woken() {
 }
 
 #[test]
-fn every_group_gets_the_event_even_if_the_topic_has_no_room_for_its_recipient() {
+fn every_group_gets_the_event_even_if_the_topic_has_reached_its_recipient_limit() {
     let events = queue(5);
     let mut consumers: Vec<_> = (0..=RECIPIENTS_MAX).map(|n| Consumer::join(&events, &n.to_string(), "a")).collect();
     consumers.iter_mut().for_each(|consumer| assert_eq!(consumer.ask(16), []));
@@ -104,7 +104,7 @@ fn every_group_gets_the_event_even_if_the_topic_has_no_room_for_its_recipient() 
 }
 
 #[test]
-fn an_offer_overtakes_neither_its_key_nor_a_free_or_unread_event() {
+fn an_offer_never_overtakes_an_event_that_is_free_unread_or_has_the_same_key() {
     let events = queue(5);
     let [mut a, mut b] = ["a", "b"].map(|member| Consumer::idle(&events, member));
     let first = publish_as(&events, "1", "k");
@@ -158,7 +158,7 @@ fn a_confirmed_offer_fails_at_its_deadline() {
 }
 
 #[test]
-fn an_offer_that_was_not_read_comes_once_with_the_next_call() {
+fn an_unread_offer_is_delivered_once_by_the_next_call() {
     let events = queue(5);
     let mut consumer = Consumer::idle(&events, "a");
     publish(&events, "a");
@@ -222,7 +222,7 @@ fn a_stream_sends_offers_retries_and_batches_in_order_and_reports_what_was_taken
 }
 
 #[test]
-fn only_format_4_and_manual_acknowledgement_make_a_recipient() {
+fn a_consumer_gets_offers_only_in_format_4_and_with_manual_acknowledgement() {
     for (format, manual_ack, expected) in [(Format::V3, true, 0), (Format::V4, false, 0), (Format::V4, true, 1)] {
         let events = events();
         events.set_format(format);

@@ -214,7 +214,7 @@ fn dead_letters_are_paged_by_count_and_by_size_and_can_be_deleted() {
 }
 
 #[test]
-fn a_configured_group_starts_then_unless_its_first_consumer_gives_an_offset() {
+fn a_group_starts_when_it_is_configured_unless_its_first_consumer_gives_an_offset() {
     for (offset, expected) in [(Time(0), 1), (Time(1), 2)] {
         let events = events();
         publish(&events, "before");
@@ -255,7 +255,7 @@ fn format_3_writes_no_new_rows_and_its_attempts_count_after_the_upgrade() {
 }
 
 #[test]
-fn a_new_leader_that_has_not_heard_of_format_4_keeps_to_the_groups_settings() {
+fn a_new_leader_that_is_unaware_of_format_4_still_applies_the_groups_settings() {
     let events = events();
     configure(&events, 1, 0, 0);
     let id = publish(&events, "a");

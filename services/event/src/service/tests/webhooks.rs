@@ -135,7 +135,7 @@ fn no_more_requests_are_in_flight_than_allowed() {
 }
 
 #[test]
-fn an_event_is_delivered_wherever_the_node_that_posts_it_dies() {
+fn an_event_is_delivered_no_matter_when_the_posting_node_dies() {
     for calls in 0..5 {
         let events = events();
         answer(&events, 200);
@@ -153,7 +153,7 @@ fn an_event_is_delivered_wherever_the_node_that_posts_it_dies() {
 }
 
 #[test]
-fn consumers_take_over_what_a_deleted_webhook_had_in_flight() {
+fn consumers_take_over_the_in_flight_events_of_a_deleted_webhook() {
     let events = events();
     events.call(webhook()).unwrap();
     let request = ConsumeRequest { group: group(), ..Default::default() };

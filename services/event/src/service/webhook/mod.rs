@@ -22,10 +22,11 @@ const WEBHOOKS_MAX: usize = 16;
 const CONCURRENCY_DEFAULT: u32 = 4;
 /// The seconds for one attempt, which include the restarts of its job on other nodes.
 const ACK_WAIT: u32 = 300;
-/// The waits of a job that failed within the cluster. A failed request is a result, which [`posted`] handles.
+/// The waits before retrying a job that failed within the cluster. A failed HTTP request is a normal result, which
+/// [`posted`] handles.
 const JOB_WAITS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(5), Duration::from_secs(30)];
 const SECRET_PREFIX: &str = "whsec_";
-/// For how long a replaced secret still signs.
+/// How long requests are still signed with a secret after it has been replaced.
 const OVERLAP: Duration = Duration::from_secs(86_400);
 
 /// The names of the groups that have a webhook.
@@ -117,7 +118,8 @@ pub fn dispatch(tx: &mut Tx, req: DispatchRequest) -> Result<LeaveResponse> {
 pub fn posted(tx: &mut Tx, req: PostedRequest) -> Result<LeaveResponse> {
     let PostedRequest { topic, post, is_done, why, retry_after } = req;
     let name = job_name(&post);
-    // The runtime sends this when the job has failed for good, and would keep the job for ever.
+    // The runtime sends this request when the job has failed permanently. Cancel the job, or the runtime would keep it
+    // for ever.
     if tx.fired().is_some() && matches!(tx.job(&name)?, Some(sdk::JobState::Failed(_))) {
         tx.cancel_job(&name)?;
     }
@@ -145,7 +147,8 @@ impl GroupTx<'_, '_> {
             let free = self.progress.free;
             let given = self.deliver(&member, ACK_WAIT, 1)?;
             if given.events.is_empty() && self.progress.free < free {
-                // It met only events that the topic has lost, and there may be more after them.
+                // The delivery found only events that the topic has already deleted. More events may follow them, so
+                // try again.
                 return wake(self.tx, self.group.clone());
             }
             let ([event], [seq], [attempt]) = (&given.events[..], &given.seqs[..], &given.attempts[..]) else { break };

@@ -15,7 +15,8 @@ use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_AFTER_SECS_MAX: u64 = 86_400;
-/// So much of a reply's body is read and dropped, because some servers cancel their work when the client disconnects.
+/// Up to this many bytes of a reply's body are read and discarded, because some servers cancel their work when the
+/// client disconnects.
 const DRAINED_BYTES_MAX: usize = 64 << 10;
 
 /// The request is signed where the key is stored, so that the key never leaves its topic.
@@ -77,7 +78,7 @@ pub async fn post(job: Job, post: PostRequest) -> Result<()> {
     cx.call(result).await.map(drop)
 }
 
-/// Sends the request and returns the status and headers of its reply, whatever becomes of the body.
+/// Sends the request and returns the status and headers of the reply, even if reading the body fails.
 async fn send(cx: &Cx, signed: SignResponse) -> Result<Fetched> {
     let SignResponse { url, headers, body } = signed;
     let headers = headers.into_iter().collect();

@@ -1,4 +1,4 @@
-//! Tests of `Call` as two users and an anonymous caller make it.
+//! Tests of `Call` by two end users and an anonymous caller.
 
 use super::*;
 use sdk::end_user::{EndUser, NOT_ALLOWED, SIGN_IN_REQUIRED};

@@ -84,7 +84,7 @@ fn visit(sandbox: &Sandbox, json: &str) -> Result<u16> {
 }
 
 #[test]
-fn the_examples_are_true() {
+fn the_documented_examples_pass() {
     let sandbox = Sandbox::new(service());
     let greets = Report { logs: vec![("info".into(), "called".into())], ..responded(r#"{"message":"Hello Ann"}"#) };
     sandbox.provide(Arc::new(engine(move |_, _| (vec![], greets.clone()))));

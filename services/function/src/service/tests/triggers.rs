@@ -7,7 +7,7 @@ use service_event::{PublishRequest, WatchRequest};
 struct Both {
     functions: Sandbox,
     events: Sandbox,
-    /// How many messages of each have been delivered.
+    /// How many messages from each service have been delivered.
     delivered: (usize, usize),
 }
 
@@ -59,7 +59,7 @@ fn a_schedule_fires_until_it_is_removed() {
     for seconds in [59, 1, 30] {
         sandbox.advance(Duration::from_secs(seconds));
     }
-    // New code keeps the phase, and missed firings become one.
+    // Deploying new code does not shift the schedule, and missed firings are merged into one.
     sandbox.call(change("b")).unwrap();
     sandbox.advance(Duration::from_secs(160));
     sandbox.call(change("").schedule(Some(String::new()))).unwrap();
@@ -98,7 +98,7 @@ fn a_failing_event_is_tried_five_times_and_then_set_aside() {
 }
 
 #[test]
-fn an_event_survives_the_node_that_handled_it_and_pays_once() {
+fn an_event_is_retried_with_the_same_request_ids_after_its_node_dies() {
     let (functions, gateway) = sandbox();
     let events = Sandbox::new(service_event::service());
     let mut both = Both { functions: functions.beside(&events), events, delivered: (0, 0) };

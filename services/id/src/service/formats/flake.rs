@@ -5,12 +5,13 @@ use super::{MS, Parts};
 
 /// 2012-01-01T00:00:00Z in Unix milliseconds.
 const EPOCH_MS: u64 = 1_325_376_000_000;
-/// Snowflakes of one millisecond.
+/// The number of snowflakes that one worker can generate in a millisecond.
 pub const SNOWFLAKES: u64 = 1 << 12;
-/// Bigflakes of one millisecond: their sequence begins with 1.
+/// The number of bigflakes that one worker can generate in a millisecond. Their sequence starts at 1.
 pub const BIGFLAKES: u64 = (1 << 16) - 1;
 
-/// 41 bits of milliseconds since 2012, 10 of the worker, 12 of the sequence, which begins with 0.
+/// Packs a snowflake: 41 bits of milliseconds since 2012, 10 bits for the worker, and 12 bits for the sequence, which
+/// starts at 0.
 pub fn snowflake(at_ms: u64, worker: u16, n: u64) -> Option<u64> {
     let ms = at_ms.checked_sub(EPOCH_MS).filter(|ms| *ms < 1 << 41)?;
     (worker < 1 << 10 && n < SNOWFLAKES).then_some(ms << 22 | u64::from(worker) << 12 | n)
@@ -23,7 +24,8 @@ pub fn of_snowflake(number: u64) -> Option<Parts> {
     Some(Parts { time_ns: Some(i128::from(ms) * MS), worker, sequence })
 }
 
-/// 64 bits of milliseconds since 1970, 48 of the worker, 16 of the sequence, which begins with 1.
+/// Packs a bigflake: 64 bits of milliseconds since 1970, 48 bits for the worker, and 16 bits for the sequence, which
+/// starts at 1.
 pub fn bigflake(at_ms: u64, worker: u64, n: u64) -> Option<u128> {
     let worker = u128::from(worker & 0xffff_ffff_ffff);
     (n < BIGFLAKES).then_some(u128::from(at_ms) << 64 | worker << 16 | u128::from(n + 1))

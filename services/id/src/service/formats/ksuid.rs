@@ -28,7 +28,8 @@ pub fn decode(text: &str) -> Option<Parts> {
     Some(Parts::at(i128::from(EPOCH_SECS + u64::from(number[0])) * SECOND))
 }
 
-/// Divides the number (32 bits a word, the greatest first) by 62; the remainder.
+/// Divides the number by 62 in place and returns the remainder. The number consists of 32-bit words, most significant
+/// first.
 fn divide(number: &mut [u32; 5]) -> u64 {
     number.iter_mut().fold(0, |rest, word| {
         let part = rest << 32 | u64::from(*word);
@@ -37,7 +38,7 @@ fn divide(number: &mut [u32; 5]) -> u64 {
     })
 }
 
-/// `None` when 160 bits do not hold it.
+/// Multiplies the number by 62 and adds `digit`. Returns `None` if the result does not fit in 160 bits.
 fn multiply_and_add(number: &mut [u32; 5], digit: u32) -> Option<()> {
     let carry = number.iter_mut().rev().fold(u64::from(digit), |carry, word| {
         let part = u64::from(*word) * 62 + carry;

@@ -2,7 +2,8 @@
 
 use super::{Parts, SECOND, radix};
 
-/// `process`: 40 bits; `counter`: begins anywhere, 24 bits.
+/// Encodes an ObjectId from the lowest 40 bits of `process` and the lowest 24 bits of `counter`, which may start at any
+/// value.
 pub fn encode(at_secs: u64, process: u64, counter: u64) -> Option<String> {
     let secs = u128::from(u32::try_from(at_secs).ok()?);
     let process = u128::from(process & 0xff_ffff_ffff);

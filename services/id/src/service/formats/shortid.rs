@@ -9,11 +9,11 @@ use super::{MS, Parts};
 const ALPHABET: &[u8; 64] = b"psoC6aJzDKRGuF92vAdPU3-cEeIiMjwtnkVXTb71LQhq_8yl5gHOYZxfrmBNW04S";
 /// 2016-01-01T00:00:00Z in Unix milliseconds.
 const EPOCH_MS: u64 = 1_451_606_400_000;
-/// Of one millisecond: the count has two characters at most.
+/// The number of ids that one worker can generate in a millisecond. The counter has at most two characters.
 pub const PER_MS: u64 = 1 << 12;
 const HEAD: usize = 9;
 
-/// `random`: nine bits of it are used.
+/// Encodes a shortid. Only the lowest nine bits of `random` are used.
 pub fn encode(at_ms: u64, worker: u16, n: u64, random: u16) -> Option<String> {
     let ms = at_ms.checked_sub(EPOCH_MS).filter(|ms| *ms < 1 << 40)?;
     if n >= PER_MS {
@@ -37,7 +37,7 @@ pub fn decode(text: &str) -> Option<Parts> {
     let sign = |sign: u8| ALPHABET.iter().position(|known| *known == sign).map(|at| at as u64);
     let signs = text.bytes().map(sign).collect::<Option<Vec<u64>>>()?;
     let (head, count) = signs.split_at(HEAD);
-    // A count is written as short as it can be, and not at all when it is 0.
+    // The counter is written with as few characters as possible and is omitted if it is 0, so it never ends in a zero.
     if count.last() == Some(&0) {
         return None;
     }

@@ -3,12 +3,13 @@
 
 use sqids::Sqids;
 
-/// One number. `None` only when no text for it is free of rude words.
+/// Encodes one number. Returns `None` only if every encoding of it contains a rude word.
 pub fn encode(number: u64) -> Option<String> {
     Sqids::default().encode(&[number]).ok()
 }
 
-/// Only the text that [`encode`] writes: the format itself reads others as the same number.
+/// Decodes a sqid. It accepts only the text that [`encode`] writes, although the format itself maps other texts to the
+/// same number.
 pub fn decode(text: &str) -> Option<u64> {
     let sqids = Sqids::default();
     let [number] = sqids.decode(text)[..] else { return None };

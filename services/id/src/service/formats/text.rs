@@ -1,6 +1,6 @@
 //! The purely random ids, nanoid and cuid2. The argument `below(n)` returns a uniformly distributed number below `n`.
 
-/// nanoid's own: 64 characters, 6 bits each.
+/// The default alphabet of nanoid. It has 64 characters, so each carries 6 bits.
 pub const NANOID: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_-";
 pub const NANOID_LEN: usize = 21;
 
@@ -22,7 +22,7 @@ pub fn is_nanoid(text: &str) -> bool {
     text.len() == NANOID_LEN && text.bytes().all(|sign| NANOID.contains(&sign))
 }
 
-/// Of any length and alphabet that `Generate` takes.
+/// Returns whether the text could be a nanoid of any length and alphabet that `Generate` accepts.
 pub fn is_custom_nanoid(text: &str) -> bool {
     (2..=256).contains(&text.len()) && text.bytes().all(|sign| sign.is_ascii_graphic())
 }

@@ -5,7 +5,8 @@ use super::{MS, Parts, radix};
 const RANDOM_BITS: u32 = 80;
 const RANDOM_MAX: u128 = (1 << RANDOM_BITS) - 1;
 
-/// Within a millisecond `random` stays and `n` counts: the spec's monotonic ids. `None` also when the 80 bits are full.
+/// Encodes a ULID. Within a millisecond, `random` stays the same and `n` is added to it, which gives the
+/// specification's monotonic ids. Returns `None` if the time exceeds 48 bits or the sum exceeds 80 bits.
 pub fn encode(at_ms: u64, random: u128, n: u64) -> Option<String> {
     let tail = (random & RANDOM_MAX) + u128::from(n);
     if at_ms >= 1 << 48 || tail > RANDOM_MAX {
@@ -14,7 +15,7 @@ pub fn encode(at_ms: u64, random: u128, n: u64) -> Option<String> {
     Some(radix::write(u128::from(at_ms) << RANDOM_BITS | tail, 26, radix::CROCKFORD))
 }
 
-/// 26 digits hold 130 bits: those above `7ZZ…` are no ULID.
+/// Decodes a ULID. Its 26 digits could hold 130 bits, so texts above `7ZZ…` are invalid.
 pub fn decode(text: &str) -> Option<Parts> {
     if !text.starts_with(|first| ('0'..='7').contains(&first)) {
         return None;

@@ -3,7 +3,8 @@
 
 use super::{Parts, SECOND, radix};
 
-/// `machine`: 24 bits; `counter`: begins anywhere, 24 bits.
+/// Encodes an xid. Only the lowest 24 bits of `machine` and of `counter` are used, and the counter may start at any
+/// value.
 pub fn encode(at_secs: u64, machine: u64, process: u16, counter: u64) -> Option<String> {
     let secs = u128::from(u32::try_from(at_secs).ok()?);
     let maker = u128::from(machine & 0xff_ffff) << 16 | u128::from(process);
@@ -11,7 +12,7 @@ pub fn encode(at_secs: u64, machine: u64, process: u16, counter: u64) -> Option<
     Some(radix::write(bits << 4, 20, radix::HEX32))
 }
 
-/// Machine and process are one number.
+/// Decodes an xid. The machine and the process are returned together as the worker number.
 pub fn decode(text: &str) -> Option<Parts> {
     let bits = radix::read(text, 20, radix::HEX32).filter(|bits| bits & 0xf == 0)? >> 4;
     Some(Parts {

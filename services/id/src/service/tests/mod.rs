@@ -13,7 +13,7 @@ use std::time::Duration;
 /// 2026-11-24T12:00:00Z
 const NOON: Duration = Duration::from_secs(1_795_521_600);
 
-/// A node at noon: worker 0, node 1.
+/// Returns a sandbox with node id 1 and worker 0, whose clock is at `NOON`.
 fn node() -> Sandbox {
     let node = Sandbox::new(service());
     node.advance(NOON);

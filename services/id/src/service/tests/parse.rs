@@ -7,7 +7,7 @@ fn parse(on: &Sandbox, id: &str, kind: &str) -> ParseResponse {
 }
 
 #[test]
-fn every_type_reads_back_named_and_by_its_looks() {
+fn every_type_is_parsed_both_with_a_stated_type_and_by_detection() {
     let node = node();
     for kind in KINDS {
         for prefix in ["", "usr", "sk_live"] {
@@ -23,7 +23,8 @@ fn every_type_reads_back_named_and_by_its_looks() {
                 }
                 let found = parse(&node, &id, "");
                 assert_eq!((found.r#type.as_str(), found.prefix.as_str()), (kind.name(), prefix), "{id}");
-                // A nanoid whose type is named may have any signs: its prefix does not show.
+                // If the caller states the type, a nanoid may contain any characters, so its prefix is parsed as part
+                // of the id.
                 let whole = kind == Kind::Nanoid && !prefix.is_empty();
                 assert!(whole || named == found, "{id}: {named:?} {found:?}");
             }
@@ -32,7 +33,7 @@ fn every_type_reads_back_named_and_by_its_looks() {
 }
 
 #[test]
-fn time_worker_and_sequence_are_those_of_the_maker() {
+fn parsing_returns_the_time_worker_and_sequence_of_the_generating_node() {
     // The node has id 1 and worker 0.
     let rows = [
         (Kind::Uuid, "", 0, [0, 0]),
@@ -54,7 +55,7 @@ fn time_worker_and_sequence_are_those_of_the_maker() {
         assert_eq!((told.time.as_str(), told.worker, told.sequence), (time, worker, sequences[0]), "{}", kind.name());
         assert_eq!(parse(&node, &ids[1], kind.name()).sequence, sequences[1], "{}", kind.name());
     }
-    // These begin to count anywhere.
+    // The counters of these types start at a random value.
     for (kind, worker) in [(Kind::Xid, 1 << 16), (Kind::ObjectId, 1 << 10)] {
         let node = node();
         let ids = many(&node, kind, 2).unwrap();
@@ -66,7 +67,7 @@ fn time_worker_and_sequence_are_those_of_the_maker() {
 }
 
 #[test]
-fn no_text_is_a_panic() {
+fn parsing_arbitrary_text_never_panics() {
     use rand::{Rng, SeedableRng, rngs::SmallRng};
     let node = node();
     let signs: Vec<char> = ('!'..='~').chain("__--00ZZzz ü\u{0}".chars()).collect();

@@ -19,7 +19,7 @@ fn counts(name: &str) -> Result<()> {
 }
 
 #[test]
-fn each_error_in_order() {
+fn errors_are_reported_in_order_of_precedence() {
     let (bad_count, bad_prefix) = ("count must be 1-1000", "prefix must be 1-32 letters, digits or _");
     let (bad_length, bad_alphabet) =
         ("length must be 2-256", "alphabet must be 2-94 different printable ASCII characters");
@@ -29,7 +29,8 @@ fn each_error_in_order() {
     };
     let long = "1".repeat(513);
     let rows: Vec<(Result<()>, &str, Reason, &str)> = vec![
-        // A request that breaks several rules names the first: limits in the order of fields, then what the rest is about.
+        // A request that breaks several rules gets the error for the first. Field limits are checked first, in field
+        // order, and then the other rules.
         (
             generates(|r| (r.r#type, r.count) = ("t".repeat(17), -1)),
             "id.generate",
@@ -94,7 +95,7 @@ fn each_error_in_order() {
 }
 
 #[test]
-fn what_is_just_inside_each_bound() {
+fn values_just_inside_each_limit_are_accepted() {
     assert!(generates(|r| (r.count, r.length) = (1000, 256)).is_ok());
     assert!(generates(|r| (r.length, r.alphabet) = (2, "ab".into())).is_ok());
     assert!(generates(|r| r.alphabet = ('!'..='~').collect()).is_ok());
@@ -103,13 +104,13 @@ fn what_is_just_inside_each_bound() {
 }
 
 #[test]
-fn a_uuid_when_nothing_is_said() {
+fn the_default_type_is_uuid() {
     let reply = node().call(GenerateRequest::default()).unwrap();
     assert_eq!((reply.r#type.as_str(), reply.id.len(), reply.ids.len()), ("uuid", 36, 0));
 }
 
 #[test]
-fn the_first_of_many_is_the_id() {
+fn the_id_field_holds_the_first_of_several_ids() {
     for kind in KINDS {
         let request = GenerateRequest { r#type: kind.name().into(), count: 3, ..Default::default() };
         let reply = node().call(request).unwrap();
@@ -131,7 +132,7 @@ fn a_prefix_ends_in_one_underscore() {
 }
 
 #[test]
-fn nanoids_have_the_signs_asked_for_all_equally_often() {
+fn nanoids_use_every_character_of_the_given_alphabet_equally_often() {
     let alphabet: String = ('!'..='~').collect();
     let request = GenerateRequest { r#type: "nanoid".into(), length: 256, count: 200, alphabet, ..Default::default() };
     let ids = node().call(request).unwrap().ids;
@@ -141,12 +142,13 @@ fn nanoids_have_the_signs_asked_for_all_equally_often() {
     }
     let expected = 51_200.0 / 94.0;
     let chi2: f64 = seen.iter().map(|n| (f64::from(*n) - expected).powi(2) / expected).sum();
-    // 93 degrees of freedom: over 143 once in a thousand seeds. A byte's remainder would give over a thousand.
+    // With 93 degrees of freedom, χ² exceeds 143 for one seed in a thousand. Taking a random byte modulo 94 would give
+    // over 1,000.
     assert!(seen.iter().sum::<u32>() == 51_200 && chi2 < 143.0, "{seen:?}: {chi2}");
 }
 
 #[test]
-fn a_clock_that_a_type_cannot_write_is_an_error() {
+fn a_time_that_the_type_cannot_represent_is_an_error() {
     let at = |secs| {
         let node = Sandbox::new(service());
         node.advance(Duration::from_secs(secs));
@@ -168,7 +170,7 @@ fn a_clock_that_a_type_cannot_write_is_an_error() {
 
 /// The clock stands still: 50 ms may be taken ahead, then it is an error and no endless wait.
 #[test]
-fn a_clock_that_stands_gives_no_more_snowflakes() {
+fn a_stopped_clock_eventually_makes_snowflake_generation_fail() {
     let node = node();
     let mut made = 0;
     let error = loop {
@@ -177,7 +179,7 @@ fn a_clock_that_stands_gives_no_more_snowflakes() {
             Err(error) => break error,
         }
     };
-    // What a call made before it ran out is lost with it.
+    // The ids that the failing call generated before it ran out are lost.
     assert!((50 * 4096..=51 * 4096).contains(&made), "{made}");
     assert_eq!((error.code, error.detail.as_str()), (503, "failed to mint snowflake id"));
     assert!(error.retry_after_ms > 0, "{error:?}");
@@ -186,7 +188,7 @@ fn a_clock_that_stands_gives_no_more_snowflakes() {
 }
 
 #[test]
-fn sequences_count_from_one_each_on_its_own() {
+fn each_sequence_counts_independently_from_one() {
     let node = node();
     let next = |on: &Sandbox, name: &str| on.call(SequenceRequest { name: name.into() }).unwrap().value;
     assert_eq!([next(&node, "a"), next(&node, "a"), next(&node, "b"), next(&node, "a")], [1, 2, 1, 3]);
@@ -222,7 +224,7 @@ mod set {
 }
 
 #[test]
-fn a_sequence_ends_and_does_not_begin_anew() {
+fn an_exhausted_sequence_does_not_wrap_around() {
     let node = Sandbox::new(set::service());
     node.call(set::SetRequest { name: "n".into(), last: i64::MAX - 1 }).unwrap();
     let next = || node.call(SequenceRequest { name: "n".into() });

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 const DRAWS: usize = 100_000;
 
-/// 100,000 of each type, while the clock goes on a millisecond a thousand.
+/// Generates 100,000 ids of one type, and advances the clock by a millisecond after every thousand.
 fn drawn(kind: Kind) -> Vec<String> {
     let node = node();
     let mut all = Vec::with_capacity(DRAWS);
@@ -18,8 +18,8 @@ fn drawn(kind: Kind) -> Vec<String> {
 }
 
 #[test]
-fn of_one_node() {
-    // A sqid is a snowflake's number: its text is slow to make, and no other than the number's.
+fn ids_from_one_node_are_unique() {
+    // Sqids are skipped, because they are slow to encode and each is only the encoding of a snowflake, which is tested.
     for kind in KINDS.into_iter().filter(|kind| *kind != Kind::Sqid) {
         let ids = drawn(kind);
         assert_eq!(BTreeSet::from_iter(&ids).len(), DRAWS, "{}", kind.name());
@@ -49,9 +49,10 @@ fn sortable_types_are_made_in_order() {
     }
 }
 
-/// The clock of a node goes back (or two calls meet in a moment): what it lends does not.
+/// ULIDs that are generated in the same millisecond increase by one, so they stay in order although the clock does not
+/// advance.
 #[test]
-fn within_a_moment_ulids_count_on() {
+fn ulids_within_one_millisecond_increase_by_one() {
     let ids = many(&node(), Kind::Ulid, 1000).unwrap();
     let numbers: Vec<u128> = ids.iter().map(|id| ulid_number(id)).collect();
     assert!(numbers.windows(2).all(|pair| pair[1] == pair[0] + 1));
@@ -62,13 +63,12 @@ fn ulid_number(id: &str) -> u128 {
     radix::read(id, 26, radix::CROCKFORD).unwrap()
 }
 
-/// Two nodes mint in step, at the same moments, with the same counts and the same chance: only what tells nodes apart
-/// differs.
+/// Two nodes generate ids with the same times, counters and random bits. Only their node ids and worker numbers differ.
 #[test]
-fn of_two_nodes_that_agree_on_everything_else() {
+fn ids_of_two_nodes_differ_even_with_equal_times_counters_and_random_bits() {
     type Mint = fn(u64, u16, u64) -> String;
     let ms = 1_795_521_600_000;
-    // Node, worker, count.
+    // Each function takes the node id, the worker number and the counter.
     let by_worker: [(&str, Mint); 5] = [
         ("snowflake", |_, worker, n| flake::snowflake(1_795_521_600_000, worker, n % 4096).unwrap().to_string()),
         ("shortid", |_, worker, n| shortid::encode(1_795_521_600_000, worker, n % 4096, n as u16).unwrap()),
@@ -77,7 +77,7 @@ fn of_two_nodes_that_agree_on_everything_else() {
         ("uuidv1", |node, worker, _| uuid::v1(17_955_216_000_000_000, worker, node).unwrap()),
     ];
     for (name, mint) in by_worker {
-        // Even nodes of one id: the leased number alone tells them apart.
+        // Even if two nodes have the same id, their leased worker numbers keep their ids distinct.
         for n in 0..4096 {
             assert_ne!(mint(1, 0, n), mint(1, 1, n), "{name}");
             assert_ne!(mint(1, 0, n), mint(2, 31, n), "{name}");
@@ -88,9 +88,9 @@ fn of_two_nodes_that_agree_on_everything_else() {
     assert_eq!(both.len(), 2 * 4096);
 }
 
-/// Fifty thousand of each of two nodes, in one set.
+/// Two nodes generate 50,000 ids each, and the combined set must have no duplicates.
 #[test]
-fn of_two_nodes_in_one_set() {
+fn ids_from_two_nodes_are_unique() {
     let each = DRAWS as u64 / 2;
     let (secs, ms) = (1_795_521_600, 1_795_521_600_000);
     let mut all: [BTreeSet<String>; 4] = Default::default();

@@ -9,9 +9,9 @@ fn parts(time_ns: i128, worker: u64, sequence: u64) -> Parts {
     Parts { time_ns: Some(time_ns), worker, sequence }
 }
 
-/// RFC 9562, appendix A: 2022-02-22T14:22:22-05:00.
+/// The examples are from RFC 9562, appendix A. Their time is 2022-02-22T14:22:22-05:00.
 #[test]
-fn uuids_of_the_rfc() {
+fn uuids_match_the_examples_of_the_rfc() {
     let feb_22 = 1_645_557_742 * SECOND;
     let v1 = uuid::decode("C232AB00-9414-11EC-B3C8-9F6BDECED846").unwrap();
     assert_eq!(v1, (1, parts(feb_22, 0x9f6b_dece_d846, 0x33c8)));
@@ -28,7 +28,8 @@ fn uuids_of_the_rfc() {
     assert_eq!(uuid::v4(random.to_be_bytes()), "919108f7-52d1-4320-9bac-f847db4148a8");
     assert_eq!(uuid::decode("919108F7-52D1-4320-9BAC-F847DB4148A8").unwrap(), (4, Parts::default()));
 
-    // Microsoft's variant, other places of the hyphens, other signs.
+    // These are invalid: Microsoft's variant, misplaced hyphens, a character that is not a hex digit, and missing
+    // hyphens.
     for text in [
         "919108f7-52d1-4320-dbac-f847db4148a8",
         "919108f752d1-4320-9bac-f847-db4148a8",
@@ -37,28 +38,28 @@ fn uuids_of_the_rfc() {
     ] {
         assert_eq!(uuid::decode(text), None, "{text}");
     }
-    // The node is no network card's: its multicast bit is set.
+    // The multicast bit is set, which shows that the node field is not the address of a network card.
     assert!(uuid::v1(0, 0, 1).unwrap().ends_with("-8000-010000000001"));
 }
 
-/// The ulid spec: time and the largest; the alphabet by a value of all digits.
+/// Checks the example time and the largest value from the ULID specification, and that invalid texts are rejected.
 #[test]
-fn ulids_of_the_spec() {
+fn ulids_match_the_examples_of_the_specification() {
     assert!(ulid::encode(1_469_918_176_385, 0, 0).unwrap() == "01ARYZ6S410000000000000000");
     assert_eq!(ulid::decode("01ARYZ6S41TSV4RRFFQ69G5FAV").unwrap(), parts(1_469_918_176_385 * MS, 0, 0));
     assert_eq!(ulid::decode("01aryz6s41tsv4rrffq69g5fav"), ulid::decode("01ARYZ6S41TSV4RRFFQ69G5FAV"));
     let (time, chance) = ((1_u64 << 48) - 1, (1_u128 << 80) - 1);
     assert_eq!(ulid::encode(time, chance, 0).unwrap(), "7ZZZZZZZZZZZZZZZZZZZZZZZZZ");
-    // Not one more: neither in time nor in the count of a millisecond.
+    // Going past the largest time, or past the largest count within a millisecond, fails.
     assert_eq!((ulid::encode(time + 1, 0, 0), ulid::encode(0, chance, 1)), (None, None));
     for text in ["80000000000000000000000000", "01ARYZ6S41TSV4RRFFQ69G5FA", "01ARYZ6S41TSV4RRFFQ69G5FAU"] {
         assert_eq!(ulid::decode(text), None, "{text}");
     }
 }
 
-/// segmentio/ksuid: its README's example, the smallest and the largest.
+/// Checks the example in the README of segmentio/ksuid, and the smallest and the largest KSUID.
 #[test]
-fn ksuids_of_the_reference() {
+fn ksuids_match_the_reference_implementation() {
     let epoch = 1_400_000_000;
     let rows = [
         (107_608_047, 0xb5a1_cd34_b5f9_9d11_54fb_6853_345c_9735, "0ujtsYcgvSTl8PAuAdqWYSMnLOv"),
@@ -75,13 +76,13 @@ fn ksuids_of_the_reference() {
     assert_eq!((ksuid::encode(epoch - 1, 0), ksuid::encode(epoch + (1 << 32), 0)), (None, None));
 }
 
-/// rs/xid: the example of its tests.
+/// The example is from the tests of rs/xid.
 #[test]
-fn xids_of_the_reference() {
+fn xids_match_the_reference_implementation() {
     let text = "9m4e2mr0ui3e8a215n4g";
     assert_eq!(xid::encode(1_300_816_219, 0x60_f486, 0xe428, 4_271_561).unwrap(), text);
     assert_eq!(xid::decode(text).unwrap(), parts(1_300_816_219 * SECOND, 0x60_f486_e428, 4_271_561));
-    // The last sign has one bit.
+    // The last character carries only one bit of data, so most characters are invalid there.
     for text in ["9m4e2mr0ui3e8a215n41", "9m4e2mr0ui3e8a215n4w", "9m4e2mr0ui3e8a215n4"] {
         assert_eq!(xid::decode(text), None, "{text}");
     }
@@ -89,28 +90,28 @@ fn xids_of_the_reference() {
 
 /// The example of MongoDB's manual: 2012-10-17T21:13:27Z.
 #[test]
-fn object_ids_of_the_manual() {
+fn object_ids_match_the_example_in_the_mongodb_manual() {
     let text = "507f1f77bcf86cd799439011";
     assert_eq!(objectid::decode(text).unwrap(), parts(1_350_508_407 * SECOND, 0x00bc_f86c_d799, 0x43_9011));
     assert_eq!(objectid::encode(1_350_508_407, 0x00bc_f86c_d799, 0x43_9011).unwrap(), text);
 }
 
-/// sqids-spec: the first numbers under the default alphabet.
+/// Checks the encodings that sqids-spec publishes for the first numbers with the default alphabet.
 #[test]
-fn sqids_of_the_spec() {
+fn sqids_match_the_examples_of_the_specification() {
     let published = ["bM", "Uk", "gb", "Ef", "Vq", "uw", "OI", "AX", "p6", "nJ"];
     for (number, text) in (0..).zip(published) {
         assert_eq!((sqid::encode(number).unwrap().as_str(), sqid::decode(text)), (text, Some(number)));
     }
-    // Three numbers, none, and signs of another alphabet.
+    // These are rejected: a sqid of three numbers, an empty text, and a character outside the alphabet.
     for text in ["86Rf07", "", "*"] {
         assert_eq!(sqid::decode(text), None, "{text}");
     }
 }
 
-/// The bits of the page's table, written out.
+/// Checks the documented bit layouts of snowflakes and bigflakes.
 #[test]
-fn flakes_of_the_table() {
+fn snowflakes_and_bigflakes_have_the_documented_bit_layout() {
     let epoch = 1_325_376_000_000;
     let number = flake::snowflake(epoch + 5, 1023, 4095).unwrap();
     assert_eq!(number, 5 << 22 | 1023 << 12 | 4095);
@@ -130,7 +131,7 @@ fn flakes_of_the_table() {
 }
 
 #[test]
-fn shortids_have_nine_signs_and_up_to_two_more() {
+fn shortids_have_nine_to_eleven_characters() {
     let epoch = 1_451_606_400_000;
     for (n, len) in [(0, 9), (1, 10), (63, 10), (64, 11), (4095, 11)] {
         let text = shortid::encode(epoch + 123_456_789_012, 37, n, 0b1_0110_0101).unwrap();
@@ -140,7 +141,8 @@ fn shortids_have_nine_signs_and_up_to_two_more() {
     }
     assert_eq!(shortid::encode(epoch, 0, 4096, 0), None);
     assert_eq!((shortid::encode(epoch - 1, 0, 0, 0), shortid::encode(epoch + (1 << 40), 0, 0, 0)), (None, None));
-    // Each value has two signs: the drawn bit shows, and tells nothing.
+    // Each value can be written as either of two characters. The random bits change the text, but not the decoded
+    // parts.
     let texts: Vec<String> = (0..512).map(|random| shortid::encode(epoch, 0, 0, random).unwrap()).collect();
     assert!(texts.iter().all(|text| shortid::decode(text) == shortid::decode(&texts[0])));
     assert_eq!(std::collections::BTreeSet::from_iter(&texts).len(), 512);

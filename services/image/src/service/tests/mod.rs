@@ -28,7 +28,7 @@ fn resize(request: &Value) -> Result<Picture> {
 }
 
 #[test]
-fn sizes_and_what_is_at_the_top_left() {
+fn edits_give_the_expected_size_and_top_left_pixel() {
     let crop = |anchor| json!({"cropOptions": {"width": 2, "height": 2, "anchor": anchor}});
     for (request, size, corner) in [
         (json!({"width": 24}), (24, 12), [0, 0]),
@@ -53,7 +53,7 @@ fn sizes_and_what_is_at_the_top_left() {
 }
 
 #[test]
-fn changes_that_cannot_be_made() {
+fn invalid_edits_are_rejected() {
     for (request, reason, field) in [
         (json!({"width": 10_001}), wire::error::reasons::BAD_FIELD, "width"),
         (json!({}), BAD_EDIT, "width"),
@@ -70,7 +70,7 @@ fn changes_that_cannot_be_made() {
 }
 
 #[test]
-fn the_name_says_the_format_else_the_source() {
+fn the_output_format_comes_from_the_name_or_else_from_the_source() {
     let convert = |from, name: &str, quality| {
         let request = ConvertRequest { file: grid(from), name: name.into(), quality, ..Default::default() };
         Sandbox::new(service()).call(request).unwrap().base64
@@ -84,7 +84,7 @@ fn the_name_says_the_format_else_the_source() {
 }
 
 #[test]
-fn sources_in_their_order_and_how_they_fail() {
+fn sources_are_chosen_in_order_of_precedence_and_report_their_errors() {
     let sandbox = Sandbox::new(service());
     sandbox.answer_fetches(|fetch| match fetch.url.as_str() {
         "https://a.example/cat.png" => Ok(Fetched { status: 200, body: grid(Format::Webp).0, ..Default::default() }),
@@ -147,7 +147,7 @@ fn only_its_owner_deletes_a_picture_and_a_private_one_needs_a_signature() {
 }
 
 #[test]
-fn variants_are_for_pictures_that_ask_for_them() {
+fn variants_are_served_only_for_pictures_that_opted_in() {
     let sandbox = Sandbox::new(service());
     let url = sandbox.call(upload("a", 0)).unwrap().url;
     let visit = |query: &str| sandbox.public_get(&format!("{url}?{query}"));
@@ -172,7 +172,7 @@ fn no_variant_is_made_of_pieces_of_two_pictures() {
 }
 
 #[test]
-fn an_address_shows_the_last_whole_upload_and_nothing_is_left_behind() {
+fn a_url_serves_the_last_complete_upload_and_no_rows_are_left_over() {
     for seed in 0..4 {
         let (sandbox, mut random) = (Sandbox::new(service()), SmallRng::seed_from_u64(seed));
         let urls = ["0", "1"].map(|name| sandbox.call(UploadRequest { ttl: 1, ..upload(name, 0) }).unwrap().url);
@@ -207,7 +207,7 @@ fn an_address_shows_the_last_whole_upload_and_nothing_is_left_behind() {
 }
 
 #[test]
-fn the_blurhash_is_that_of_pythons_package() {
+fn the_blurhash_matches_the_python_package() {
     let file = Bytes(include_bytes!("../../../../support/picture/src/processing/tests/files/square.png").into());
     let found = Sandbox::new(service()).call(DetectRequest { file, ..Default::default() }).unwrap();
     assert_eq!(found.blurhash, "L~LN[Jl}jHpYoU[=o1J*o0o1fQa|");

@@ -5,7 +5,7 @@ use crate::service::totp;
 
 /// RFC 4226, appendix D, and RFC 6238, appendix B (SHA-1, eight digits).
 #[test]
-fn codes_of_the_rfcs() {
+fn codes_match_the_test_vectors_of_the_rfcs() {
     let secret = b"12345678901234567890";
     let hotp = ["755224", "287082", "359152", "969429", "338314", "254676", "287922", "162583", "399871", "520489"];
     for (step, code) in (0..).zip(hotp) {
@@ -26,14 +26,14 @@ fn codes_of_the_rfcs() {
 
 /// RFC 4648, section 10, without padding.
 #[test]
-fn base32_of_the_rfc() {
+fn base32_matches_the_test_vectors_of_the_rfc() {
     let rows = [("", ""), ("f", "MY"), ("fo", "MZXQ"), ("foo", "MZXW6"), ("foob", "MZXW6YQ"), ("fooba", "MZXW6YTB")];
     for (bytes, text) in rows.into_iter().chain([("foobar", "MZXW6YTBOI")]) {
         assert_eq!(totp::base32(bytes.as_bytes()), text);
     }
 }
 
-/// As an app does it: from the secret's text.
+/// A simulated authenticator app, which computes codes from the secret's base 32 text as a real app does.
 struct App {
     secret: Vec<u8>,
     recovery: Vec<String>,
@@ -65,7 +65,7 @@ fn verify(on: &Sandbox, id: &str, code: &str) -> (bool, bool, i32) {
 const NO: (bool, bool, i32) = (false, false, 0);
 const YES: (bool, bool, i32) = (true, false, 10);
 
-/// At step 100, with an app in use whose code of step 100 is used.
+/// Returns a sandbox at time step 100, and an enrolled app whose code for that step has been used.
 fn in_use() -> (Sandbox, App) {
     let otp = otp();
     otp.advance(secs(3000));
@@ -75,7 +75,7 @@ fn in_use() -> (Sandbox, App) {
 }
 
 #[test]
-fn the_uri_says_what_an_app_needs() {
+fn the_uri_contains_the_parameters_that_an_app_needs() {
     let reply = otp().call(EnrollRequest { id: "ann b@x.com".into(), issuer: "Ä & Co".into(), account: "".into() });
     let reply = reply.unwrap();
     let named = "%C3%84%20%26%20Co";
@@ -94,7 +94,7 @@ fn the_uri_says_what_an_app_needs() {
 }
 
 #[test]
-fn a_step_early_or_late_is_fine_and_two_are_not() {
+fn a_code_one_step_early_or_late_is_accepted_but_not_two_steps() {
     for (step, want) in [(98, NO), (99, YES), (100, YES), (101, YES), (102, NO)] {
         let otp = otp();
         otp.advance(secs(3029));
@@ -104,7 +104,7 @@ fn a_step_early_or_late_is_fine_and_two_are_not() {
 }
 
 #[test]
-fn no_step_is_good_twice_nor_one_before_it() {
+fn codes_of_a_used_step_and_of_earlier_steps_are_rejected() {
     let (otp, app) = in_use();
     assert_eq!(verify(&otp, "a", &app.code(100)), NO);
     assert_eq!(verify(&otp, "a", &app.code(99)), NO);
@@ -115,7 +115,7 @@ fn no_step_is_good_twice_nor_one_before_it() {
 }
 
 #[test]
-fn a_recovery_code_is_good_once() {
+fn a_recovery_code_works_only_once() {
     let (otp, app) = in_use();
     assert_eq!(verify(&otp, "a", &app.recovery[3].to_lowercase()), (true, true, 9));
     assert_eq!(verify(&otp, "a", &app.recovery[3]), NO);
@@ -127,7 +127,7 @@ fn a_recovery_code_is_good_once() {
 }
 
 #[test]
-fn after_five_wrong_codes_right_ones_wait_longer_and_longer() {
+fn five_wrong_codes_lock_the_app_and_each_further_one_doubles_the_lock() {
     let (otp, app) = in_use();
     let mut now = 3000;
     let mut wait = |by: u64| {
@@ -141,13 +141,13 @@ fn after_five_wrong_codes_right_ones_wait_longer_and_longer() {
     let step = wait(29);
     assert_eq!(verify(&otp, "a", &app.code(step + 1)), NO, "locked");
     wait(1);
-    // One more wrong one: twice as long.
+    // One more wrong code doubles the duration of the lock.
     assert_eq!(verify(&otp, "a", "000000"), NO);
     let step = wait(59);
     assert_eq!(verify(&otp, "a", &app.code(step)), NO, "locked");
     let step = wait(1);
     assert_eq!(verify(&otp, "a", &app.code(step)), YES);
-    // And all is forgotten.
+    // The correct code has reset the count of wrong codes.
     (0..4).for_each(|_| assert_eq!(verify(&otp, "a", "000000"), NO));
     assert_eq!(verify(&otp, "a", &app.code(step + 1)), YES);
 }
@@ -172,7 +172,7 @@ fn a_lock_lasts_an_hour_at_most_and_does_not_stop_recovery() {
 }
 
 #[test]
-fn a_new_app_counts_from_its_first_code_on() {
+fn a_new_app_replaces_the_old_one_when_its_first_code_is_verified() {
     let (otp, old) = in_use();
     let new = enroll(&otp, "a");
     assert_eq!(verify(&otp, "a", &new.recovery[0]), NO, "not yet in use");
@@ -185,7 +185,7 @@ fn a_new_app_counts_from_its_first_code_on() {
 }
 
 #[test]
-fn an_app_that_shows_no_code_within_an_hour_is_forgotten() {
+fn an_enrolment_expires_if_no_code_is_verified_within_an_hour() {
     for (late, want) in [(NS, YES), (Duration::ZERO, NO)] {
         let otp = otp();
         let app = enroll(&otp, "a");

@@ -5,7 +5,7 @@ use crate::service::draw;
 use std::collections::BTreeMap;
 
 #[test]
-fn a_code_is_good_once() {
+fn a_code_works_only_once() {
     let otp = otp();
     let code = make(&otp, "a");
     assert!(validates(&otp, "a", &code));
@@ -13,7 +13,7 @@ fn a_code_is_good_once() {
 }
 
 #[test]
-fn of_racing_calls_one_succeeds() {
+fn only_one_of_several_racing_validations_succeeds() {
     let otp = otp();
     for _ in 0..20 {
         otp.advance(secs(60));
@@ -27,7 +27,7 @@ fn of_racing_calls_one_succeeds() {
 }
 
 #[test]
-fn it_lives_to_the_nanosecond_whether_or_not_swept() {
+fn a_code_expires_at_the_exact_nanosecond_with_or_without_a_sweep() {
     for swept in [false, true] {
         for (late, want) in [(NS, true), (Duration::ZERO, false)] {
             let otp = otp();
@@ -44,7 +44,7 @@ fn it_lives_to_the_nanosecond_whether_or_not_swept() {
 }
 
 #[test]
-fn nothing_is_left_of_it() {
+fn used_and_expired_codes_leave_no_rows() {
     let otp = otp();
     for id in ["a", "b", "c"] {
         make(&otp, id);
@@ -65,7 +65,7 @@ fn a_new_code_replaces_the_old_one() {
 }
 
 #[test]
-fn five_wrong_codes_void_it() {
+fn five_wrong_attempts_cancel_a_code() {
     for wrong in 0..=6 {
         let otp = otp();
         let code = make(&otp, "a");
@@ -77,7 +77,7 @@ fn five_wrong_codes_void_it() {
 }
 
 #[test]
-fn a_new_code_has_five_tries_of_its_own_and_a_try_does_not_lengthen_its_life() {
+fn a_new_code_gets_five_new_attempts_and_attempts_do_not_extend_its_expiry() {
     let otp = otp();
     let code = make(&otp, "a");
     (0..4).for_each(|_| assert!(!validates(&otp, "a", &other(&code))));
@@ -89,7 +89,7 @@ fn a_new_code_has_five_tries_of_its_own_and_a_try_does_not_lengthen_its_life() {
 }
 
 #[test]
-fn purposes_hold_a_code_each_with_tries_of_its_own() {
+fn each_purpose_has_its_own_code_and_attempt_count() {
     let otp = otp();
     let code_for = |purpose: &str| {
         let request = GenerateRequest { id: "a".into(), purpose: purpose.into(), ..Default::default() };
@@ -103,7 +103,7 @@ fn purposes_hold_a_code_each_with_tries_of_its_own() {
 }
 
 #[test]
-fn accounts_and_ids_never_meet() {
+fn codes_are_isolated_by_account_and_id() {
     let otp = otp();
     let code = make(&otp, "a");
     let others = [otp.account("loca"), otp.account("local2")];
@@ -115,7 +115,7 @@ fn accounts_and_ids_never_meet() {
     assert!(validates(&otp, "a", &code));
 }
 
-/// Looking for ids that have a code leaves no trace of the looking.
+/// Probing for ids that have a code does not create any rows.
 #[test]
 fn a_failure_without_a_code_writes_no_row() {
     let otp = otp();
@@ -126,21 +126,21 @@ fn a_failure_without_a_code_writes_no_row() {
 }
 
 #[test]
-fn ten_codes_a_minute_and_the_error_says_when() {
+fn at_most_ten_codes_are_generated_per_minute_and_the_error_says_when_to_retry() {
     let otp = otp();
     let mut last = String::new();
     for n in 0..10 {
         last = make(&otp, "a");
         otp.advance(if n == 0 { NS } else { secs(2) });
     }
-    // The first was made at 0, the second a nanosecond later; it is 18 s and 1 ns.
+    // The first code was generated at time 0 and the second a nanosecond later. The time is now 18 s and 1 ns.
     let before = otp.dump();
     let refused = |after_ms: u32, detail: &str| {
         let error = otp.call(GenerateRequest { id: " a ".into(), purpose: "login".into(), ..Default::default() });
         let error = error.unwrap_err();
         assert!(error.is(&TOO_MANY) && error.code == 429 && error.id == "otp.generate", "{error:?}");
         assert_eq!((error.retry_after_ms, error.detail.as_str()), (after_ms, detail));
-        // Not decided: kept under no request id, so that the same call may come again.
+        // The error is not stored under the request id, so the same call can be retried.
         assert!(!error.is_refusal() && error.outcome == wire::Outcome::NotRun);
     };
     refused(42_000, "too many codes: retry after 42 s");
@@ -170,10 +170,11 @@ fn no_row_holds_a_code() {
     }
 }
 
-/// χ² with the seeds of the Sandbox's calls; 9, 25 and 31 degrees of freedom, bounds that an even draw keeps 999 times in
-/// 1,000. A byte's remainder would give 10 digits 26 or 25 of 256, and letters 10 or 9: the last shows.
+/// A χ² test with the seeds of the sandbox's calls, at 9, 25 and 31 degrees of freedom. A uniform generator stays
+/// within the bounds 999 times in 1,000. Taking a byte modulo the alphabet's size would give each digit 26 or 25 of the
+/// 256 values, and each letter 10 or 9. The test would detect that bias for letters.
 #[test]
-fn codes_are_even_and_keep_their_zeros() {
+fn codes_are_uniformly_distributed_and_keep_leading_zeros() {
     for (alphabet, signs, bound) in [("digits", 10, 27.9), ("letters", 26, 52.7), ("base32", 32, 61.1)] {
         let otp = otp();
         let mut seen: BTreeMap<char, u32> = BTreeMap::new();
@@ -194,9 +195,9 @@ fn codes_are_even_and_keep_their_zeros() {
     }
 }
 
-/// Every byte that would favour a sign is drawn again.
+/// A byte that would bias the result towards some characters is discarded, and another is drawn.
 #[test]
-fn bytes_beyond_the_last_whole_round_are_not_used() {
+fn bytes_beyond_the_largest_multiple_of_the_alphabet_size_are_discarded() {
     for (alphabet, fair) in [(draw::DIGITS, 250), (draw::LETTERS, 234), (draw::BASE32, 256)] {
         let mut all = (0..=255_u8).cycle();
         let drawn = draw::signs(alphabet, fair, |out| out[0] = all.next().unwrap());
@@ -214,18 +215,18 @@ fn the_layouts_of_rows_are_frozen() {
     validates(&otp, "a", &other(&code));
     let head = "016c6f63616c00016f747000";
     let (codes, made) = (format!("{head}636f64657300610001"), format!("{head}6d61646500610001"));
-    // Due at 60 s.
+    // The rows expire at 60 s.
     let (due, now) = ("0000000df8475800", "00");
     let rows = otp.dump();
     let digest = &rows[0][rows[0].len() - 66..rows[0].len() - 2];
     assert_eq!(
         rows,
         [
-            // codes, purpose "": digest, one wrong
+            // The `codes` row for the empty purpose holds the digest and one wrong attempt.
             format!("{codes}0001 0101{due}01{digest}01"),
-            // made: one, at 0
+            // The `made` row holds one generation time, which is 0.
             format!("{made} 0101{due}0101{now}"),
-            // and their places in the due index
+            // These are the entries of both rows in the expiry index.
             format!("026f747000{due}{codes}0001 "),
             format!("026f747000{due}{made} "),
         ]

@@ -37,18 +37,18 @@ fn validates_for(on: &Sandbox, id: &str, code: &str, purpose: &str) -> bool {
     on.call(request).unwrap().success
 }
 
-/// A code of the same size that is another.
+/// Returns a different code of the same length.
 fn other(code: &str) -> String {
     let last = code.chars().last().expect("a code has signs");
     format!("{}{}", &code[..code.len() - 1], if last == '0' { '1' } else { '0' })
 }
 
-/// In hex, as [`Sandbox::dump`] shows rows.
+/// Returns the text in hex, as [`Sandbox::dump`] shows rows.
 fn hex(text: &str) -> String {
     text.bytes().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[test]
-fn examples() {
+fn the_documented_examples_pass() {
     otp().beside(&Sandbox::new(service_email::service())).run_examples();
 }

@@ -9,7 +9,7 @@ struct Model {
     now: Duration,
     alive: BTreeMap<(&'static str, &'static str), (String, Duration, u8)>,
     made: BTreeMap<&'static str, Vec<Duration>>,
-    /// Codes that were good once and are not any more.
+    /// Codes that used to be valid and no longer are.
     old: Vec<String>,
 }
 
@@ -93,6 +93,6 @@ fn random_calls_answer_as_the_model_does() {
         otp.sweep().unwrap();
         assert_eq!(otp.row_count(), 0, "seed {seed}");
     }
-    // The model met every rule.
+    // Check that the random calls exercised every rule.
     assert!(good > 1000 && refused > 100 && void > 1000, "{good} {refused} {void}");
 }

@@ -9,7 +9,7 @@ fn generates(change: impl FnOnce(&mut GenerateRequest)) -> Result<()> {
     refuses(request)
 }
 
-/// And nothing is written.
+/// Makes the call, and checks that nothing is written if it fails.
 fn refuses<R: sdk::Request>(request: R) -> Result<()> {
     let otp = otp();
     let result = otp.call(request).map(|_| ());
@@ -26,7 +26,7 @@ fn verify(id: &str, code: &str) -> Result<()> {
 }
 
 #[test]
-fn each_error_in_order() {
+fn errors_are_reported_in_order_of_precedence() {
     let (bad_size, bad_expiry) = ("size must be 4-10", "expiry must be 10-86400 seconds");
     let bad_alphabet = "alphabet must be digits, letters or base32";
     let all_wrong = |r: &mut GenerateRequest| (r.size, r.expiry, r.alphabet) = (3, 9, "hex".into());
@@ -82,7 +82,7 @@ fn each_error_in_order() {
 }
 
 #[test]
-fn what_is_just_inside_each_bound() {
+fn values_just_inside_each_limit_are_accepted() {
     for (size, expiry, signs) in [(4, 10, 4), (10, 86_400, 10), (0, 0, 6), (-1, i64::MIN, 6), (i64::MIN, -1, 6)] {
         let otp = otp();
         let reply = otp.call(GenerateRequest { id: "i".repeat(256), size, expiry, ..Default::default() }).unwrap();
@@ -94,7 +94,7 @@ fn what_is_just_inside_each_bound() {
 }
 
 #[test]
-fn ids_are_trimmed_and_capitals_count() {
+fn ids_are_trimmed_and_case_sensitive() {
     let otp = otp();
     let code = make(&otp, "  Ann@example.com\n");
     assert!(!validates(&otp, "ann@example.com", &code));
@@ -102,7 +102,7 @@ fn ids_are_trimmed_and_capitals_count() {
 }
 
 #[test]
-fn spaces_around_a_code_and_its_capitals_do_not_count() {
+fn codes_are_trimmed_and_case_insensitive() {
     let otp = otp();
     for alphabet in ["letters", "base32"] {
         let request = GenerateRequest { id: "a".into(), size: 10, alphabet: alphabet.into(), ..Default::default() };
@@ -112,7 +112,7 @@ fn spaces_around_a_code_and_its_capitals_do_not_count() {
 }
 
 #[test]
-fn everything_is_sensitive() {
+fn all_endpoints_are_sensitive_and_debug_output_hides_secrets() {
     assert!(endpoints().iter().all(|endpoint| endpoint.sensitive));
     let otp = otp();
     let made = generate(&otp, "a");

@@ -18,10 +18,11 @@ fn counts(items: impl IntoIterator<Item = String>) -> BTreeMap<String, u32> {
     })
 }
 
-/// 69 symbols; long passwords, so that "one of each class" hardly favours the small ones. A byte's remainder, as the
-/// original took, gives some symbols four and some three of 256: χ² over 1,000.
+/// There are 69 symbols. The passwords are long, so that requiring each class hardly favours the small classes. Taking
+/// a byte modulo 69, as the original service did, gives some symbols four and others three of the 256 values, and a χ²
+/// over 1,000.
 #[test]
-fn symbols() {
+fn all_symbols_are_equally_likely() {
     let on = Sandbox::new(service());
     let reply = generate_on(&on, |r| (r.length, r.count) = (256, 400)).unwrap();
     let seen = counts(reply.passwords.concat().chars().map(String::from));
@@ -30,16 +31,17 @@ fn symbols() {
 }
 
 #[test]
-fn of_one_class() {
+fn the_characters_of_a_single_class_are_equally_likely() {
     let on = Sandbox::new(service());
     let reply = generate_on(&on, |r| (r.length, r.count, r.lowercase) = (100, 1000, true)).unwrap();
     let value = chi2(&counts(reply.passwords.concat().chars().map(String::from)), 26);
     assert!(value < 52.7, "25 degrees of freedom: {value}");
 }
 
-/// Whole passwords: of two letters and three digits, four characters with both classes: 5⁴ − 2⁴ − 3⁴ = 528.
+/// With two letters and three digits, there are 5⁴ − 2⁴ − 3⁴ = 528 passwords of four characters that contain both
+/// classes.
 #[test]
-fn whole_passwords_of_two_classes() {
+fn all_valid_passwords_of_two_classes_are_equally_likely() {
     let classes = Classes::new(vec![vec!['a', 'b'], vec!['1', '2', '3']], true);
     let mut random = StdRng::seed_from_u64(1);
     let mut draw = || classes.draw(4, |bound| random.random_range(0..bound));
@@ -47,14 +49,14 @@ fn whole_passwords_of_two_classes() {
     let value = chi2(&seen, 528);
     assert!(seen.len() == 528 && value < 633.0, "527 degrees of freedom: {value}");
     assert!((classes.entropy_bits(4) - 528_f64.log2()).abs() < 1e-9);
-    // Placing one of each and shuffling would not be even: with it this test fails.
+    // Placing one character of each class and shuffling is not uniform, and this test detects that.
     let placed = counts((0..264_000).map(|_| classes.placed(4, |bound| random.random_range(0..bound))));
     assert!(placed.len() == 528 && chi2(&placed, 528) > 4000.0);
 }
 
-/// A draw that never ends well: the last resort has each class all the same.
+/// Even if no random round ever produces a valid password, the fallback includes every class.
 #[test]
-fn a_thousand_rounds_then_each_class_is_placed() {
+fn after_a_thousand_failed_rounds_each_class_is_placed_directly() {
     let classes = Classes::new(vec![vec!['a'], vec!['b'], vec!['c']], true);
     let mut asked = 0;
     let drawn = classes.draw(3, |_| {
@@ -67,19 +69,20 @@ fn a_thousand_rounds_then_each_class_is_placed() {
 }
 
 #[test]
-fn entropy_is_the_number_of_passwords() {
+fn entropy_is_log2_of_the_number_of_possible_passwords() {
     let bits = |change: fn(&mut GenerateRequest)| generate(change).unwrap().entropy_bits;
-    // 26⁸; 62¹⁶ less those without a class; 10¹; 69³ as nobody asked for a class.
+    // The numbers of passwords are 26⁸, 62¹⁶ minus those that lack a class, 10¹, and 69³ because no class was
+    // requested.
     assert_eq!(bits(|r| r.lowercase = true), 37);
     assert_eq!(bits(|r| (r.lowercase, r.uppercase, r.numbers, r.length) = (true, true, true, 16)), 95);
     assert_eq!(bits(|r| (r.numbers, r.length) = (true, 1)), 3);
     assert_eq!(bits(|r| r.length = 3), 18);
-    // 4! · 26 · 26 · 10 · 7 of 69⁴.
+    // Of the 69⁴ passwords, 4! · 26 · 26 · 10 · 7 contain every class.
     assert_eq!(bits(|r| r.length = 4), (24.0 * 26.0 * 26.0 * 70.0_f64).log2() as i32);
 }
 
 #[test]
-fn the_list_has_6_to_the_5_words_none_of_them_the_beginning_of_another() {
+fn the_word_list_has_7776_words_and_none_is_a_prefix_of_another() {
     assert_eq!(WORDS.len(), 7776);
     assert!(WORDS.is_sorted() && WORDS.windows(2).all(|pair| !pair[1].starts_with(pair[0])));
     let small =
@@ -88,7 +91,7 @@ fn the_list_has_6_to_the_5_words_none_of_them_the_beginning_of_another() {
 }
 
 #[test]
-fn words() {
+fn all_passphrase_words_are_equally_likely() {
     let on = Sandbox::new(service());
     let mut all = vec![];
     for _ in 0..5 {
@@ -96,6 +99,6 @@ fn words() {
         all.extend(reply.passwords.iter().flat_map(|phrase| phrase.split(' ')).map(str::to_string));
     }
     let value = chi2(&counts(all), 7776);
-    // As a normal distribution of mean 7,775 and deviation 124.7.
+    // The bounds approximate χ² by a normal distribution with mean 7,775 and standard deviation 124.7.
     assert!((7_390.0..8_170.0).contains(&value), "{value}");
 }

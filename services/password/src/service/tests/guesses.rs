@@ -10,7 +10,7 @@ fn rate(password: &str) -> (i32, i32, Vec<String>) {
 }
 
 #[test]
-fn each_reason() {
+fn each_kind_of_weakness_is_reported_with_its_reason() {
     let rows = [
         ("password", &["common"][..]),
         ("P@SSW0RD", &["common"]),
@@ -52,7 +52,7 @@ fn generated_passwords_score_by_their_length() {
 }
 
 #[test]
-fn more_is_never_weaker_and_repeating_hardly_helps() {
+fn added_complexity_raises_the_estimate_and_repetition_hardly_does() {
     let bits = |password: &str| rate(password).1;
     let rows =
         [("clay", "clayzebra"), ("clay", "Clay"), ("Clay", "cLaY"), ("password", "password1987"), ("xkw", "xkwp")];

@@ -16,7 +16,7 @@ fn generate_on(on: &Sandbox, change: impl FnOnce(&mut GenerateRequest)) -> Resul
     on.call(request)
 }
 
-/// Lower case, upper case, digits, others: how many of each.
+/// Counts the lower-case letters, upper-case letters, digits and other characters of a password.
 fn classes_of(password: &str) -> [usize; 4] {
     let count = |of: fn(&char) -> bool| password.chars().filter(of).count();
     let special = |sign: &char| "!@#$%&*".contains(*sign);
@@ -27,9 +27,9 @@ fn three(r: &mut GenerateRequest) {
     (r.lowercase, r.uppercase, r.numbers) = (true, true, true);
 }
 
-/// In order of precedence: the limits of fields in their order, then what fields say together.
+/// The limits of single fields are checked first, in field order, and then the rules for combinations of fields.
 #[test]
-fn each_error_in_order() {
+fn errors_are_reported_in_order_of_precedence() {
     let bad_symbols = "symbols must be up to 32 different ASCII characters other than letters, digits and spaces";
     let mixed = "words cannot be combined with length, classes, symbols or exclusions";
     let error = |result: Result<GenerateResponse>| result.unwrap_err();
@@ -107,7 +107,7 @@ fn the_length_is_honoured() {
 }
 
 #[test]
-fn only_the_classes_asked_for_and_each_of_them() {
+fn a_password_contains_every_requested_class_and_no_other() {
     let on = Sandbox::new(service());
     for flags in 0..16_u32 {
         let asked: Vec<bool> = (0..4).map(|class| flags >> class & 1 == 1).collect();
@@ -127,7 +127,7 @@ fn only_the_classes_asked_for_and_each_of_them() {
 }
 
 #[test]
-fn the_example_of_the_page_has_no_special_sign() {
+fn the_documented_example_has_no_special_characters() {
     let reply = generate(|r| {
         three(r);
         r.length = 16;
@@ -137,7 +137,7 @@ fn the_example_of_the_page_has_no_special_sign() {
 }
 
 #[test]
-fn under_four_signs_nobody_asked_for_a_class_by_name() {
+fn passwords_under_four_characters_do_not_need_every_default_class() {
     for length in 1..4 {
         assert_eq!(generate(|r| r.length = length).unwrap().password.len(), length as usize);
     }
@@ -151,7 +151,7 @@ fn under_four_signs_nobody_asked_for_a_class_by_name() {
 }
 
 #[test]
-fn exclusions_and_own_symbols_hold() {
+fn excluded_characters_and_custom_symbols_are_respected() {
     let on = Sandbox::new(service());
     let all = |change: &dyn Fn(&mut GenerateRequest)| {
         let reply = generate_on(&on, |r| {
@@ -169,7 +169,7 @@ fn exclusions_and_own_symbols_hold() {
 }
 
 #[test]
-fn many_at_once_all_different() {
+fn passwords_generated_in_one_call_are_all_different() {
     let reply = generate(|r| (r.count, r.length) = (1000, 12)).unwrap();
     assert_eq!((reply.passwords.len(), &reply.passwords[0]), (1000, &reply.password));
     let distinct: std::collections::BTreeSet<&String> = reply.passwords.iter().collect();
@@ -181,7 +181,7 @@ fn many_at_once_all_different() {
 }
 
 #[test]
-fn passphrases_have_so_many_words_of_the_list() {
+fn passphrases_have_the_requested_number_of_words_from_the_list() {
     let on = Sandbox::new(service());
     for words in [1, 6, 64] {
         let reply = generate_on(&on, |r| (r.words, r.separator, r.count) = (words, " ".into(), 50)).unwrap();
@@ -195,7 +195,7 @@ fn passphrases_have_so_many_words_of_the_list() {
 }
 
 #[test]
-fn nothing_that_is_printed_for_developers_shows_a_password() {
+fn debug_output_never_shows_a_password() {
     let reply = generate(|r| r.count = 2).unwrap();
     let request = StrengthRequest { password: reply.password.clone() };
     assert!(!format!("{reply:?} {request:?}").contains(&reply.password));
@@ -203,6 +203,6 @@ fn nothing_that_is_printed_for_developers_shows_a_password() {
 }
 
 #[test]
-fn the_examples_are_true() {
+fn the_documented_examples_pass() {
     Sandbox::check_examples(service());
 }

@@ -14,7 +14,7 @@ fn search_as(sandbox: &Sandbox, id: &str, request: Value) -> sdk::Result<SearchR
 }
 
 #[test]
-fn what_rules_open() {
+fn rules_decide_which_records_each_user_finds() {
     let sandbox = holding(json!({
         "a": {"owner": "ann"},
         "b": {"owner": "ann-marie", "members": ["bob", "ann"]},
@@ -103,7 +103,8 @@ fn an_index_without_a_rule_is_closed_like_a_missing_one() {
     assert_eq!(open.collect::<Vec<_>>(), ["Search"]);
 }
 
-/// The whole response, with its scores, facets, highlights and cursor, is the one of an index without hidden records.
+/// The whole response, including scores, facets, highlights and cursor, equals that of an index without the hidden
+/// records.
 #[test]
 fn hidden_records_have_no_effect_on_a_response() {
     let mut hits = 0;

@@ -7,7 +7,7 @@ use sdk::Sandbox;
 use serde_json::{Value, json};
 use service_support_query::by_json::{ByJson, nested};
 
-/// Index `i` with these records, by id.
+/// Returns a sandbox whose index `i` holds these records, which are keyed by id.
 fn holding(records: Value) -> Sandbox {
     let sandbox = Sandbox::new(service());
     for (id, data) in records.as_object().unwrap() {
@@ -16,7 +16,7 @@ fn holding(records: Value) -> Sandbox {
     sandbox
 }
 
-/// The ids on all pages.
+/// Runs a search and returns the ids from all of its pages.
 fn found(sandbox: &Sandbox, mut request: Value) -> Vec<String> {
     let mut ids = vec![];
     request["index"] = "i".into();
@@ -40,7 +40,7 @@ fn people() -> Sandbox {
 }
 
 #[test]
-fn what_queries_find() {
+fn each_kind_of_query_finds_the_expected_records() {
     let sandbox = people();
     for (query, want) in [
         ("name=='john'", "a"),
@@ -81,7 +81,7 @@ fn what_queries_find() {
 }
 
 #[test]
-fn a_query_that_does_not_parse_says_where() {
+fn a_syntax_error_reports_its_position() {
     let sandbox = people();
     for (query, why) in [
         ("a == 1 AND b == 2 OR c == 3", "19: AND and OR cannot be mixed without parentheses"),
@@ -125,7 +125,7 @@ fn sorts_facets_and_highlights() {
 }
 
 #[test]
-fn ten_hits_unless_told_and_only_the_first_8_kib() {
+fn default_limit_is_ten_hits_and_only_the_first_8_kib_of_a_text_are_indexed() {
     let sandbox =
         holding((0..11).map(|n| (n.to_string(), json!({"t": format!("early{}late", " ".repeat(8192))}))).collect());
     let hits = |query| sandbox.ask::<SearchRequest>(json!({"index": "i", "query": query})).unwrap().records.len();
@@ -133,7 +133,7 @@ fn ten_hits_unless_told_and_only_the_first_8_kib() {
 }
 
 #[test]
-fn what_is_refused_changes_nothing() {
+fn rejected_requests_change_nothing() {
     let s = people();
     s.ask::<CreateIndexRequest>(json!({"index": "T-1", "fields": [{"name": "a.a", "type": "string"}]})).unwrap();
     let before = s.dump();

@@ -9,7 +9,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 32, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn an_index_is_its_records(writes in vec(("[a-e]", proptest::option::weighted(0.8, ("([xyz] ){0,4}", -2..3))), 1..20)) {
+    fn the_index_matches_its_records_after_every_write(writes in vec(("[a-e]", proptest::option::weighted(0.8, ("([xyz] ){0,4}", -2..3))), 1..20)) {
         let mut model = BTreeMap::from([("stays".to_string(), (String::new(), 0))]);
         let sandbox = holding(json!({"stays": {"t": "", "n": 0}}));
         for (id, write) in writes {

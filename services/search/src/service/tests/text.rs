@@ -3,7 +3,7 @@
 use super::*;
 use sdk::Format;
 
-/// The sorted ids that a JSON call finds in index `i`, run together.
+/// Returns the ids that a JSON call finds in index `i`, sorted and concatenated.
 fn hits(sandbox: &Sandbox, mut request: Value) -> String {
     request["index"] = "i".into();
     let page = sandbox.call_json("Search", request).unwrap();
@@ -158,7 +158,7 @@ fn a_record_too_large_to_reindex_is_still_found() {
 }
 
 #[test]
-fn a_call_that_format_3_accepts_is_not_too_many_terms() {
+fn a_write_that_format_3_accepts_is_not_rejected_for_too_many_terms() {
     // Each name is one legacy term, and four standard terms.
     let text: String = (0..500).map(|n| format!("a{n}_b{n}_c{n} ")).collect();
     let records: Value = (0..11).map(|n| json!({"id": format!("{n:x}"), "data": {"t": text}})).collect();

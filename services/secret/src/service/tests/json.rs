@@ -9,7 +9,7 @@ fn names(path: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn what_is_not_at_the_place_keeps_every_sign() {
+fn text_outside_the_changed_path_is_preserved_exactly() {
     let text = "\n{ \"n\" : 123456789012345678901234567890.10e+5 ,\t\"a\\u0062\":[ 1 , 2.50,{\"}\":\"\\\"]\"} ] }\n";
     assert!(is_object(text));
     assert_eq!(get(text, &names(&["n"])).unwrap(), "123456789012345678901234567890.10e+5");
@@ -23,16 +23,16 @@ fn what_is_not_at_the_place_keeps_every_sign() {
 }
 
 #[test]
-fn of_two_members_of_one_name_the_last_counts_and_both_go() {
+fn the_last_duplicate_member_wins_and_delete_removes_both() {
     let text = r#"{"a":1,"b":2,"a":3}"#;
     assert_eq!(get(text, &names(&["a"])).unwrap(), "3");
     assert_eq!(set(text, &names(&["a"]), "x").unwrap(), r#"{"a":1,"b":2,"a":"x"}"#);
     assert_eq!(delete(text, &names(&["a"])).unwrap(), r#"{"b":2}"#);
 }
 
-/// A parser that calls itself would end the node here.
+/// A recursive parser would overflow the stack on this input and crash the node.
 #[test]
-fn nesting_has_no_end() {
+fn very_deep_nesting_does_not_overflow_the_stack() {
     let deep = format!("{{\"a\":{}{}}}", "[".repeat(32_000), "]".repeat(32_000));
     assert!(is_object(&deep));
     assert_eq!(get(&deep, &names(&["a", "0", "0"])).unwrap().len(), 64_000 - 4);
@@ -40,7 +40,7 @@ fn nesting_has_no_end() {
 }
 
 #[test]
-fn half_of_a_surrogate_pair_is_told_as_it_stands() {
+fn a_string_with_an_unpaired_surrogate_is_returned_as_written() {
     assert_eq!(get(r#"{"a":"\ud800"}"#, &names(&["a"])).unwrap(), r#""\ud800""#);
     assert_eq!(get(r#"{"\ud800":1,"b":2}"#, &names(&["b"])).unwrap(), "2");
 }
@@ -78,7 +78,7 @@ fn position(name: &str) -> Option<usize> {
     name.parse().ok().filter(|n: &usize| n.to_string() == name)
 }
 
-/// `false`: it cannot be.
+/// Sets `leaf` at the path in a parsed value. Returns `false` if that is not possible.
 fn put(value: &mut Value, names: &[String], leaf: &str) -> bool {
     let Some((name, rest)) = names.split_first() else {
         *value = leaf.into();
@@ -105,7 +105,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 3_000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_change_of_the_text_is_the_change_of_the_value(value in value(), path in path(), leaf in "[a\"\\\\\n]{0,3}", pretty: bool) {
+    fn editing_the_text_is_equivalent_to_editing_the_parsed_value(value in value(), path in path(), leaf in "[a\"\\\\\n]{0,3}", pretty: bool) {
         let text = if pretty { serde_json::to_string_pretty(&value).unwrap() } else { value.to_string() };
         prop_assert_eq!(is_object(&text), value.is_object());
         let found = find(&value, &path);

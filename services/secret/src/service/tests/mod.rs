@@ -20,7 +20,7 @@ enum Call {
 }
 
 impl Call {
-    /// What it answers; times and versions are left to the tests about them.
+    /// Makes the call and returns its reply without times and versions, which other tests cover.
     fn on(&self, secrets: &Sandbox) -> sdk::Result<Value> {
         match self.clone() {
             Call::Get(request) => secrets.call(request).map(|r| json!([r.value, r.ttl])),
@@ -62,7 +62,8 @@ fn secs(secs: u64) -> Duration {
     Duration::from_secs(secs)
 }
 
-/// `k` holds `stored`; then the call is refused by this endpoint, for this reason, in these words, and changes nothing.
+/// Stores `stored` under the key `k`, then asserts that the call fails with this endpoint id, reason and detail, and
+/// changes nothing.
 #[track_caller]
 fn refused(stored: &str, call: &Call, id: &str, reason: Reason, detail: &str) -> sdk::Error {
     let secrets = secrets();
@@ -75,9 +76,9 @@ fn refused(stored: &str, call: &Call, id: &str, reason: Reason, detail: &str) ->
     error
 }
 
-/// Limits of fields, in the order of the fields: the service does not run.
+/// Field limits are checked in the order of the fields, before the service runs.
 #[test]
-fn each_field_out_of_its_limits() {
+fn each_field_is_rejected_outside_its_limits() {
     let (key, path, big) = ("k".repeat(257), "p".repeat(1025), "v".repeat(65_537));
     let key_too_long = "key: must be 1 to 256 bytes, it has 257";
     let path_too_long = "path: must be up to 1,024 bytes, it has 1,025";
@@ -107,9 +108,9 @@ fn each_field_out_of_its_limits() {
     }
 }
 
-/// In order of precedence: the key, the path, the conditions, what is stored, what would be.
+/// The order of precedence is: the key, the path, the conditions, the stored value, and the resulting value.
 #[test]
-fn each_error_in_order() {
+fn errors_are_reported_in_order_of_precedence() {
     let dots = |key: &str| {
         let part = key.split('/').find(|part| part.starts_with('.')).unwrap();
         format!("key: no part between slashes may be {part}")
@@ -175,9 +176,9 @@ fn each_error_in_order() {
     }
 }
 
-/// What is just inside each bound, and what each call answers; then what the key holds, if it is there.
+/// Checks values just inside each limit, the reply to each call, and the key's value afterwards, if the key exists.
 #[test]
-fn each_rule() {
+fn valid_calls_return_and_store_the_expected_values() {
     let (long, big) = ("k".repeat(256), "v".repeat(65_536));
     let (set_it, gone) = (json!("set"), json!("gone"));
     let full = format!("{{\"a\":\"{}\"}}", "v".repeat(65_515));
@@ -231,7 +232,7 @@ fn a_path_of_a_new_key_starts_from_an_empty_object() {
 }
 
 #[test]
-fn created_stays_and_updated_and_the_version_change_with_each_write() {
+fn each_write_changes_the_update_time_and_version_but_not_the_creation_time() {
     let secrets = secrets();
     let at = |secs: i64| Rfc3339(secs * 1_000_000_000);
     let seen = |secrets: &Sandbox| {
@@ -253,7 +254,7 @@ fn created_stays_and_updated_and_the_version_change_with_each_write() {
 }
 
 #[test]
-fn it_is_gone_at_its_end_to_the_nanosecond_and_a_change_of_a_place_leaves_the_end() {
+fn a_secret_expires_to_the_nanosecond_and_a_change_at_a_path_keeps_the_expiry() {
     for swept in [false, true] {
         let secrets = secrets();
         set_for("k", "", "{}", 10).on(&secrets).unwrap();
@@ -293,7 +294,7 @@ fn accounts_do_not_see_each_other() {
 }
 
 #[test]
-fn keys_are_listed_by_their_bytes_page_by_page() {
+fn keys_are_listed_in_byte_order_across_pages() {
     let secrets = secrets();
     let sorted = ["Z", "a/b", "a/c", "b", "é"];
     ["é", "b", "a/c", "Z", "a/b"].iter().for_each(|key| drop(set(key, "", "v").on(&secrets).unwrap()));

@@ -16,12 +16,13 @@ struct Held {
 struct Model {
     now: u128,
     kept: BTreeMap<String, Held>,
-    /// The last version of each key, gone or not.
+    /// The last version of each key, including keys that no longer exist.
     versions: BTreeMap<String, i64>,
 }
 
 impl Model {
-    /// What the page says the call answers; `None` = refused. Paths are one or two names of objects.
+    /// Returns the reply that the documentation specifies, or `None` if the call is refused. Paths consist of one or
+    /// two member names.
     fn call(&mut self, call: &Call) -> Option<Value> {
         let now = self.now;
         self.kept.retain(|_, held| held.due.is_none_or(|due| now < due));

@@ -26,7 +26,7 @@ fn rows_never_show_a_value_or_a_part_of_it() {
 }
 
 #[test]
-fn equal_values_do_not_look_equal() {
+fn equal_values_have_different_ciphertexts() {
     let secrets = secrets();
     ["a", "b"].iter().for_each(|key| drop(set(key, "", PLAIN).on(&secrets).unwrap()));
     let rows = secrets.dump();
@@ -41,7 +41,7 @@ fn a_debug_print_shows_no_value() {
     assert_eq!((format!("{asked:?}"), format!("{told:?}")), ("SetRequest { .. }".into(), "GetResponse { .. }".into()));
 }
 
-/// Rows in a map, for hands that move them.
+/// Rows in a plain map, so that a test can move them or tamper with them.
 #[derive(Default)]
 struct Disk(BTreeMap<bytes::Bytes, bytes::Bytes>);
 
@@ -67,7 +67,7 @@ fn read_as(rows: &dyn Rows, scope: Scope) -> sdk::Result<GetResponse> {
     decode(&run(&sdk::View::new(scope, rows), &encode(&request)?)?)
 }
 
-/// The one row that Set makes, as account `a`, key `k`.
+/// Returns the key and value of the single row that `Set` writes for account `a` and key `k`.
 fn stored() -> (bytes::Bytes, bytes::Bytes) {
     let service = service();
     let Some((_, Run::Command(run))) = service.run(SetRequest::ENDPOINT) else { panic!("Set is a command") };
@@ -85,7 +85,7 @@ fn stored() -> (bytes::Bytes, bytes::Bytes) {
 }
 
 #[test]
-fn a_row_that_was_moved_does_not_open() {
+fn a_moved_row_cannot_be_decrypted() {
     let (key, value) = stored();
     let place = |account: &str, entity: &str| {
         sdk::runtime::keys::RowKey::entity(account, "secret", "secret", entity).into_bytes()
@@ -101,12 +101,13 @@ fn a_row_that_was_moved_does_not_open() {
 }
 
 #[test]
-fn a_row_of_another_cluster_or_with_another_version_does_not_open() {
+fn a_row_of_another_cluster_or_with_another_version_cannot_be_decrypted() {
     let (key, value) = stored();
     let whole = Disk([(key.clone(), value.clone())].into());
     let error = read_as(&whole, scope("a", "k", 8)).unwrap_err();
     assert!(error.code == 500 && error.detail.contains("this cluster's is "), "{error}");
-    // The version stands behind what is sealed: nobody passes an old value off as the newer one.
+    // The version is stored after the ciphertext. Changing it must fail, so that nobody can pass an old value off as a
+    // newer one.
     let mut other = value.to_vec();
     *other.last_mut().unwrap() += 2;
     let error = read_as(&Disk([(key, other.into())].into()), scope("a", "k", 7)).unwrap_err();

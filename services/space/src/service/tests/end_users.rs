@@ -26,7 +26,7 @@ fn with_rules() -> Sandbox {
 
 type Attempt = fn(&Sandbox, &EndUser, String) -> Result<()>;
 
-/// Each reads the given name.
+/// Calls that each read the object with the given name.
 const READS: &[Attempt] = &[
     |on, user, name| on.call_as_user(user, HeadRequest { name }).map(drop),
     |on, user, name| on.call_as_user(user, ReadRequest { name }).map(drop),
@@ -35,7 +35,7 @@ const READS: &[Attempt] = &[
     |on, user, name| on.call_as_user(user, CopyRequest { name, to: "source/b".into(), ..Default::default() }).map(drop),
 ];
 
-/// Each writes the given name, or a name next to it.
+/// Calls that each write the object with the given name, or one with a neighbouring name.
 const WRITES: &[Attempt] = &[
     |on, user, name| on.call_as_user(user, CreateRequest { name: name + "2", ..Default::default() }).map(drop),
     |on, user, name| on.call_as_user(user, update(&name, b"new")).map(drop),

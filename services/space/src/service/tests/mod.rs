@@ -87,7 +87,7 @@ fn each_refusal_names_its_reason() {
 }
 
 #[test]
-fn a_replaced_object_keeps_its_birthday_and_is_private() {
+fn a_replaced_object_keeps_its_creation_time_and_is_private_by_default() {
     let space = space();
     let made = create(&space, "a b/é?#%", &large(), "public").unwrap();
     assert!(space.public_get(&made.url).unwrap().content.0 == large());
@@ -100,7 +100,7 @@ fn a_replaced_object_keeps_its_birthday_and_is_private() {
 }
 
 #[test]
-fn a_link_gives_the_bytes_that_were_signed_or_none() {
+fn a_signed_link_serves_only_the_content_it_was_signed_for() {
     let space = space();
     create(&space, "a", b"old", "").unwrap();
     let (short, long) = (download(&space, "a", 0).unwrap(), download(&space, "a", 3600).unwrap());
@@ -118,7 +118,7 @@ fn a_link_gives_the_bytes_that_were_signed_or_none() {
 }
 
 #[test]
-fn an_upload_appears_whole_and_once() {
+fn an_upload_becomes_visible_atomically_and_only_once() {
     let space = space();
     let [link, rival, small] = [0, 0, 3].map(|max_bytes| upload(&space, "a", max_bytes).unwrap());
     space.public_request(&link, |visit| visit.content = large()[..PIECE_BYTES].into()).unwrap();
@@ -136,7 +136,7 @@ fn an_upload_appears_whole_and_once() {
 }
 
 #[test]
-fn pages_of_any_size_tell_each_object_and_folder_once() {
+fn pages_of_any_size_list_each_object_and_folder_once() {
     let space = space();
     for name in ["c", "d/a", "d/b/1", "d/b/2", "d/b/3/4", "d/c", "d/é/1", "d/é/2", "e/1"] {
         create(&space, name, b"", "public").unwrap();
@@ -158,7 +158,7 @@ fn pages_of_any_size_tell_each_object_and_folder_once() {
 }
 
 #[test]
-fn a_move_takes_all_along_and_overwrites_nothing() {
+fn a_move_keeps_content_metadata_and_ttl_and_never_overwrites() {
     let space = space();
     space.call(UpdateRequest { metadata: [("k".into(), "v".into())].into(), ttl: 9, ..update("a", &large()) }).unwrap();
     let to = |to: &str| space.call(MoveRequest { name: "a".into(), to: to.into(), ..Default::default() });

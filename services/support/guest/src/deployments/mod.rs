@@ -56,11 +56,11 @@ impl Fields<'_> {
     }
 }
 
-/// The record of a guest. The provided methods that change it leave it to the caller to write it.
+/// The record of a guest. The provided methods change it only in memory, and the caller must then write it.
 pub trait Deployed: Stored {
     /// A stored version.
     type Version: Stored;
-    /// What errors call the guest, such as `app`.
+    /// The word that error messages use for the guest, such as `app`.
     const NOUN: &'static str;
     /// The status after a deployment has succeeded.
     const ACTIVE: &'static str;
@@ -72,7 +72,7 @@ pub trait Deployed: Stored {
     fn fields(&mut self) -> Fields<'_>;
     /// Returns the detail of the error [`BUSY`] while a deployment is in progress.
     fn in_progress(&self) -> Option<String>;
-    /// Copies what lists show of `version` into the record.
+    /// Copies the fields of `version` that appear in listings into the record.
     fn show(&mut self, tx: &Tx, version: &Self::Version) -> Result<()>;
     /// Returns whether the version's deployment succeeded.
     fn is_usable(version: &Self::Version) -> bool;
@@ -122,7 +122,7 @@ pub trait Deployed: Stored {
         *fields.status = if is_first { "Deploying" } else { "Updating" }.into();
         (*fields.newest, *fields.request_id) = (number, request_id);
         if is_first {
-            // If this version fails, the next update starts from what is shown.
+            // If this version fails, the next update starts from the fields that are copied into the record here.
             self.show(tx, version)?;
         }
         tx.put_at(Self::VERSIONS, &number.unsigned_abs(), version)?;

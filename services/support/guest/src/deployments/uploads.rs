@@ -15,7 +15,7 @@ const TIMER: &str = "sweep";
 
 /// What a service accepts as an upload.
 pub struct Uploads<R> {
-    /// What errors call the content, such as `archive`.
+    /// The word that error messages use for the content, such as `archive`.
     pub noun: &'static str,
     pub bytes_max: u64,
     /// Returns the internal command that calls [`Uploads::sweep`] for the guest with this name.

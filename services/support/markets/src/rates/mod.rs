@@ -1,4 +1,4 @@
-//! Daily exchange rates from Frankfurter, with the built-in rates of the ECB in its place when it cannot be reached.
+//! Daily exchange rates from Frankfurter. The built-in rates of the ECB are the fallback when it cannot be reached.
 
 pub(crate) mod ecb;
 
@@ -45,7 +45,7 @@ pub struct Table {
     pub source: &'static str,
     pub updated: Time,
     pub stale: bool,
-    /// Why the provider did not answer, if this table is built-in data in its place.
+    /// The provider's error, if this table is the built-in fallback.
     pub failure: Option<Error>,
 }
 
@@ -139,7 +139,7 @@ pub fn declare(service: Service) -> Service {
     service.setting(&CHOICE).provider(&FRANKFURTER)
 }
 
-/// Tries the provider, for [`Service::provider_check`].
+/// Tests the connection to the provider, for [`Service::provider_check`].
 pub async fn check(cx: Cx) -> Result<String> {
     match fetch(&cx, request()).await? {
         Ok(table) => Ok(format!("frankfurter returned {} rates of {}", table.rates.len(), table.day)),
@@ -160,7 +160,8 @@ struct Record {
     rate: Exact,
 }
 
-/// The inner error asks for the built-in data, and holds the provider's failure if it was called.
+/// Fetches a table of rates. An inner `Err` means that the built-in data must be used, and holds the provider's error
+/// if the provider was called.
 async fn fetch(cx: &Cx, request: ProviderRequest) -> Result<Result<Table, Option<Error>>> {
     if cx.settings().require(&CHOICE)? == "ecb" {
         return Ok(Err(None));

@@ -11,7 +11,7 @@ const PICTURE: u64 = 4;
 /// Bytes for each pixel while a picture is encoded: the picture, a copy without alpha, and the file as it grows.
 const ENCODING: u64 = 12;
 
-/// What the memory that a file needs depends on.
+/// The properties of a file that determine how much memory it needs.
 pub struct Footprint {
     /// The name of the file's format.
     pub format: &'static str,
@@ -50,7 +50,7 @@ impl Footprint {
     /// picture of the size `result`. Each step frees the input of the step before it, so the largest step decides.
     pub fn to_edit(&self, factor: u32, result: (u32, u32)) -> u64 {
         let picture = PICTURE * pixels((self.size.0.div_ceil(factor), self.size.1.div_ceil(factor)));
-        // Deep pixels are converted to 8 bits before they are reduced.
+        // Pixels with more than 8 bits per channel are converted to 8 bits before they are reduced.
         let converted = if self.decoded > PICTURE { PICTURE * pixels(self.size) } else { picture };
         let steps = [
             self.to_decode(),

@@ -25,14 +25,14 @@ const ICC_PROFILE: u32 = 34675;
 const BLACK_IS_ZERO: u32 = 1;
 const PALETTE: u32 = 3;
 
-/// Reads a number of so many bytes at an offset, in the file's byte order.
+/// Reads a number of a given length in bytes at an offset, in the file's byte order.
 type ReadNumber = fn(&[u8], usize, usize) -> Option<u32>;
 
 /// One field of the file's first directory.
 struct Field {
     tag: u32,
     count: usize,
-    /// Where the four bytes are that hold the value, or its offset if it is longer.
+    /// The position of the four bytes that hold the value or, if the value is longer, its offset.
     at: usize,
     /// The value and its length in bytes, if it is a single integer.
     scalar: Option<(u32, usize)>,

@@ -27,7 +27,8 @@ pub fn decode<'a>(body: &'a [u8], content_type: &str) -> Cow<'a, str> {
     valid.next().unwrap_or_else(|| guess(body))
 }
 
-/// Returns the encoding that follows `name=`. Since that could be read as ASCII, UTF-16 is taken to mean UTF-8.
+/// Returns the encoding that follows `name=`. A declared UTF-16 is treated as UTF-8, because the declaration itself was
+/// readable as ASCII.
 fn parameter(text: &str, name: &str) -> Option<&'static Encoding> {
     let text = text.to_ascii_lowercase();
     let label = text.split_once(name)?.1.split(['=', ' ', '"', '\'', ';']).find(|part| !part.is_empty())?;
@@ -35,7 +36,8 @@ fn parameter(text: &str, name: &str) -> Option<&'static Encoding> {
 }
 
 fn guess(body: &[u8]) -> Cow<'_, str> {
-    // A few broken bytes, such as those of a summary that was cut inside a character, leave the rest UTF-8.
+    // A document still counts as UTF-8 if it has only a few invalid bytes, as when a summary was cut inside a
+    // character.
     let lossy = String::from_utf8_lossy(body);
     let broken = lossy.matches(char::REPLACEMENT_CHARACTER).count();
     if broken * 4 <= lossy.chars().filter(|c| !c.is_ascii()).count() {

@@ -25,7 +25,7 @@ pub const ACCEPT: &str = "application/atom+xml, application/rss+xml, application
 const TITLE_BYTES_MAX: usize = 1024;
 /// The most HTML in an item's summary and content together, not counting their last end tags.
 const HTML_BYTES_MAX: usize = 54 << 10;
-/// The summary's share of that if the item also has content.
+/// The summary's share of [`HTML_BYTES_MAX`] if the item also has content.
 const SUMMARY_BYTES_MAX: usize = 8 << 10;
 
 /// A parsed feed.

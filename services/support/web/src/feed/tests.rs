@@ -61,7 +61,7 @@ fn the_encoding_is_found_also_when_it_is_named_wrongly() {
 }
 
 #[test]
-fn text_stays_text() {
+fn plain_text_is_not_treated_as_markup_and_script_links_are_dropped() {
     assert_eq!(rss("<item><title>Vec&lt;T>&nbsp;&amp;#8217;</title></item>")[0].title, "Vec<T> ’");
     let atom = "<feed><entry><title>&lt;b>a&lt;/b></title><content>&lt;script></content></entry></feed>";
     let item = &read(atom, "").unwrap().items[0];

@@ -50,9 +50,9 @@ fn done<T>(answer: Result<T>) -> Result<()> {
     answer.map(|_| ())
 }
 
-/// A request that breaks several rules names the first: a field's limit, then the moment, then the place.
+/// A request that breaks several rules gets the first error in this order: a field's limit, the time, the place.
 #[test]
-fn each_error_in_order() {
+fn errors_are_reported_in_order_of_precedence() {
     let rows: Vec<(&str, Call, &str, Reason)> = vec![
         (
             "time.now",
@@ -131,7 +131,7 @@ const MAYBE: &str = "pick must be earlier, later or reject, not \"maybe\"";
 const LIKE: &str = "time must be like 2026-07-01 12:00, or RFC 3339 with an offset; from 1900 to 9999-12-30";
 
 #[test]
-fn without_a_location_it_is_the_prime_meridian() {
+fn the_default_location_is_the_prime_meridian() {
     for location in ["", "  "] {
         let now = now_at(location, "2021-09-13T14:35:44Z").unwrap();
         assert_eq!((now.location.as_str(), now.timezone.as_str()), ("Prime Meridian", "UTC"));
@@ -141,7 +141,7 @@ fn without_a_location_it_is_the_prime_meridian() {
 }
 
 #[test]
-fn now_is_the_clock_of_the_node() {
+fn the_current_time_comes_from_the_nodes_clock() {
     let time = time();
     time.advance(std::time::Duration::from_nanos(1_631_543_744_144_293_723));
     let now = time.call(NowRequest { location: "london".into(), ..Default::default() }).unwrap();
@@ -160,7 +160,7 @@ fn now_is_the_clock_of_the_node() {
 }
 
 #[test]
-fn a_moment_has_an_offset_and_lies_from_1900_to_9999() {
+fn a_timestamp_needs_an_offset_and_a_year_from_1900_to_9999() {
     let fine = [
         ("1900-01-01T00:00:00Z", -2_208_988_800),
         ("9999-12-30T00:00:00Z", 253_402_128_000),
@@ -168,7 +168,7 @@ fn a_moment_has_an_offset_and_lies_from_1900_to_9999() {
         (" 2026-07-01 12:00:00.25+05:30 ", 1_782_887_400),
         ("2026-07-01T12:00:00z", 1_782_907_200),
         ("2026-07-01T12:00:00-00:00", 1_782_907_200),
-        // A leap second is the one before.
+        // A leap second is treated as the second before it.
         ("2016-12-31T23:59:60Z", 1_483_228_799),
     ];
     for (at, unix) in fine {
@@ -198,7 +198,7 @@ fn a_moment_has_an_offset_and_lies_from_1900_to_9999() {
 }
 
 #[test]
-fn a_batch_answers_each_as_zone_does_and_tells_which_failed() {
+fn a_batch_gives_the_same_results_as_single_lookups_and_lists_the_failures() {
     let at = "2026-07-01T12:00:00Z";
     let answer = several(&["Kolkata", "Narnia", "", "UTC", "Kolkata"], at).unwrap();
     let found: Vec<_> = answer.zones.iter().map(|zone| zone.query.as_str()).collect();

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Location: place, region, country, zone.
+/// A location, and the place, region, country and zone that it must resolve to.
 type Found = (&'static str, [&'static str; 4]);
 
 #[track_caller]
@@ -14,7 +14,7 @@ fn all_found(rows: &[Found]) {
 }
 
 #[test]
-fn cities() {
+fn cities_are_found_by_name() {
     let london = ["London", "England", "United Kingdom", "Europe/London"];
     let paris = ["Paris", "Île-de-France", "France", "Europe/Paris"];
     let texan = ["Paris", "Texas", "United States", "America/Chicago"];
@@ -36,11 +36,11 @@ fn cities() {
 }
 
 #[test]
-fn zones_by_name_come_before_cities() {
+fn zone_names_take_precedence_over_city_names() {
     all_found(&[
         ("Europe/London", ["London", "England", "United Kingdom", "Europe/London"]),
         ("europe/london", ["London", "England", "United Kingdom", "Europe/London"]),
-        // An old name keeps itself, and finds the city by its rules.
+        // An old zone name is returned unchanged. Its city is found through the zone that has the same rules.
         ("Asia/Calcutta", ["Kolkata", "West Bengal", "India", "Asia/Calcutta"]),
         (
             "America/Argentina/Buenos_Aires",
@@ -48,10 +48,11 @@ fn zones_by_name_come_before_cities() {
         ),
         ("Europe/Oslo", ["Oslo", "Oslo", "Norway", "Europe/Oslo"]),
         ("Singapore", ["Singapore", "", "Singapore", "Singapore"]),
-        // Jamaica, not the one in New York; the largest city of the country that the zone is called after.
+        // This is the zone Jamaica, not the place in New York. It resolves to the largest city of the country that the
+        // zone is named after.
         ("Jamaica", ["Kingston", "Kingston", "Jamaica", "Jamaica"]),
         ("Japan", ["Tokyo", "Tokyo", "Japan", "Japan"]),
-        // No place at all.
+        // These zones have no city.
         ("UTC", ["UTC", "", "", "UTC"]),
         ("etc/gmt-14", ["Etc/GMT-14", "", "", "Etc/GMT-14"]),
         ("EST5EDT", ["EST5EDT", "", "", "EST5EDT"]),
@@ -59,13 +60,14 @@ fn zones_by_name_come_before_cities() {
 }
 
 #[test]
-fn points() {
+fn coordinates_resolve_to_their_zone_and_nearest_city() {
     all_found(&[
         ("48.8534,2.3488", ["Paris", "Île-de-France", "France", "Europe/Paris"]),
         (" 48.8534 , +2.3488 ", ["Paris", "Île-de-France", "France", "Europe/Paris"]),
-        // The zone is the point's, not the city's: Haparanda is Swedish, its Finnish twin Tornio a walk away.
+        // The zone comes from the point, not from the nearest city. Haparanda in Sweden is a short walk from Tornio in
+        // Finland.
         ("65.848,24.1466", ["Tornio", "Lapland", "Finland", "Europe/Helsinki"]),
-        // At sea, and where nobody lives.
+        // These points are at sea or in uninhabited areas.
         ("0,-150", ["", "", "", "Etc/GMT+10"]),
         ("-40,80", ["", "", "", "Etc/GMT-5"]),
         ("0,180", ["", "", "", "Etc/GMT-12"]),
@@ -85,7 +87,7 @@ fn a_city_has_its_own_coordinates() {
     assert_eq!((nowhere.latitude, nowhere.longitude), (0.0, 0.0));
 }
 
-/// Whatever `List` shows may be asked for.
+/// Every zone that `List` returns is accepted as a location.
 #[test]
 fn every_zone_is_a_location() {
     for zone in listed("", "2026-07-01T12:00:00Z").unwrap() {

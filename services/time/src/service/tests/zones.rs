@@ -4,21 +4,22 @@ use super::*;
 use crate::service::zone::Zone;
 use jiff::Timestamp;
 
-/// Location, moment: local time, letters, daylight saving, offset in hours and in seconds.
+/// A location and an instant, then the expected local time, abbreviation, daylight saving flag, and offset in hours and
+/// in seconds.
 type Fact = (&'static str, &'static str, &'static str, &'static str, bool, i32, i32);
 
 #[test]
-fn facts() {
+fn zones_match_known_local_times_and_offsets() {
     let facts: &[Fact] = &[
         ("London", "2026-01-15T12:00:00Z", "2026-01-15 12:00", "GMT", false, 0, 0),
         ("London", "2026-07-15T12:00:00Z", "2026-07-15 13:00", "BST", true, 1, 3600),
-        // British Standard Time, all the year from 1968 to 1971: no daylight saving.
+        // British Standard Time applied all year from 1968 to 1971, and does not count as daylight saving time.
         ("London", "1970-01-01T00:00:00Z", "1970-01-01 01:00", "BST", false, 1, 3600),
-        // War time: two hours.
+        // During the war, summer time was two hours ahead of UTC.
         ("London", "1943-07-01T12:00:00Z", "1943-07-01 14:00", "BDST", true, 2, 7200),
         ("Kolkata", "2026-07-01T12:00:00Z", "2026-07-01 17:30", "IST", false, 5, 19_800),
         ("Kathmandu", "2026-07-01T12:00:00Z", "2026-07-01 17:45", "+0545", false, 5, 20_700),
-        // Cut toward zero on both sides.
+        // The offset in hours is rounded toward zero, whether it is positive or negative.
         (
             "St. John's, Newfoundland and Labrador",
             "2026-01-15T12:00:00Z",
@@ -40,14 +41,14 @@ fn facts() {
         ("Dublin", "2026-01-15T12:00:00Z", "2026-01-15 12:00", "GMT", false, 0, 0),
         ("New York", "2026-03-08T06:59:59Z", "2026-03-08 01:59", "EST", false, -5, -18_000),
         ("New York", "2026-03-08T07:00:00Z", "2026-03-08 03:00", "EDT", true, -4, -14_400),
-        // Years end at other moments.
+        // The year ends at a different instant in each zone.
         ("Auckland", "2025-12-31T11:00:00Z", "2026-01-01 00:00", "NZDT", true, 13, 46_800),
         ("Honolulu", "2026-01-01T09:59:59Z", "2025-12-31 23:59", "HST", false, -10, -36_000),
         // Liberia's offset had seconds until 1972.
         ("Monrovia", "1950-01-01T00:44:30Z", "1950-01-01 00:00", "MMT", false, 0, -2670),
         ("UTC", "2024-02-29T12:00:00Z", "2024-02-29 12:00", "UTC", false, 0, 0),
         ("Etc/GMT+5", "2026-07-01T12:00:00Z", "2026-07-01 07:00", "-05", false, -5, -18_000),
-        // Rules go on as they are now.
+        // The current rules are extended into the future.
         ("London", "9999-07-01T00:00:00Z", "9999-07-01 01:00", "BST", true, 1, 3600),
         ("Pacific/Kiritimati", "9999-12-30T00:00:00Z", "9999-12-30 14:00", "+14", false, 14, 50_400),
         ("New York", "1900-01-01T00:00:00Z", "1899-12-31 19:00", "EST", false, -5, -18_000),
@@ -63,7 +64,7 @@ fn facts() {
 }
 
 #[test]
-fn clocks_change_next() {
+fn the_next_clock_change_is_reported() {
     let changes = [
         ("London", "2026-07-01T00:00:00Z", ("2026-10-25T01:00:00Z", 0, "GMT")),
         ("London", "2026-10-25T00:59:59.999999999Z", ("2026-10-25T01:00:00Z", 0, "GMT")),
@@ -81,9 +82,9 @@ fn clocks_change_next() {
     }
 }
 
-/// A change of letters alone (Warsaw's war time, Yukon's rename) is none of the clocks'.
+/// A transition that changes only the abbreviation (Warsaw's war time, Yukon's rename) is not a clock change.
 #[test]
-fn a_next_change_changes_something() {
+fn every_reported_clock_change_alters_the_offset_or_daylight_saving() {
     let mut changes = 0;
     for zone in Zone::names().into_iter().map(|name| Zone::named(name).expect("listed")) {
         let mut at: Timestamp = "1900-01-01T00:00:00Z".parse().unwrap();
@@ -99,7 +100,7 @@ fn a_next_change_changes_something() {
 }
 
 #[test]
-fn weekends_are_local() {
+fn weekends_follow_the_local_date() {
     let rows = [
         ("UTC", "2026-07-03T23:59:59Z", false),
         ("UTC", "2026-07-04T00:00:00Z", true),
@@ -113,7 +114,7 @@ fn weekends_are_local() {
     }
 }
 
-/// The offset of RFC 3339 is whole minutes, so the text of an odd one is rounded, and still the same moment.
+/// RFC 3339 offsets are whole minutes, so an offset with seconds is rounded. The text must still name the same instant.
 #[test]
 fn timestamps_are_exact() {
     let rows = [
@@ -136,7 +137,7 @@ fn timestamps_are_exact() {
 
 /// Every zone that a place or a polygon may name has rules, or the service would answer 500.
 #[test]
-fn the_data_of_three_sources_fit() {
+fn every_zone_of_a_place_or_polygon_is_in_the_zone_database() {
     let known: Vec<String> = listed("", "").unwrap().into_iter().map(|zone| zone.timezone).collect();
     let places: std::collections::BTreeSet<_> = ::places::all().map(|place| place.timezone).collect();
     let points = (-90..=90).flat_map(|lat| (-180..=180).map(move |lng| (lat, lng)));

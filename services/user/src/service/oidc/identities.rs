@@ -19,7 +19,7 @@ const IDENTITIES_MAX: usize = 32;
 
 /// The names of the user's identities.
 pub static IDENTITIES: Table<String, ()> = Table::new("identities");
-/// The sign-ins that have opened a session, until their state has expired.
+/// The sign-ins that have opened a session. Each is kept until its `state` expires.
 pub static FINISHED: Table<String, ()> = Table::new("oidc_finished").expiring();
 
 /// An issuer contains no space, so different identities have different names.

@@ -22,7 +22,7 @@ use service_support_common::inner;
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 
-/// The identity for which a code was exchanged. Its entity stands for one state and code.
+/// The identity for which a code was exchanged. There is one entity for each pair of `state` and code.
 pub static EXCHANGED: Row<Identity> = Row::new("oidc_exchanged").expiring();
 
 pub async fn finish(cx: Cx, caller: EndUser, req: FinishOidcRequest) -> Result<SignInResponse> {

@@ -45,8 +45,7 @@ fn check(req: &SetOidcProviderRequest) -> Result<()> {
     }
 }
 
-/// Whether this is a URL without a fragment that others cannot listen in on. Plain HTTP is allowed on loopback, for
-/// development.
+/// Returns whether this is an HTTPS URL without a fragment. Plain HTTP is allowed on loopback, for development.
 fn is_secure(text: &str) -> bool {
     let is_loopback = |host: &Host| match host {
         Host::Name(name) => name == "localhost" || name.ends_with(".localhost"),

@@ -73,7 +73,7 @@ fn whatever_ends_a_session_ends_its_access_token() {
 }
 
 #[test]
-fn sign_up_chooses_the_id_and_takes_nothing_that_grants_trust() {
+fn sign_up_generates_the_id_and_ignores_fields_that_grant_trust() {
     let on = with_joe(service());
     let request = serde_json::json!({"email": "Ada@example.com", "password": PASSWORD, "verified": true, "id": "ada"});
     let user = on.call_json("SignUp", request).unwrap()["user"].clone();

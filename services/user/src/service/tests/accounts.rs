@@ -2,7 +2,7 @@ use super::*;
 use service_support_common::records::testing::stored_as;
 
 #[test]
-fn a_sign_up_is_refused_in_this_order_and_leaves_nothing() {
+fn sign_up_errors_follow_their_precedence_and_store_nothing() {
     let on = with_joe(service());
     let rows = on.dump();
     let ann = || imported("2", "ann", "ann@example.com");
@@ -27,7 +27,7 @@ fn a_sign_up_is_refused_in_this_order_and_leaves_nothing() {
 }
 
 #[test]
-fn what_an_email_looks_like() {
+fn email_address_syntax_is_validated() {
     assert_eq!(email::parse_new(" A.b+c_d-e@mail.x-y.Museum ").unwrap(), "a.b+c_d-e@mail.x-y.museum");
     let long = format!("{}@x.org", "a".repeat(249));
     for bad in ["@x.org", "a@org", "a@x.o", "a@x..org", "a@x.o1", "a@b@x.org", "a\n@x.org", "\u{212a}@x.org", &long] {
@@ -50,7 +50,7 @@ fn a_user_is_found_by_id_then_username_then_email_and_by_no_other_account() {
 }
 
 #[test]
-fn an_update_happens_whole_or_not_at_all_and_frees_the_old_names() {
+fn an_update_is_atomic_and_frees_the_old_names() {
     let on = with_joe(service());
     on.call(imported("2", "ann", "ann@example.com")).unwrap();
     let rows = on.dump();
@@ -69,7 +69,7 @@ fn an_update_happens_whole_or_not_at_all_and_frees_the_old_names() {
 }
 
 #[test]
-fn a_profile_is_replaced_whole_and_kept_by_a_change_that_was_in_progress() {
+fn a_profile_is_replaced_as_a_whole_and_survives_a_concurrent_update() {
     let on = with_joe(service());
     let set = |profile| on.call(UpdateRequest { id: "1".into(), profile, ..Default::default() });
     set((0..64).map(|n| (format!("{n:064}"), "v".repeat(1024))).collect()).unwrap();
@@ -82,7 +82,7 @@ fn a_profile_is_replaced_whole_and_kept_by_a_change_that_was_in_progress() {
 }
 
 #[test]
-fn a_deleted_user_leaves_nothing_to_the_next_one_of_the_same_id() {
+fn a_new_user_inherits_nothing_from_a_deleted_user_with_the_same_id() {
     let on = with_joe(service());
     let (session, token) = (login(&on, "joe", PASSWORD).unwrap(), magic_token(&on));
     update(&on, "1", "jo", "").unwrap();

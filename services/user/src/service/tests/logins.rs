@@ -1,10 +1,10 @@
 use super::*;
 use crate::api::internal::{AdmitRequest, ChallengeRequest};
 
-/// Of `password`, from the tests of Argon2's reference implementation.
+/// The hash of `password`, from the tests of Argon2's reference implementation.
 const ARGON2I: &str = "$argon2i$v=19$m=256,t=2,p=1$c29tZXNhbHQ$iekCn0Y3spW+sCcFanM2xBT63UP2sghkUoHLIUpWRS8";
 
-/// What the handler of a login with the right password is about to ask.
+/// Returns the request that the login handler sends once it has verified the password.
 fn checked(on: &Sandbox) -> AdmitRequest {
     let key = keys::of_id("1");
     let stamp = on.call(ChallengeRequest { key: key.clone(), ..Default::default() }).unwrap().stamp;
@@ -12,7 +12,7 @@ fn checked(on: &Sandbox) -> AdmitRequest {
 }
 
 #[test]
-fn a_session_lasts_seven_days_in_its_own_account() {
+fn a_session_lasts_seven_days_and_is_valid_only_in_its_own_account() {
     let on = with_joe(service());
     let session = login(&on, " Joe", PASSWORD).unwrap();
     assert!(session.id.len() == 128 && session.id.bytes().all(|sign| sign.is_ascii_alphanumeric()));
@@ -70,7 +70,7 @@ fn a_new_password_ends_sessions_links_and_logins_in_progress() {
 }
 
 #[test]
-fn sessions_end_by_number_logout_or_revocation() {
+fn sessions_end_on_logout_on_revocation_or_when_there_are_too_many() {
     let on = with_joe(service());
     let open = |n: u8| on.call(AdmitRequest { device: n.to_string(), ..checked(&on) }).unwrap().session.unwrap();
     let all: Vec<Session> = (0..101).map(open).collect();
@@ -101,7 +101,7 @@ fn an_imported_hash_is_replaced_at_the_first_login() {
 }
 
 #[test]
-fn no_hash_is_imported_that_would_hold_up_the_pool() {
+fn a_hash_that_is_too_costly_to_check_is_not_imported() {
     let argon2 = [
         ("m=256", "m=4000000"),
         ("t=2", "t=4000000000"),
@@ -116,7 +116,7 @@ fn no_hash_is_imported_that_would_hold_up_the_pool() {
 }
 
 #[test]
-fn a_suspended_user_has_no_way_in() {
+fn a_suspended_user_cannot_log_in_by_any_method() {
     let on = with_joe(service());
     let (session, token) = (login(&on, "joe", PASSWORD).unwrap(), magic_token(&on));
     on.call(SuspendRequest { user_id: "1".into(), lift: false }).unwrap();
@@ -127,7 +127,7 @@ fn a_suspended_user_has_no_way_in() {
     login(&on, "joe", PASSWORD).unwrap();
 }
 
-/// What an authenticator app shows in the `step`th half minute.
+/// Returns the code that an authenticator app shows in the 30-second time step `step`.
 pub(super) fn app_code(secret: &str, step: u64) -> String {
     let value = |sign: u8| u64::from(if sign.is_ascii_digit() { sign - b'2' + 26 } else { sign - b'A' });
     let five =

@@ -44,7 +44,7 @@ pub(super) fn reset(on: &Sandbox, email: &str, code: &str) -> Result<Done> {
 }
 
 #[test]
-fn a_link_survives_a_mail_scanner_and_leads_only_where_its_sender_said() {
+fn a_link_survives_a_mail_scanner_and_redirects_only_to_the_senders_urls() {
     let on = with_joe(service());
     let link = link(&on).replace("example", "evil");
     assert_eq!(token_of(&link).len(), 256);
@@ -73,7 +73,7 @@ fn a_visited_link_stops_working_after_a_day() {
 }
 
 #[test]
-fn five_mails_an_hour_and_the_newest_five_links_for_a_day() {
+fn mail_is_limited_to_five_an_hour_and_the_newest_five_links_work_for_a_day() {
     let on = with_joe(service());
     let links: Vec<String> = (0..5).map(|_| link(&on)).collect();
     refused(on.call(magic_link()), TOO_MANY_MAILS);
@@ -87,7 +87,7 @@ fn five_mails_an_hour_and_the_newest_five_links_for_a_day() {
 }
 
 #[test]
-fn nothing_mailed_to_an_old_address_counts_for_the_new_one() {
+fn tokens_mailed_to_an_old_address_are_invalid_after_it_changes() {
     let on = with_joe(service());
     verify(&on, &link(&on)).unwrap();
     let (link, code, token) = (link(&on), code(&on, 0), magic_token(&on));
@@ -98,7 +98,7 @@ fn nothing_mailed_to_an_old_address_counts_for_the_new_one() {
 }
 
 #[test]
-fn only_the_newest_code_resets_and_only_once() {
+fn only_the_newest_reset_code_works_and_only_once() {
     let on = with_joe(service());
     let (session, old, new) = (login(&on, "joe", PASSWORD).unwrap(), code(&on, 0), code(&on, 0));
     refused(reset(&on, JOE, ""), MISSING_FIELD);
@@ -111,7 +111,7 @@ fn only_the_newest_code_resets_and_only_once() {
 }
 
 #[test]
-fn a_code_ends_with_its_time_or_five_wrong_tries() {
+fn a_code_is_invalid_after_it_expires_or_after_five_wrong_tries() {
     let on = with_joe(service());
     for (expiration, wrong, waits) in [(0, 1, 1800), (60, 0, 60), (0, 5, 0)] {
         let code = code(&on, expiration);

@@ -15,7 +15,7 @@ use service_support_common::records::testing::refused;
 use std::time::Duration;
 
 const PASSWORD: &str = "Password1";
-/// Of `U*U`, from Openwall's test vectors. Importing it costs no hash.
+/// The hash of the password `U*U`, from Openwall's test vectors. Importing it avoids computing a hash.
 const BCRYPT: &str = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW";
 const JOE: &str = "joe@example.com";
 
@@ -33,7 +33,7 @@ fn imported(id: &str, username: &str, email: &str) -> CreateRequest {
     }
 }
 
-/// With the user `1`, `joe`.
+/// Returns a sandbox with one user, whose id is `1` and whose username is `joe`.
 fn with_joe(service: Service) -> Sandbox {
     let on = Sandbox::new(service);
     on.call(CreateRequest { password: PASSWORD.into(), password_hash: String::new(), ..imported("1", "joe", JOE) })
@@ -116,6 +116,6 @@ fn signed_in_joe(on: &Sandbox) -> EndUser {
 }
 
 #[test]
-fn examples_are_true() {
+fn documented_examples_match_the_responses() {
     oidc::for_examples().run_examples();
 }

@@ -43,7 +43,8 @@ fn start_request(verifier: &str) -> StartOidcRequest {
     StartOidcRequest { provider: "id".into(), redirect_url: PAGE.into(), code_challenge }
 }
 
-/// Starts a sign-in, for whose nonce the provider issues `id_token`. Returns what the page sends when it is back.
+/// Starts a sign-in and makes the provider issue `id_token` for its nonce. Returns the request that the web page sends
+/// after the provider redirects back to it.
 fn visit_with(on: &Sandbox, provider: &Provider, id_token: impl Fn(&str) -> String) -> FinishOidcRequest {
     let verifier = sdk::hex(&on.cx().node_context().random::<32>());
     let url = on.call_as_user(&visitor(), start_request(&verifier)).unwrap().url;
@@ -119,7 +120,7 @@ fn an_existing_user_is_linked_only_if_both_sides_have_verified_the_address() {
 }
 
 #[test]
-fn the_owner_of_an_address_who_takes_an_account_by_a_reset_does_not_share_it() {
+fn a_password_reset_through_an_unverified_address_unlinks_provider_identities() {
     let (on, provider) = with_provider();
     let id = sign_in_with(&on, &provider, json!({})).unwrap().id;
     reset_password(&on, GRACE);
@@ -202,7 +203,7 @@ fn only_the_browser_that_started_a_sign_in_can_finish_it_and_only_for_ten_minute
 }
 
 #[test]
-fn a_sign_in_starts_only_towards_a_listed_page() {
+fn a_sign_in_starts_only_with_a_listed_redirect_url() {
     let (on, _) = with_provider();
     let start = |request| on.call_as_user(&visitor(), request);
     for url in ["https://photos.example.com", "https://photos.example.com/x", "https://photos.example.com/?a"] {

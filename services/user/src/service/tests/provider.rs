@@ -75,7 +75,8 @@ fn the_logged_text_is_bounded_and_has_no_secrets() {
     assert_eq!(logged(&"€".repeat(1000)).len(), 1023);
 }
 
-/// Returns `user` with the outbox as its flag, and `email` with SendGrid in the settings that they share.
+/// Returns sandboxes for `user`, whose `--mail` provider is the outbox, and for `email`. Their shared settings
+/// configure SendGrid.
 fn with_email_service() -> (Sandbox, Sandbox) {
     let email = Sandbox::new(service_email::service());
     email.configure("email.key", "KEY");

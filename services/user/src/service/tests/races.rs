@@ -9,7 +9,7 @@ fn users(on: &Sandbox) -> Vec<Account> {
     on.call(ListRequest::default()).unwrap().users
 }
 
-/// One of the messages that wait; false if there is none.
+/// Delivers one of the waiting messages at random. Returns false if there is none.
 fn deliver_any(on: &Sandbox, random: &mut SmallRng) -> bool {
     let waiting = on.waiting().len();
     if waiting > 0 {
@@ -18,8 +18,8 @@ fn deliver_any(on: &Sandbox, random: &mut SmallRng) -> bool {
     waiting > 0
 }
 
-/// P11: the reservation is overdue after 30 s, and no clock may free it. The claimant stops while it waits for its email, or for its
-/// username, while everybody else goes on and a rival tries every ten seconds.
+/// P11: the reservation is overdue after 30 s, but no timeout may free it. The claimant is paused while it waits for
+/// its email address or its username. All other entities keep running, and a rival tries every ten seconds.
 #[test]
 fn a_reservation_whose_claimant_is_stopped_for_60_s_has_one_winner() {
     let claimant = keys::of_id("slow");
@@ -30,7 +30,7 @@ fn a_reservation_whose_claimant_is_stopped_for_60_s_has_one_winner() {
         (0..steps).for_each(|_| on.deliver(0).unwrap());
         for _ in 0..6 {
             on.advance(secs(10));
-            // A rival for the name that is reserved and not confirmed.
+            // The rival asks for the name that is reserved but not yet confirmed.
             let (username, email) = if steps == 1 { ("other", JOE) } else { ("joe", "other@example.com") };
             refused(on.call(imported("rival", username, email)), SETTLING);
             while let Some(place) = on.waiting().iter().position(|message| message.entity != claimant) {
@@ -48,7 +48,7 @@ fn a_reservation_whose_claimant_is_stopped_for_60_s_has_one_winner() {
 }
 
 #[test]
-fn of_those_who_want_the_same_two_names_exactly_one_wins() {
+fn exactly_one_of_the_users_competing_for_the_same_two_names_wins() {
     for seed in 0..30 {
         let (on, mut random) = (Sandbox::new(service()), SmallRng::seed_from_u64(seed));
         on.hold_messages();
@@ -62,7 +62,7 @@ fn of_those_who_want_the_same_two_names_exactly_one_wins() {
 }
 
 #[test]
-fn no_name_is_ever_of_two_users_and_none_is_lost() {
+fn no_name_ever_belongs_to_two_users_and_none_is_lost() {
     for seed in 0..40 {
         let (on, mut random) = (Sandbox::new(service()), SmallRng::seed_from_u64(seed));
         on.hold_messages();

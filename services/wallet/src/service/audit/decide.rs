@@ -35,11 +35,11 @@ fn is_of_format_5(half: &Half) -> bool {
     half.transfer_id.len() == 36 && half.transfer_id.get(28..) == half.transfer_id.get(..8)
 }
 
-/// What an audit knows apart from a single transfer.
+/// The information that an audit needs besides the transfer being examined.
 pub struct Context {
     pub account: Arc<str>,
     pub request: AuditLostWritesRequest,
-    /// The time of the account's newest half.
+    /// The time of the account's newest transfer half (a debit or a credit).
     pub newest: Time,
 }
 
@@ -76,7 +76,7 @@ pub struct Side {
     pub history: History,
 }
 
-/// The facts that show since when a wallet's transactions are complete.
+/// The times that determine from when on a wallet's list of transactions is complete.
 #[derive(Clone, Copy, Default)]
 pub struct History {
     pub first_entry: Option<Time>,
@@ -172,7 +172,7 @@ fn is_report(remedy: Remedy) -> bool {
     matches!(remedy, Remedy::Report | Remedy::ReportUncertain)
 }
 
-/// Returns the wallet that has this first transaction of a transfer, and the other wallet.
+/// Returns the id of the wallet that recorded `half`, and the id of the other wallet.
 fn ends(half: &Half) -> (&str, &str) {
     if half.amount < 0 { (&half.from_id, &half.to_id) } else { (&half.to_id, &half.from_id) }
 }

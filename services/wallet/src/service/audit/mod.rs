@@ -58,7 +58,8 @@ async fn find_candidates(cx: &Cx, context: &mut Context, first_id: &str) -> Resu
     struct Sum {
         wallets: [String; 2],
         amount: i128,
-        /// It is kept even if it adds up, because it is in flight or an earlier audit has a finding about it.
+        /// Whether the transfer is kept even if it adds up, because it is in flight or an earlier audit has a finding
+        /// about it.
         is_pinned: bool,
     }
     let (mut sums, mut end) = (BTreeMap::<String, Sum>::new(), None::<String>);
@@ -131,13 +132,13 @@ async fn apply_remedies(
         };
         repairs.extend(transfer.decide(context).filter(has_not_moved));
     }
-    // A wallet gets back what it is owed before it has to give anything up.
+    // Repairs that pay money to a wallet run before those that take money from it.
     repairs.sort_by_key(|repair| repair.remedy);
     let (credits, debits) = repairs.split_at(repairs.partition_point(|repair| repair.remedy < Remedy::Reverse));
     for some in credits.chunks(CONCURRENCY).chain(debits.chunks(CONCURRENCY)) {
         for repaired in cx.call_all(some).await {
             match repaired {
-                // The payee refused an amount that was sent again, and the payer has it back.
+                // The payee refused an amount that was sent again, and the payer has been refunded.
                 Err(error) if error.is(&INVALID_ACCOUNT) || error.is(&INVALID_AMOUNT) => {}
                 Err(error) => return Err(error),
                 Ok(_) => {}

@@ -23,7 +23,7 @@ fn after_losing(wallets: &[&str]) -> AuditLostWritesRequest {
     AuditLostWritesRequest::default().groups(GROUPS).lost(wallets.iter().map(|wallet| group(wallet)).collect())
 }
 
-/// `a` has 10 and `b` has nothing.
+/// Returns a sandbox in which wallet `a` has 10 and wallet `b` has nothing.
 fn two() -> Sandbox {
     let on = wallets();
     ["a", "b"].into_iter().for_each(|id| drop(create(&on, id).unwrap()));
@@ -32,7 +32,8 @@ fn two() -> Sandbox {
     on
 }
 
-/// Starts a transfer from `a`, delivers so many of its messages, and loses the next. Returns its id.
+/// Starts a transfer from `a`, delivers the given number of its messages, and drops the next one. Returns the
+/// transfer's id.
 fn interrupted(on: &Sandbox, to: &str, amount: i64, delivered: usize) -> String {
     let before = in_flight(on, "a");
     on.hold_messages();
@@ -88,7 +89,7 @@ fn assert_audit(on: &Sandbox, expected: (i64, i64), repaired: bool, words: &str)
 }
 
 #[test]
-fn a_lost_finish_is_made_up_for_and_the_key_stays_used() {
+fn a_lost_finish_message_is_repaired_and_the_idempotency_key_stays_used() {
     let on = two();
     interrupted(&on, "b", 4, 1);
     assert_audit(&on, (6, 4), true, r#"of 4 from wallet "a" to wallet "b" had arrived"#);
@@ -157,7 +158,7 @@ fn a_credit_that_is_spent_or_held_is_reported_and_never_repaired_later() {
 }
 
 #[test]
-fn a_deleted_wallet_is_no_loss() {
+fn a_deleted_wallet_is_not_treated_as_lost_writes() {
     for (deleted, is_created_again) in [("a", false), ("a", true), ("b", false), ("b", true)] {
         let on = two();
         transfer(&on, "a", "b", 4).unwrap();

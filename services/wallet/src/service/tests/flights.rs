@@ -12,7 +12,7 @@ const IDS: [&str; 5] = ["default", "a", "b", "full", "gone"];
 struct World {
     wallets: Sandbox,
     random: SmallRng,
-    /// From outside, less what went with deleted wallets.
+    /// The net amount credited from outside, minus the balances of deleted wallets.
     sum: i128,
     deleted: bool,
     seed: u64,
@@ -40,7 +40,7 @@ impl World {
             }
             3..10 => self.transfer(id),
             10 => drop(create(&self.wallets, id)),
-            // In every other world, for it takes one side of transfers away.
+            // Wallets are deleted only for odd seeds, because a deletion removes one side of the wallet's transfers.
             11 if self.seed % 2 == 1 => {
                 let balance = balance(&self.wallets, id);
                 let busy = !in_flight_or_none(&self.wallets, id).is_empty();
@@ -74,7 +74,7 @@ impl World {
         }
     }
 
-    /// What left a balance and is in none: in messages to the payee, or back.
+    /// Returns the amount that is in no balance because it is in a message to the payee, or in a refund message.
     fn under_way(&self) -> i128 {
         let mut sum = 0;
         for message in self.wallets.waiting() {

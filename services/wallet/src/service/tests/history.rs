@@ -15,7 +15,7 @@ fn moment(text: &str) -> Rfc3339 {
     serde_json::from_value(text.into()).unwrap()
 }
 
-/// 1, 2, 3 … at 1, 2, 3 … hours; even ones are visible debits' opposite: hidden. References alternate among three.
+/// Credits 1, 2, 3 … at hourly intervals. Even amounts are hidden, and the references cycle through three values.
 fn hourly(on: &Sandbox, count: i64) {
     for n in 1..=count {
         on.advance(HOUR);
@@ -29,7 +29,7 @@ fn at(hours: u32) -> Rfc3339 {
 }
 
 #[test]
-fn each_filter_and_all_together() {
+fn filters_work_separately_and_combined() {
     let wallets = wallets();
     hourly(&wallets, 12);
     let all = TransactionsRequest { include_hidden: true, ..Default::default() };
@@ -37,7 +37,7 @@ fn each_filter_and_all_together() {
     assert!(amounts(&wallets, all.clone()).into_iter().eq(1..=12));
     let told = wallets.call(all.clone()).unwrap().transactions;
     assert!(told.iter().all(|t| t.visible == (t.amount % 2 == 1) && t.balance == t.amount * (t.amount + 1) / 2));
-    // From is part of it, to is not; a nanosecond tells.
+    // `from` is inclusive and `to` is exclusive, to the nanosecond.
     let between = |from, to| amounts(&wallets, TransactionsRequest { from, to, ..all.clone() });
     assert_eq!(between(at(3), at(6)), [3, 4, 5]);
     assert_eq!(between(Rfc3339(at(3).0 + 1), Rfc3339(at(6).0 + 1)), [4, 5, 6]);
@@ -52,7 +52,7 @@ fn each_filter_and_all_together() {
 }
 
 #[test]
-fn filtered_pages_hold_everything_once() {
+fn filtered_pages_contain_each_matching_transaction_once() {
     let wallets = wallets();
     hourly(&wallets, 700);
     for (reference, include_hidden) in [("", true), ("", false), ("a", true), ("b", false), ("none", true)] {
@@ -81,7 +81,7 @@ fn filtered_pages_hold_everything_once() {
 }
 
 #[test]
-fn one_page_looks_at_no_more_than_ten_thousand() {
+fn one_page_examines_at_most_ten_thousand_entries() {
     let wallets = wallets();
     (0..10_001).for_each(|_| credit(&wallets, "", 1).map(drop).unwrap());
     keyed_credit(&wallets, "", 7, "needle", "").unwrap();
@@ -168,7 +168,7 @@ fn totals_beyond_an_int64_are_refused_not_wrapped() {
 }
 
 #[test]
-fn random_statements_against_every_entry() {
+fn random_statements_match_a_scan_of_every_entry() {
     for seed in 0..60 {
         let mut random = SmallRng::seed_from_u64(seed);
         let wallets = wallets();

@@ -23,14 +23,14 @@ pub fn void(on: &Sandbox, id: &str, hold_id: &str) -> Result<i64> {
     on.call(VoidRequest { id: id.into(), hold_id: hold_id.into() }).map(|r| r.available)
 }
 
-/// Balance, held, available.
+/// Returns the wallet's balance, held amount and available amount.
 fn told(on: &Sandbox) -> (i64, i64, i64) {
     let BalanceResponse { balance, held, available } = on.call(BalanceRequest::default()).unwrap();
     (balance, held, available)
 }
 
 #[test]
-fn what_is_held_cannot_be_taken_and_no_balance_changes() {
+fn held_money_cannot_be_spent_and_a_hold_does_not_change_the_balance() {
     let wallets = wallets();
     credit(&wallets, "", 10).unwrap();
     let made = authorize(&wallets, "", 7, 0).unwrap();
@@ -59,7 +59,7 @@ fn a_capture_takes_a_part_and_frees_the_rest() {
 }
 
 #[test]
-fn a_captured_transaction_is_as_its_hold_said() {
+fn a_capture_inherits_the_visibility_and_metadata_of_its_hold() {
     let wallets = wallets();
     credit(&wallets, "", 10).unwrap();
     let metadata = [("order".to_string(), "17".to_string()), ("hold_id".to_string(), "mine".to_string())].into();
@@ -72,7 +72,7 @@ fn a_captured_transaction_is_as_its_hold_said() {
 }
 
 #[test]
-fn a_void_frees_all() {
+fn voiding_a_hold_frees_its_whole_amount() {
     let wallets = wallets();
     credit(&wallets, "", 10).unwrap();
     let hold = authorize(&wallets, "", 7, 0).unwrap().hold;
@@ -82,7 +82,7 @@ fn a_void_frees_all() {
 }
 
 #[test]
-fn a_hold_ends_to_the_nanosecond_swept_or_not() {
+fn a_hold_expires_to_the_nanosecond_whether_or_not_its_row_was_swept() {
     for swept in [false, true] {
         let wallets = wallets();
         credit(&wallets, "", 10).unwrap();
@@ -107,14 +107,14 @@ fn a_hold_ends_to_the_nanosecond_swept_or_not() {
 }
 
 #[test]
-fn how_long_a_hold_lasts() {
+fn a_hold_lasts_for_its_ttl_or_seven_days_by_default() {
     let wallets = wallets();
     credit(&wallets, "", 10).unwrap();
     for (ttl, secs) in [(0, 7 * 86_400), (1, 1), (HOLD_SECS_MAX, 30 * 86_400)] {
         let hold = authorize(&wallets, "", 1, ttl).unwrap().hold;
         assert_eq!(hold.created.until(hold.expires), Duration::from_secs(secs));
     }
-    // One that ends sooner hides none that lasts longer.
+    // A hold that expires sooner must not hide the holds that last longer.
     assert_eq!(told(&wallets), (10, 3, 7));
     wallets.advance(Duration::from_secs(1));
     assert_eq!(told(&wallets), (10, 2, 8));
@@ -136,7 +136,7 @@ fn holds_are_listed_oldest_first_and_bounded() {
     assert!(amounts(&wallets).into_iter().eq(1..=100));
     let error = authorize(&wallets, "", 1, 0).unwrap_err();
     assert!(error.is(&TOO_MANY_HOLDS) && error.detail == "100 holds are open: capture or void some", "{error:?}");
-    // The 100th ends first, and makes room.
+    // The 100th hold expires first, which allows a new one.
     wallets.advance(Duration::from_secs(900));
     authorize(&wallets, "", 7, 0).unwrap();
     assert!(amounts(&wallets).into_iter().eq((1..=99).chain([7])));
@@ -155,7 +155,7 @@ fn a_hold_may_use_the_overdraft() {
 }
 
 #[test]
-fn a_repeated_call_under_a_key_holds_and_takes_once() {
+fn a_repeated_hold_or_capture_with_an_idempotency_key_takes_effect_once() {
     let wallets = wallets();
     credit(&wallets, "", 10).unwrap();
     let ask = |amount, ttl| {

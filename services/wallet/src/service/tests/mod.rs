@@ -69,7 +69,7 @@ fn history(on: &Sandbox, id: &str) -> Vec<i64> {
     page.transactions.into_iter().map(|transaction| transaction.amount).collect()
 }
 
-/// Every entry of a wallet, hidden ones too, in the order of commits. Numbers are dense.
+/// Returns every entry of a wallet, including hidden ones, in commit order. Entry numbers have no gaps.
 fn entries(on: &Sandbox, id: &str) -> Vec<Entry> {
     on.view(id, |view| {
         let mut all = view.scan(&SHOWN).take(usize::MAX).unwrap();
@@ -80,8 +80,8 @@ fn entries(on: &Sandbox, id: &str) -> Vec<Entry> {
     })
 }
 
-/// The invariant: replay all rows of a wallet and get its balance, never less than its overdraft on the way; and what is
-/// held is what its holds say.
+/// Asserts the invariant: replaying a wallet's entries gives its balance and never exceeds its overdraft limit, and the
+/// held amount equals the sum of its holds.
 #[track_caller]
 fn adds_up(on: &Sandbox, id: &str) {
     let told = on.call(ReadRequest { id: id.into() }).unwrap();

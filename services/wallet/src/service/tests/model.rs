@@ -44,7 +44,7 @@ fn the_layouts_of_rows_are_frozen() {
 }
 
 #[test]
-fn so_are_those_of_a_transfer_in_flight() {
+fn the_row_layouts_of_a_transfer_in_flight_are_frozen() {
     let wallets = wallets();
     credit(&wallets, "", 5).unwrap();
     wallets.hold_messages();
@@ -63,12 +63,12 @@ fn so_are_those_of_a_transfer_in_flight() {
     assert_eq!(found, golden.len(), "{dump:#?}");
 }
 
-/// A wallet as the page says it is.
+/// A model of a wallet as the documentation describes it.
 #[derive(Clone, Default)]
 struct Model {
     balance: i64,
     overdraft: i64,
-    /// Amount and end, by id.
+    /// The amount and expiry of each hold, by id.
     holds: BTreeMap<String, (i64, u64)>,
 }
 

@@ -3,7 +3,8 @@
 use super::*;
 use crate::{Fault, reconcile};
 
-/// Transactions of one wallet: amount, transfer id, `to` or `from`, the other one.
+/// Builds one wallet's transactions from tuples of amount, transfer id, `to_id` or `from_id`, and the other wallet's
+/// id.
 fn seen(entries: &[(i64, &str, &str, &str)]) -> Vec<Transaction> {
     let mut balance = 0;
     let transaction = |(amount, id, side, other): &(i64, &str, &str, &str)| {
@@ -38,7 +39,7 @@ fn whichever_side_is_seen_first_the_total_is_the_same() {
 }
 
 #[test]
-fn what_happened_twice_or_by_halves_is_found() {
+fn duplicated_mismatched_and_never_debited_transfers_are_detected() {
     let twice = Err(Fault::Twice { transfer: "t".into() });
     assert_eq!(check(&[IN, LEFT], &[CAME, CAME]), twice);
     assert_eq!(check(&[IN, LEFT, LEFT], &[CAME]), twice);

@@ -6,7 +6,7 @@ use std::time::Duration;
 const DAY: Duration = Duration::from_secs(86_400);
 
 #[test]
-fn the_same_again_answers_the_same_and_writes_nothing() {
+fn a_repeated_request_gets_the_same_reply_and_writes_nothing() {
     let wallets = wallets();
     assert_eq!(keyed_credit(&wallets, "", 5, "r", "k").unwrap(), 5);
     assert_eq!(credit(&wallets, "", 1).unwrap(), 6);
@@ -37,7 +37,7 @@ fn a_key_belongs_to_one_wallet_and_operation() {
 }
 
 #[test]
-fn a_refusal_uses_no_key_up() {
+fn a_rejected_request_does_not_use_up_its_idempotency_key() {
     let wallets = wallets();
     assert!(keyed_debit(&wallets, "", 3, "r", "k").unwrap_err().is(&INSUFFICIENT_CREDIT));
     credit(&wallets, "", 10).unwrap();

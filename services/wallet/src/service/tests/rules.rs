@@ -28,7 +28,7 @@ fn authorizes(on: &Sandbox, change: impl FnOnce(&mut AuthorizeRequest)) -> Resul
     on.call(request).map(|_| ())
 }
 
-/// Of the hold there is.
+/// Captures the existing hold of wallet `w`, after applying `change` to the request.
 fn captures(on: &Sandbox, change: impl FnOnce(&mut CaptureRequest)) -> Result<()> {
     let hold_id = on.call(HoldsRequest { id: "w".into() }).unwrap().holds[0].id.clone();
     let mut request = CaptureRequest { id: "w".into(), hold_id, ..Default::default() };
@@ -46,9 +46,10 @@ fn metadata(entries: &[(&str, usize)]) -> BTreeMap<String, String> {
     entries.iter().map(|(name, chars)| (name.to_string(), "é".repeat(*chars))).collect()
 }
 
-/// Limits of fields, in the order of the fields: the service does not run. A request that breaks several names the first.
+/// Field limits are checked in the order of the fields, before the service runs. A request that breaks several gets the
+/// error for the first.
 #[test]
-fn each_field_out_of_its_limits() {
+fn each_field_is_rejected_outside_its_limits() {
     let long_key = "idempotency_key: must be up to 255 bytes, it has 256";
     let long_reference = "reference: must be 1 to 256 characters, it has 257";
     let ttl = "ttl: must be 1 to 2,592,000, or 0 for 7 days, it is";
@@ -137,9 +138,9 @@ fn each_field_out_of_its_limits() {
     }
 }
 
-/// In order of precedence: the key, the wallet, the hold, what is available.
+/// The order of precedence is: the idempotency key, the wallet, the hold, and the available amount.
 #[test]
-fn each_error_in_order() {
+fn errors_are_reported_in_order_of_precedence() {
     let rows: Vec<(&str, Call, &str, Reason)> = vec![
         ("wallet.credit", |w| credits(w, |r| r.idempotency_key = "used".into()), "key reused", KEY_REUSED),
         ("wallet.credit", |w| credits(w, |r| r.id = "unknown".into()), "invalid account", INVALID_ACCOUNT),
@@ -194,8 +195,8 @@ fn each_error_in_order() {
     }
 }
 
-/// `w` has a balance of 10, 4 of it held, and has seen the key `used` with other bodies; then the call is refused and
-/// changes nothing.
+/// Asserts that the call is refused and changes nothing. Beforehand, wallet `w` has a balance of 10, of which 4 is
+/// held, and the idempotency key `used` has been used for different requests.
 #[track_caller]
 fn refused(id: &str, call: Call, detail: &str, reason: Reason) -> sdk::Error {
     let wallets = wallets();
@@ -214,7 +215,7 @@ fn refused(id: &str, call: Call, detail: &str, reason: Reason) -> sdk::Error {
 }
 
 #[test]
-fn an_overdraft_goes_as_far_as_was_said() {
+fn a_wallet_can_be_overdrawn_only_up_to_its_limit() {
     let wallets = wallets();
     let made = overdrawn(&wallets, "w", 5).unwrap();
     assert_eq!((made.balance, made.overdraft_limit), (0, 5));
@@ -224,7 +225,7 @@ fn an_overdraft_goes_as_far_as_was_said() {
     assert!(debit(&wallets, "w", 1).unwrap_err().is(&INSUFFICIENT_CREDIT));
     assert_eq!(credit(&wallets, "w", 1).unwrap(), -4);
     adds_up(&wallets, "w");
-    // Balance and overdraft together stay within an int64, so that what is available does.
+    // The balance plus the overdraft limit must fit in an int64, so that the available amount fits too.
     overdrawn(&wallets, "big", i64::MAX).unwrap();
     assert!(credit(&wallets, "big", 1).unwrap_err().is(&INVALID_AMOUNT));
     assert_eq!(debit(&wallets, "big", i64::MAX).unwrap(), -i64::MAX);
@@ -249,7 +250,7 @@ fn currency_and_metadata_are_kept_as_they_were_given() {
 }
 
 #[test]
-fn what_is_just_inside_each_bound() {
+fn values_just_inside_each_limit_are_accepted() {
     let wallets = wallets();
     create(&wallets, &"i".repeat(128)).unwrap();
     let (name, description) = ("é".repeat(128), "é".repeat(1024));
@@ -262,7 +263,7 @@ fn what_is_just_inside_each_bound() {
 }
 
 #[test]
-fn default_is_there_from_the_start() {
+fn the_default_wallet_exists_without_being_created() {
     let wallets = wallets();
     let want = Account { id: "default".into(), name: "Default account".into(), ..Default::default() };
     assert_eq!(wallets.call(ReadRequest::default()).unwrap().account, want);
@@ -273,7 +274,7 @@ fn default_is_there_from_the_start() {
 }
 
 #[test]
-fn others_must_be_created_and_get_an_id_of_their_own() {
+fn other_wallets_must_be_created_and_get_their_own_id() {
     let wallets = wallets();
     let made = wallets.call(CreateRequest { name: "n".into(), ..Default::default() }).unwrap().account;
     assert_eq!((made.id.len(), made.id.as_bytes()[14], made.name.as_str(), made.balance), (36, b'4', "n", 0));
@@ -306,7 +307,7 @@ fn delete_leaves_nothing_behind() {
 }
 
 #[test]
-fn a_transaction_tells_everything() {
+fn a_transaction_reports_all_of_its_fields() {
     let wallets = wallets();
     wallets.advance(std::time::Duration::from_nanos(1_500_000_000_000_000_001));
     keyed_credit(&wallets, "", 10, "tip", "").unwrap();
@@ -343,7 +344,8 @@ fn transactions_come_in_pages_oldest_first() {
             if cursor.is_empty() {
                 break;
             }
-            // What comes later is behind every cursor; what is hidden moves none.
+            // Adding a hidden transaction between pages does not move the cursor, because new entries come after every
+            // cursor.
             debit(&wallets, "", 1).unwrap();
         }
         assert!(all.into_iter().eq(1..=250), "in pages of {limit}");
@@ -356,7 +358,7 @@ fn transactions_come_in_pages_oldest_first() {
 }
 
 #[test]
-fn list_has_default_once_and_in_its_place() {
+fn list_includes_the_default_wallet_once_and_in_sort_order() {
     let wallets = wallets();
     for id in ["a", "z", "d", "default0"] {
         create(&wallets, id).unwrap();

@@ -18,7 +18,7 @@ pub fn in_flight(on: &Sandbox, id: &str) -> Vec<InFlight> {
     on.call(HoldsRequest { id: id.into() }).unwrap().in_flight
 }
 
-/// `a` has 10, `b` nothing.
+/// Returns a sandbox in which wallet `a` has 10 and wallet `b` has nothing.
 fn two() -> Sandbox {
     let wallets = wallets();
     create(&wallets, "a").unwrap();
@@ -37,7 +37,7 @@ fn last(on: &Sandbox, id: &str) -> Transaction {
 }
 
 #[test]
-fn both_sides_have_it_and_say_so() {
+fn a_transfer_is_recorded_in_both_wallets() {
     let wallets = two();
     transfer(&wallets, "a", "b", 4).unwrap();
     assert_eq!((balances(&wallets), in_flight(&wallets, "a")), ((6, 4), vec![]));
@@ -57,7 +57,7 @@ fn both_sides_have_it_and_say_so() {
 }
 
 #[test]
-fn default_pays_and_is_paid() {
+fn the_default_wallet_can_send_and_receive_transfers() {
     let wallets = two();
     transfer(&wallets, "a", "default", 4).unwrap();
     transfer(&wallets, "default", "b", 3).unwrap();
@@ -65,7 +65,7 @@ fn default_pays_and_is_paid() {
 }
 
 #[test]
-fn what_the_other_refuses_comes_back_and_the_caller_hears_why() {
+fn a_transfer_that_the_payee_rejects_is_refunded_and_the_caller_gets_the_reason() {
     let wallets = two();
     credit(&wallets, "b", i64::MAX - 3).unwrap();
     for (to, reason, detail) in [("c", INVALID_ACCOUNT, "invalid account"), ("b", INVALID_AMOUNT, "invalid amount")] {
@@ -83,7 +83,7 @@ fn what_the_other_refuses_comes_back_and_the_caller_hears_why() {
 }
 
 #[test]
-fn in_between_it_is_in_flight_and_in_no_balance() {
+fn an_amount_in_flight_is_in_neither_balance() {
     let wallets = two();
     wallets.advance(Duration::from_secs(5));
     wallets.hold_messages();
@@ -94,11 +94,11 @@ fn in_between_it_is_in_flight_and_in_no_balance() {
     let InFlight { transfer_id, to_id, amount, reference, created } = in_flight(&wallets, "a").remove(0);
     assert_eq!((to_id.as_str(), amount, reference.as_str(), created.0), ("b", 4, "rent", 5_000_000_000));
     assert_eq!(last(&wallets, "a").metadata["transfer_id"], transfer_id);
-    // It cannot be captured or voided: it is no hold.
+    // A transfer in flight is not a hold, so it cannot be captured or voided.
     assert!(void(&wallets, "a", &transfer_id).unwrap_err().is(&INVALID_HOLD));
     let error = delete(&wallets, "a").unwrap_err();
     assert!(error.is(&HAS_TRANSFERS) && error.code == 409, "{error:?}");
-    // Arrived, though the payer has not heard so.
+    // The amount arrives, but the payer has not yet received the confirmation.
     wallets.deliver(0).unwrap();
     assert_eq!((balances(&wallets), in_flight(&wallets, "a").len()), ((6, 4), 1));
     assert!(delete(&wallets, "a").is_err());
@@ -109,7 +109,7 @@ fn in_between_it_is_in_flight_and_in_no_balance() {
 }
 
 #[test]
-fn a_payee_deleted_meanwhile_sends_it_back() {
+fn a_transfer_is_refunded_if_the_payee_is_deleted_meanwhile() {
     let wallets = two();
     wallets.hold_messages();
     assert!(transfer(&wallets, "a", "b", 4).is_err());
@@ -123,7 +123,7 @@ fn a_payee_deleted_meanwhile_sends_it_back() {
 }
 
 #[test]
-fn there_is_always_room_for_what_comes_back() {
+fn a_refund_can_never_overflow_the_payers_balance() {
     for overdraft in [0, 5] {
         let wallets = wallets();
         overdrawn(&wallets, "a", overdraft).unwrap();
@@ -140,7 +140,7 @@ fn there_is_always_room_for_what_comes_back() {
 }
 
 #[test]
-fn what_is_held_cannot_be_sent_and_the_overdraft_can() {
+fn a_transfer_can_use_the_overdraft_but_not_held_money() {
     let wallets = two();
     authorize(&wallets, "a", 7, 0).unwrap();
     assert!(transfer(&wallets, "a", "b", 4).unwrap_err().is(&INSUFFICIENT_CREDIT));
@@ -152,7 +152,7 @@ fn what_is_held_cannot_be_sent_and_the_overdraft_can() {
 }
 
 #[test]
-fn the_same_again_under_a_key_moves_once() {
+fn a_repeated_transfer_with_an_idempotency_key_moves_money_once() {
     let wallets = two();
     wallets.call(request("a", "b", 4, "k")).unwrap();
     let before = wallets.dump();
@@ -163,7 +163,7 @@ fn the_same_again_under_a_key_moves_once() {
     for other in [other_amount, other_payee, other_reference] {
         assert!(wallets.call(other).unwrap_err().is(&KEY_REUSED));
     }
-    // It is the payer's, and of this operation.
+    // An idempotency key is scoped to the paying wallet and to the operation.
     wallets.call(request("b", "a", 1, "k")).unwrap();
     keyed_debit(&wallets, "a", 2, "out", "k").unwrap();
     assert_eq!(balances(&wallets), (5, 3));
@@ -173,7 +173,7 @@ fn the_same_again_under_a_key_moves_once() {
 }
 
 #[test]
-fn the_same_again_while_the_first_is_in_flight_is_neither_done_nor_run() {
+fn repeating_a_transfer_that_is_in_flight_gets_a_conflict_and_changes_nothing() {
     let wallets = two();
     wallets.hold_messages();
     assert!(wallets.call(request("a", "b", 4, "k")).unwrap_err().is(&SETTLING));
@@ -183,7 +183,7 @@ fn the_same_again_while_the_first_is_in_flight_is_neither_done_nor_run() {
         assert!(error.is(&IN_FLIGHT) && error.code == 409 && error.retry_after_ms > 0, "{error:?}");
         assert!(wallets.call(request("a", "b", 5, "k")).unwrap_err().is(&KEY_REUSED));
         assert_eq!(wallets.dump(), before);
-        // However long it takes, and though the payee has it by now.
+        // The reply stays the same however long the transfer takes, even after the payee has received the amount.
         wallets.advance(Duration::from_secs(8 * 86_400));
         wallets.sweep().unwrap();
         if wallets.waiting()[0].endpoint == "wallet.accept" {
@@ -216,7 +216,7 @@ fn a_refund_frees_the_key() {
 }
 
 #[test]
-fn so_many_may_be_in_flight() {
+fn at_most_a_thousand_transfers_of_a_wallet_can_be_in_flight() {
     let wallets = two();
     credit(&wallets, "a", 2000).unwrap();
     wallets.hold_messages();
@@ -234,7 +234,7 @@ fn so_many_may_be_in_flight() {
 }
 
 #[test]
-fn accounts_pay_only_their_own() {
+fn transfers_cannot_reach_the_wallets_of_another_account() {
     let wallets = two();
     let stranger = wallets.account("loca");
     create(&stranger, "a").unwrap();

@@ -178,7 +178,7 @@ impl Fault {
         }
     }
 
-    /// Returns a label if the fault takes leaders from their groups, so that the failover time can be measured. A very
+    /// Returns a label if the fault makes groups lose their leaders, so that the failover time can be measured. A very
     /// short fault may end before other nodes notice it.
     pub fn takes_leaders(&self) -> Option<&'static str> {
         match self.what {

@@ -193,7 +193,7 @@ mod tests {
     use rand::SeedableRng;
 
     #[test]
-    fn no_schedule_leaves_too_few_nodes_or_makes_too_many() {
+    fn every_schedule_keeps_the_node_count_within_its_limits() {
         for seed in 0..200 {
             let (mut random, mut membership) = (StdRng::seed_from_u64(seed), Membership::new(3));
             for _ in 0..200 {

@@ -231,8 +231,9 @@ impl Upload {
             let if_version = if last { self.conditions.if_version(&self.ingress, &self.target).await } else { Ok(0) };
             let if_version = if_version.map_err(|error| error.at("file.upload"))?;
             let request = UploadRequest { content: wire::Bytes(content), last, if_version, ..self.request() };
-            // A part that is there already changes nothing. The last one ends the upload, and is done once for the same content in
-            // front of it; with a space the id is no other caller's, and belongs to the one given.
+            // Resending a stored piece changes nothing, so only the last piece needs a request id. That id makes the
+            // upload complete only once for the same preceding content. It is derived from the upload's name, and
+            // contains spaces so that it cannot collide with an id that a caller chose.
             let id = match last {
                 true => RequestId::Caller(format!("{} {} {} {if_version}", self.name, self.at, self.digest)),
                 false => RequestId::None,

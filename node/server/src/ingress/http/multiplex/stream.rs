@@ -19,7 +19,7 @@ const WINDOW_BYTES: usize = 1 << 20;
 /// The most items in the window.
 const WINDOW_ITEMS: usize = 256;
 
-/// What the client asks for.
+/// The client's request to open a stream.
 pub struct Opening {
     /// The service and the endpoint, such as `db/Watch`.
     pub path: String,

@@ -25,7 +25,8 @@ pub async fn put(mut route_call: RouteCall, parts: &Parts, body: &mut Body) -> R
     loop {
         let (content, ends) = pieces.next().await?;
         (route_call.visit.content, route_call.visit.is_last) = (content, ends && completes);
-        // Any other piece may come twice. With a space the id is no caller's.
+        // Only the last piece needs a request id, because the others are safe to repeat. A generated id contains a
+        // space, so it cannot collide with an id that a caller chose.
         let id = match route_call.visit.is_last {
             true => actors::call_id::CallId::generated(rand::random()).into(),
             false => RequestId::None,

@@ -114,7 +114,7 @@ async fn a_harmless_field_is_reported_unless_strict_mode_refuses_it() {
 }
 
 #[tokio::test]
-async fn the_list_of_ignored_fields_fits_a_proxy() {
+async fn the_ignored_fields_header_stays_within_proxy_size_limits() {
     let fields: serde_json::Map<_, _> = (0..40).map(|n| (format!("{n}{}", "é".repeat(40)), json!(1))).collect();
     let reply = send(&shop(Fake::echo(), Format::V4), post("/v1/shop/Order", json!(fields).to_string())).await;
     assert!(reply.code == 200 && (1..=1024).contains(&reply.header("commons-ignored-fields").len()));

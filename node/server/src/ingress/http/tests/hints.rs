@@ -22,7 +22,7 @@ async fn a_401_keeps_its_detail_and_explains_the_token_that_was_sent() {
 }
 
 #[tokio::test]
-async fn dev_mode_says_when_it_ignores_a_token() {
+async fn dev_mode_warns_when_it_ignores_a_token() {
     let fake = Fake::echo();
     let ingress = ingress(fake.clone(), |ingress| ingress.access = Access::dev(TOKEN, "local"));
     let call = async |query: &str, authorization: &str| {

@@ -111,7 +111,7 @@ const WINDOW_UPDATE: u8 = 0x8;
 const CONTINUATION: u8 = 0x9;
 const END_STREAM: u8 = 0x1;
 const END_HEADERS: u8 = 0x4;
-/// `GET http://x/`
+/// The encoded header block of `GET http://x/`.
 const GET: &[u8] = b"\x82\x86\x84\x41\x01x";
 
 /// The next frame's kind, flags and payload.
@@ -151,7 +151,7 @@ async fn an_unread_stream_is_paused_and_then_closed() {
         }
     }
     let cut = cut.expect("reset before its time");
-    // The cut is noticed at the first ping after it.
+    // The test notices that the stream was closed only at the next ping.
     assert!(cut >= TAKES_WITHIN && cut <= TAKES_WITHIN + Duration::from_secs(20), "{cut:?}");
     assert!(bytes < 200 << 10, "{bytes} bytes were held for it");
 }

@@ -104,7 +104,7 @@ async fn the_catalogue_is_listed_and_searched_as_m3o_does() {
     assert_eq!(cache["endpoints"][0], json!({"name": "Cache.Get"}));
     let page = explore("Index", r#"{"limit":"1","offset":1}"#).await;
     assert_eq!(names(&page), all[1..2]);
-    // `wallet` has it in an endpoint, `cache` only in its description.
+    // The search ignores case, and the service whose name matches comes first.
     let found = explore("Search", r#"{"search_term":"WALLET"}"#).await;
     assert_eq!(names(&found)[0], "wallet");
     assert_eq!(

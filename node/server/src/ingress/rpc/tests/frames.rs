@@ -201,7 +201,7 @@ async fn calls_over_the_connection_limit_are_rejected_not_queued() {
     raw.send(&frames).await;
     let error = raw.error().await;
     assert!(error.is(&reasons::OVERLOADED) && error.outcome == Outcome::NotRun, "{error:?}");
-    // A cancelled call makes room.
+    // Cancelling a call frees its slot.
     raw.send(&[Frame::new(Kind::Cancel, 1, vec![]), call(4, "Credit", json("{}")), call(5, "Credit", json("{}"))])
         .await;
     let frame = raw.frame().await.unwrap();
@@ -230,7 +230,7 @@ async fn a_stream_sends_no_more_than_its_credit() {
     }
     kinds.sort_by_key(|kind| *kind as u8);
     assert_eq!(kinds, [Kind::Error, Kind::Item, Kind::Item, Kind::Live]);
-    // Nothing more comes until there is credit: the error of this call is next.
+    // No more items arrive without credit, so the next frame is this call's error.
     raw.send(&[call(3, "Nothing", json("{}"))]).await;
     assert_eq!(raw.frame().await.unwrap().stream, 3);
     raw.send(&[credit(u32::MAX), credit(u32::MAX)]).await;

@@ -74,7 +74,7 @@ async fn a_typed_call_returns_its_reply_or_its_error() {
 }
 
 #[tokio::test]
-async fn ids_are_made_before_the_call_and_reads_have_none() {
+async fn request_ids_are_generated_before_the_call_and_reads_have_none() {
     let fake = Fake::new(|_| Reaction::Reply(credited(0)));
     let node = run(fake.clone()).await;
     let client = client(node.at).await;
@@ -198,7 +198,7 @@ async fn a_failed_connection_reports_its_reason() {
     let nobody = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
     let error = Client::builder().node(nobody.to_string()).token(TOKEN).connect().await.err().unwrap();
     assert!(matches!(error, client::Error::Unreachable { outcome: Outcome::NotRun, .. }), "{error:?}");
-    // The second address serves when the first does not.
+    // The client uses the second address if the first one fails.
     let both =
         Client::builder().node(nobody.to_string()).node(node.at.to_string()).token(TOKEN).connect().await.unwrap();
     assert_eq!(both.call(credit(3)).await.unwrap().balance, 3);

@@ -113,7 +113,7 @@ async fn an_unknown_outcome_stays_unknown_after_a_rejected_retry() {
 }
 
 #[tokio::test]
-async fn types_of_another_version_travel_as_json() {
+async fn a_client_with_types_of_another_version_falls_back_to_json() {
     // The same endpoint as an older client knew it, with different fields in the request and the response.
     mod older {
         use schemars::JsonSchema;
@@ -143,7 +143,7 @@ async fn types_of_another_version_travel_as_json() {
 }
 
 #[tokio::test]
-async fn a_client_speaks_to_one_cluster_only() {
+async fn a_client_connects_to_only_one_cluster() {
     let node = run(Fake::echo()).await;
     let other =
         run_with(Fake::echo(), |ingress| ingress.identity.cluster = wire::ids::ClusterId([8; 16]), |_| {}).await;

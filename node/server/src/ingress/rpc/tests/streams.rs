@@ -11,7 +11,7 @@ fn watch() -> WatchRequest {
 }
 
 #[tokio::test]
-async fn items_come_in_order_then_the_end() {
+async fn items_arrive_in_order_and_then_the_stream_ends() {
     let items = |count: i64| (0..count).map(|n| serde_json::json!({ "n": n })).collect::<Vec<_>>();
     let node = run(Fake::new(move |_| Reaction::Items(items(1000), Some(Ok(()))))).await;
     let client = client(node.at).await;
@@ -81,7 +81,7 @@ async fn a_slow_reader_pauses_only_its_own_stream() {
     slow.next().await.unwrap().unwrap();
 }
 
-/// A stream that reports how many items its reader has taken.
+/// A stream that reports how many items its reader has consumed.
 struct TakenReporter(mpsc::UnboundedSender<u64>);
 
 impl Dispatch for TakenReporter {
@@ -108,7 +108,7 @@ impl Dispatch for TakenReporter {
 }
 
 #[tokio::test]
-async fn an_item_is_taken_when_its_reader_asks_for_another() {
+async fn an_item_counts_as_consumed_when_the_reader_asks_for_the_next() {
     let (told, mut taken) = mpsc::unbounded_channel();
     let node = run_with(Fake::echo(), move |ingress| ingress.dispatch = Arc::new(TakenReporter(told)), |_| {}).await;
     let mut stream = client(node.at).await.stream(watch()).await.unwrap();
@@ -124,7 +124,7 @@ async fn an_item_is_taken_when_its_reader_asks_for_another() {
 }
 
 #[tokio::test]
-async fn a_reader_that_leaves_ends_the_stream() {
+async fn a_reader_that_disconnects_ends_the_stream() {
     let (node, _sent, mut closing) = endless_stream().await;
     let client = client(node.at).await;
     let mut stream = client.stream(watch()).await.unwrap();

@@ -194,7 +194,7 @@ async fn only_nodes_of_this_cluster_reach_the_node_handler() {
 }
 
 #[tokio::test]
-async fn clients_do_not_keep_nodes_out() {
+async fn nodes_can_connect_when_the_client_connection_limit_is_reached() {
     let ours = keyring();
     let node = run_trusting(Fake::echo(), &ours, |limits| limits.connections = 0).await;
     for client in [trusting(node.at, &ours.ca_pem()).await, Client::connect(node.at.to_string()).await] {

@@ -12,7 +12,7 @@ fn forged(name: &str, mark: &[u8], offset: usize, lie: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn bombs_are_refused_by_their_headers() {
+fn decompression_bombs_are_rejected_from_their_headers() {
     // 8,224 squared is 68 megapixels.
     let square = &[0x20; 4];
     for (what, file) in [
@@ -34,7 +34,7 @@ fn bombs_are_refused_by_their_headers() {
 }
 
 #[test]
-fn what_cannot_be_bounded_reaches_no_decoder() {
+fn data_whose_size_cannot_be_checked_never_reaches_a_decoder() {
     for file in [
         include_bytes!("files/jpeg.tiff").to_vec(),
         forged("sideways.webp", b"EXIF", 4, &[0xff; 4]),
@@ -48,8 +48,9 @@ fn what_cannot_be_bounded_reaches_no_decoder() {
 }
 
 #[test]
-fn a_frame_of_a_webp_hides_nothing() {
-    // Only the first frame, whose length is at 48 and whose pixels are at 68..160, with raw alpha in front of those.
+fn a_webp_frame_cannot_hide_data_from_the_header_check() {
+    // Keeps only the first frame, whose length is at offset 48 and whose pixels are at 68..160, and inserts a raw alpha
+    // chunk before the pixels.
     let with_alpha = |whole: Vec<u8>| {
         let mut file = [&whole[..68], &b"ALPH\x02\x02\0\0"[..], &[0; 0x202][..], &whole[68..160]].concat();
         for at in [4, 48] {
@@ -77,7 +78,7 @@ fn work_is_bounded_before_it_begins() {
 }
 
 #[test]
-fn broken_files_are_pictures_or_refusals() {
+fn damaged_files_are_either_decoded_or_rejected() {
     let mutants = std::env::var("PICTURE_MUTANTS").map_or(500, |count| count.parse().unwrap());
     let mut random = SmallRng::seed_from_u64(0);
     for (name, whole) in FILES.iter().chain(OTHER_FILES) {

@@ -7,7 +7,7 @@ fn has_secret(file: &[u8]) -> bool {
 }
 
 #[test]
-fn no_record_and_nothing_that_is_appended_survives() {
+fn metadata_records_and_appended_data_are_removed() {
     for name in ["gps.jpeg", "gps.png", "gps.webp", "gps.tiff", "gps.gif"] {
         assert!(has_secret(&file(name)), "{name}");
         let with_second_picture = [file(name), file("gps.jpeg")].concat();

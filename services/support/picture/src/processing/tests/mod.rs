@@ -64,7 +64,7 @@ fn the_footprint_covers_the_decoded_pixels_and_a_decoders_buffers() {
 }
 
 #[test]
-fn resizing_is_pillows_lanczos() {
+fn resizing_matches_the_lanczos_filter_of_pillow() {
     let row = Picture::from_fn(8, 1, &|x, _| [[10, 200, 30, 90, 250, 0, 120, 60][x as usize], 0, 0, 255]);
     for theirs in [&[87, 125, 81][..], &[0, 135, 176, 24, 45, 212, 210, 5, 72, 113, 52]] {
         let side = theirs.len() as u32;
@@ -75,7 +75,7 @@ fn resizing_is_pillows_lanczos() {
 }
 
 #[test]
-fn what_is_transparent_has_no_colour() {
+fn the_colour_of_transparent_pixels_does_not_show_in_the_result() {
     let picture = Picture::from_fn(16, 8, &|x, _| if x < 8 { [255, 0, 0, 255] } else { [0, 255, 0, 0] });
     let again = |format| Picture::decode(&picture.encode(format, QUALITY).unwrap()).unwrap().0;
     assert_eq!((again(Format::Png).at(15, 0)[3], again(Format::Jpeg).at(15, 0)), (0, [255; 4]));

@@ -31,7 +31,7 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, error::reasons};
 
-/// The longest time limit of a guest, and a little for the reply.
+/// The longest time limit of a guest, plus a margin for the reply.
 const TIME: Duration = Duration::from_secs(31);
 const ID_BYTES_MAX: usize = 63;
 
