@@ -29,7 +29,7 @@ pub struct Call {
     pub stale_ok: bool,
 }
 
-/// The successful result of a call, in binary.
+/// The successful result of a call, in the binary encoding.
 pub enum Answer {
     Reply(Bytes),
     /// A reply from rows that may be out of date. Only a call with `stale_ok` gets one.

@@ -27,13 +27,14 @@ const TAGS: [(&str, Origin); 2] = [("\tsession", Origin::Session), ("\tjob", Ori
 /// Who created a request id, and therefore who may retry a call with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// The holder of an ordinary token chose it.
+    /// A caller with an ordinary token chose the id.
     Caller,
     /// An end user chose it.
     EndUser,
     /// A function or an app derived it from the id of its invocation.
     Guest,
-    /// A service passed it to [`sdk::Cx::under`]. It may be derived from a caller's id, so it must last as long.
+    /// A service passed the id to [`sdk::Cx::under`]. It may be derived from a caller's id, so it must be retained as
+    /// long as a caller's id.
     Service,
     /// A client library or a node generated it, and retries only until the call's deadline.
     Session,
@@ -96,7 +97,8 @@ impl<'a> CallId<'a> {
         CallId { origin: Origin::Session, key: format!(" {random:032x}").into() }
     }
 
-    /// Returns the id of a guest's call. An `origin` other than [`Origin::Guest`] needs format 5.
+    /// Returns the id of a call that a guest (a function or an app) makes. An `origin` other than [`Origin::Guest`]
+    /// needs format 5.
     pub fn guest(digest: &str, origin: Origin) -> CallId<'static> {
         CallId { origin, key: format!(" guest {digest}").into() }
     }
@@ -119,7 +121,8 @@ impl<'a> CallId<'a> {
         &self.key
     }
 
-    /// Returns the id that a caller would fence to stop this call (P6): its own, or that of the outermost handler.
+    /// Returns the id that a caller would fence to stop this call (P6): the call's own id, or that of the outermost
+    /// handler.
     pub(crate) fn fenced_as(&self) -> Option<&str> {
         self.key.split(' ').next().filter(|_| self.origin == Origin::Caller)
     }

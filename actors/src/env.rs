@@ -30,7 +30,7 @@ pub trait Env: Send + Sync + 'static {
         LOCAL_MESSAGES_MAX
     }
 
-    /// The deliberate faults that are enabled. There are none, except where a simulation proves that it detects them.
+    /// Returns the deliberate faults that are enabled. Only simulations enable any, to prove that they detect them.
     fn mutants(&self) -> Mutants {
         Mutants::default()
     }

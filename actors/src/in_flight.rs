@@ -9,8 +9,8 @@ type Ids = BTreeMap<(Arc<str>, String), usize>;
 #[derive(Default)]
 pub(crate) struct InFlight(Mutex<Ids>);
 
-/// Keeps a call registered. It is held by the task that waits for the reply, and by the command until that has an
-/// outcome.
+/// Keeps a call registered as in flight. The task that waits for the reply holds the guard, and so does the command
+/// until it has an outcome.
 #[derive(Clone)]
 pub(crate) struct InFlightGuard {
     _held: Arc<Registration>,

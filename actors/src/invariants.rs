@@ -5,7 +5,7 @@
 use sdk::Time;
 use sdk::runtime::Op;
 
-/// The tags of the keys that continue with an account name: rows, idempotency records and ordered indexes
+/// The key tags that are followed by an account name: those of rows, idempotency records and ordered indexes
 /// ([`sdk::runtime::keys`]).
 const OF_ACCOUNTS: [u8; 3] = [1, 4, 11];
 

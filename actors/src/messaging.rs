@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use wire::ids::GroupId;
 use wire::{Bytes, Error};
 
-/// The address of a shard, and so of one end of a channel.
+/// The address of a shard, which identifies one end of a channel.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ShardAddress {
     pub service: String,
@@ -34,7 +34,8 @@ pub enum MessageKind {
     Letter { letter: Invocation, undo: Option<Invocation> },
     /// Run the command that compensates for a rejected message.
     Undo(Invocation),
-    /// Tells the shard that holds a saga that message `done` has ended, and that it sent the messages `more` (P9).
+    /// Reports to the shard that holds a saga that message `done` has finished, and that it sent the further messages
+    /// listed in `more` (P9).
     Report { saga: u64, done: u64, more: Vec<u64>, refused: Option<Error> },
 }
 
@@ -67,7 +68,7 @@ pub struct MessageBatch {
     pub messages: Vec<Message>,
 }
 
-/// A receiver's cumulative acknowledgement. What it confirms is committed, and stays true.
+/// A receiver's cumulative acknowledgement. It covers only committed messages, so it never becomes invalid.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Ack {
     /// The receiver has processed all messages up to and including this number.
@@ -87,7 +88,7 @@ pub struct IncomingBatch {
     pub reply: AckCallback,
 }
 
-/// A request by a committed command to run a handler of its service under its account.
+/// A committed command's request to run a handler of the same service, as the same account.
 #[derive(Clone)]
 pub struct Launch {
     pub account: std::sync::Arc<str>,
@@ -104,7 +105,7 @@ pub trait OutboxRelay: Send + Sync + 'static {
     /// again.
     fn launch(&self, launch: Launch);
 
-    /// What currently keeps the timers of `group` from firing.
+    /// Returns the conditions that currently keep the timers of `group` from firing.
     fn timer_blockers(&self, group: wire::ids::GroupId) -> TimerBlockers;
 }
 

@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use wire::error::reasons;
 use wire::ids::{Incarnation, NodeId};
 
-/// The identity of this node and its connections to the outside.
+/// This node's identity and its connections to external systems.
 #[derive(Clone)]
 pub struct NodeConfig {
     pub node: NodeId,
@@ -30,8 +30,8 @@ pub struct NodeConfig {
 
 /// The timeout of one attempt to lease a worker number, and the wait between attempts while the node has none.
 const LEASE_ATTEMPT: Duration = Duration::from_secs(2);
-/// For this long after start-up, a missing worker number is no cause for a warning: the cluster may be electing
-/// leaders.
+/// For this long after start-up, no warning is logged about a missing worker number, because the cluster may still be
+/// electing leaders.
 const STARTUP_GRACE: Duration = Duration::from_secs(30);
 
 pub(crate) struct LocalNodeServices {
@@ -142,7 +142,7 @@ impl NodeServices for LocalNodeServices {
     }
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
-        // tidy: sleep because a service asks for it: `cx.sleep`
+        // tidy: sleep because this implements `cx.sleep` for services
         Box::pin(tokio::time::sleep(time))
     }
 

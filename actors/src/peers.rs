@@ -14,7 +14,8 @@ pub trait Peers: Send + Sync + 'static {
     /// Sends `body` to the router of `to`, and returns its response.
     fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, Result<Bytes, PeerError>>;
 
-    /// Why calls to the group cannot succeed through this node, once that has lasted for over a second (P22).
+    /// Returns why calls to the group cannot succeed through this node, if that condition has lasted for over a second
+    /// (P22).
     fn cut_off(&self, group: GroupId) -> Option<CutOff>;
 
     /// The error for local calls while this node's clock differs too much from the cluster's (P13).
@@ -51,7 +52,7 @@ pub enum PeerError {
     TimedOut,
 }
 
-/// The peers of a single-node cluster.
+/// The [`Peers`] implementation for a single-node cluster, which has no other nodes.
 #[derive(Clone, Copy, Debug)]
 pub struct NoPeers(NodeId);
 

@@ -23,7 +23,7 @@ pub(crate) enum PeerRequest {
     Gather(GroupsRequest),
     /// Writes tombstones for the request id in the body, which is an `OutcomeRequest`.
     Fence(GroupsRequest),
-    /// Reads the idempotency records of that request id.
+    /// Reads the idempotency records of the request id in the body.
     Records(GroupsRequest),
     /// Leases a worker number to this incarnation of the sender.
     Lease(Incarnation),
@@ -48,13 +48,13 @@ pub(crate) enum PeerRequest {
     Publish(Vec<Publication>),
     /// The sender now has a subscriber for a topic for which it earlier reported having none.
     Subscribed(Topic),
-    /// The reader of a stream is still there, and has consumed this many items in total.
+    /// Reports that the reader of a stream is still alive, and how many items it has consumed in total.
     StreamProgress(u64, u64),
     /// Reads a page of a system table.
     Table(GroupsRequest),
-    /// Takes one step through an account's rows. The flag says whether the step writes.
+    /// Runs one bounded step of a task on an account's rows. The flag says whether the step writes.
     AccountData(bool, GroupsRequest),
-    /// Takes one step of an audit, since format 5. The flag says whether the step writes.
+    /// Runs one step of an audit. The flag says whether the step writes. This variant exists since format 5.
     Audit(bool, GroupsRequest),
 }
 
@@ -208,7 +208,7 @@ pub(crate) struct ParkedRow {
     pub row: Bytes,
 }
 
-/// The result of one step through an account's rows. Each kind of task fills in only the fields that it needs.
+/// The result of one step of a task on an account's rows. Each kind of task fills in only the fields that it needs.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct AccountStep {
     /// The key at which the next step begins.

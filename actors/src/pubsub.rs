@@ -24,7 +24,7 @@ use wire::ids::NodeId;
 const MUTE_TIME: Duration = Duration::from_secs(1);
 /// The longest that a publisher waits for another node to receive a publication.
 const PUBLISH_TIMEOUT: Duration = Duration::from_secs(1);
-/// The publications, and their bytes, at which a frame is full.
+/// The maximum number of publications in one frame, and their maximum size in bytes.
 const FRAME_MAX: usize = 256;
 const FRAME_BYTES_MAX: usize = 1 << 20;
 /// The most publications, and bytes, that may be queued for one node.
@@ -44,7 +44,7 @@ pub(crate) struct PubSub {
 struct LocalState {
     subscribers: BTreeMap<Topic, Vec<BusSender>>,
     queues: BusChannels,
-    /// The nodes to which this node reported no subscriber, and when.
+    /// For each topic, the nodes that this node has told that it has no subscriber, and when it told them.
     muted_by: BTreeMap<Topic, BTreeMap<NodeId, Instant>>,
     pruned_at: Option<Instant>,
 }
@@ -139,7 +139,7 @@ impl PubSub {
             let mut local = self.local();
             let (subscriber, queue) = local.queues.channel();
             local.subscribers.entry(topic.clone()).or_default().push(subscriber);
-            // The entries are not removed, because another new subscriber has to wait for the same nodes.
+            // The entries are not removed, because any other new subscriber must wait for the same nodes.
             (local.muted_by.get(&topic).cloned().unwrap_or_default(), queue)
         };
         let subscription = Subscription { pubsub: self.clone(), topic: topic.clone(), queue };
@@ -193,7 +193,7 @@ impl PubSub {
         let (arrived, arrival) = oneshot::channel();
         let bytes = publication.body.0.len().clamp(1, QUEUE_BYTES_MAX) as u32;
         if is_failing {
-            // Queue it without waiting, in case the node becomes reachable soon.
+            // Queue the publication without waiting for its delivery, in case the node becomes reachable soon.
             let queue = self.queue(node);
             if let Ok(permit) = queue.free_bytes.clone().try_acquire_many_owned(bytes) {
                 let _ = queue.sender.try_send((publication, arrived, permit));

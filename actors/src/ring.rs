@@ -34,7 +34,7 @@ impl<T: Clone> Ring<T> {
         self.push_after(|_| item);
     }
 
-    /// Adds an item that depends on the one before it.
+    /// Adds an item that is computed from the previous item.
     pub fn push_after(&self, item: impl FnOnce(Option<&T>) -> T) {
         let mut inner = self.lock();
         let item = item(inner.items.back());

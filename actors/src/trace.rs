@@ -26,7 +26,7 @@ pub const ABANDONED: &str = "abandoned";
 /// One step of one call on this node.
 #[derive(Clone, Debug)]
 pub struct Span {
-    /// Its trace, and its own id.
+    /// The trace id and the span's own id.
     pub context: Trace,
     /// The parent span's id, or all zeros if there is none.
     pub parent: [u8; 8],
@@ -66,7 +66,8 @@ pub struct Tracer {
     pub commits: Ring<Commit>,
     /// Notified when `commits` has grown.
     pub committed: Notify,
-    /// Ids are hashed from a counter, so that tracing draws nothing from a simulation's randomness.
+    /// Span ids are hashed from this seed and a counter, so that tracing does not consume a simulation's random
+    /// numbers.
     seed: u64,
     next: AtomicU64,
 }

@@ -31,7 +31,7 @@ pub struct Options {
 #[derive(Debug)]
 pub struct Created {
     pub manifest: Manifest,
-    /// Why the cluster could not record it as its last backup.
+    /// The error, if the cluster could not record this backup as its latest one.
     pub unrecorded: Option<wire::Error>,
 }
 
@@ -109,7 +109,7 @@ struct Copier<'a, C> {
 }
 
 impl<C: Cluster> Copier<'_, C> {
-    /// `stored` has the size of each chunk in the store.
+    /// Copies a cut to the store. `stored` holds the size of each chunk that is already in the store.
     async fn copy(&self, cut: BackupCut, stored: &BTreeMap<String, u64>) -> Result<Manifest, Error> {
         if !stored.is_empty()
             && let Some(base) = read::newest_under(self.store, &cut.secret).await?

@@ -80,7 +80,7 @@ impl Manifest {
         self.chunks().fold(0, |sum, chunk| chunk.bytes.saturating_add(sum))
     }
 
-    /// The size of the chunks that it did not take over from an earlier backup.
+    /// Returns the size of the chunks that this backup wrote itself, excluding those reused from earlier backups.
     pub fn new_bytes(&self) -> u64 {
         self.chunks().filter(|chunk| chunk.backup == self.name).fold(0, |sum, chunk| chunk.bytes.saturating_add(sum))
     }

@@ -19,7 +19,7 @@ pub struct Options {
     pub keep: NonZeroUsize,
     /// Removes only backups of the cluster with this id.
     pub cluster: Option<String>,
-    /// Treats every incomplete backup as interrupted. One that is still running then fails.
+    /// Treats every incomplete backup as interrupted. A backup that is in fact still running will then fail.
     pub incomplete: bool,
     /// The current time, in nanoseconds since 1970.
     pub now_ns: i64,
@@ -34,7 +34,8 @@ pub struct Pruned {
     pub running: Vec<String>,
 }
 
-/// Removes nothing if a manifest is unreadable, or if a backup that would stay lacks a chunk.
+/// Removes old backups and unused chunks. It removes nothing if a manifest is unreadable, or if a backup that would be
+/// kept is missing a chunk.
 pub async fn prune(store: &dyn Store, options: &Options) -> Result<Pruned, Error> {
     // The manifests are listed first, so that all their chunks are in the listing that follows.
     let names = read::complete(store).await?;

@@ -5,7 +5,8 @@ use anyhow::{Context, Result};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The kernel's default of 100 ms would pause a capped node for most of that time.
+/// The period over which the CPU cap is enforced. With the kernel's default of 100 ms, a capped node would be paused
+/// for most of each long period.
 const PERIOD_US: f64 = 10_000.0;
 
 /// A cap on one process. Dropping it lifts the cap and removes the control group.

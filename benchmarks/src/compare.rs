@@ -1,4 +1,4 @@
-//! Runs one case. Its two sides alternate, and each runs on a store that was started for it.
+//! Runs one benchmark case. The two sides of the comparison run in alternation, each on its own newly started store.
 
 use crate::Bench;
 use crate::cases::Case;

@@ -21,8 +21,8 @@ use std::time::{Duration, Instant};
 /// The flooding account's quota, in calls per second.
 const QUOTA: u32 = 2000;
 
-/// The flooding account has `CLIENTS` connections. `PEAK` callers on each saturate the node, and `FLOOD` is ten times
-/// as many.
+/// The flooding account has `CLIENTS` connections. `PEAK` callers per connection saturate the node, and `FLOOD` is ten
+/// times `PEAK`.
 const CLIENTS: usize = 10;
 const PEAK: usize = 26;
 const FLOOD: usize = 10 * PEAK;

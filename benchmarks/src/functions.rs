@@ -1,8 +1,8 @@
-//! Measures a trivial function at its public URL, beside the same handler on Node's `http` server.
+//! Compares a trivial function, called at its public URL, with the same handler on the `http` server of Node.js.
 //!
-//! The work is not equal. Commons reads the function's record twice, passes the request to another process and runs it in
-//! a new sandbox. Node runs it in its own process, which all calls share. A cold start is the first call of a program
-//! that is not loaded: for Commons a new version of the script, and for Node a new process.
+//! The work is not equal. Commons reads the function's record twice, passes the request to another process and runs it
+//! in a new sandbox. Node.js runs it in its own process, which all calls share. A cold start is the first call of a
+//! program that is not loaded: for Commons a new version of the script, and for Node.js a new process.
 
 use crate::Bench;
 use crate::processes::{Process, free_address, until};
@@ -88,7 +88,7 @@ async fn warm_figures(bench: &Bench, at: SocketAddr) -> Result<(f64, f64)> {
     Ok((alone, calls as f64 / began.elapsed().as_secs_f64()))
 }
 
-/// Makes one call, checks its response and returns its milliseconds.
+/// Makes one call, checks its response and returns its latency in milliseconds.
 async fn latency(http: &mut Http, path: &str) -> Result<f64> {
     let began = Instant::now();
     let body = http.post(format_args!("{path}"), format_args!("{{}}")).await?;

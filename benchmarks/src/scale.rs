@@ -29,14 +29,14 @@ const KEYS: u64 = 10_000;
 /// The longest wait for the last leaderships to move. An uneven cluster is still measured, and the report shows it.
 const BALANCED_WITHIN: Duration = Duration::from_secs(20);
 
-/// One load on clusters of several sizes.
+/// A series of measurements that runs the same load on clusters of several sizes.
 struct Series {
     what: &'static str,
     work: Work,
     workers_per_node: usize,
-    /// The cap of each working node.
+    /// The CPU cap of each working node, in cores.
     cores: f64,
-    /// The number of working nodes that the others are compared with.
+    /// The number of working nodes in the baseline cluster, which the other cluster sizes are compared with.
     base: usize,
     sizes: [Size; 2],
 }

@@ -1,4 +1,4 @@
-//! Measures what many rows and many streams cost on one node.
+//! Measures the cost of large numbers of rows and streams on one node.
 
 use crate::load::{KEYS, VALUE_BYTES};
 use crate::report::{Figure, figure, median};

@@ -65,7 +65,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
 }
 
 async fn create(client: &Client, n: u64) -> Result<()> {
-    // The factor is a prime, so the ranks are the numbers below `RECORDS` in another order.
+    // The factor is a prime, so the ranks are a permutation of the numbers below `RECORDS`.
     let record = serde_json::from_value(json!({"rank": n * 7919 % RECORDS, "name": format!("record {n}")}))?;
     client.call(CreateRequest { id: n.to_string(), record, ..Default::default() }).await?;
     Ok(())

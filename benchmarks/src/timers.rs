@@ -52,7 +52,7 @@ async fn fire(bench: &Bench, binary: &Path) -> Result<(Times, Times)> {
 async fn schedule(client: &Client, job: u32, began: Instant, at: SocketAddr) -> Result<(u32, f64)> {
     let after = if job < SPREAD { Duration::from_millis(10) * job } else { Duration::from_secs(2) };
     load::wait(after.saturating_sub(began.elapsed())).await;
-    // The shortest interval that cron takes.
+    // This is the shortest interval that `cron` accepts.
     let (name, interval, callback) = ("bench".into(), "@every 10s".into(), format!("http://{at}/{job}"));
     let made = client.call(ScheduleRequest { name, interval, callback, ..Default::default() }).await?;
     // `next` is a time as text. Deserializing it into this response type parses it.

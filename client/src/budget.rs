@@ -26,7 +26,7 @@ impl Budget {
         Budget { held: Mutex::new((HELD_MAX, Instant::now())) }
     }
 
-    /// Adds the share of a retry that one call earns.
+    /// Adds the fraction of a retry that one call earns to the budget.
     pub fn earn(&self) {
         self.change(Instant::now(), |held| {
             *held = (*held + PER_CALL).min(HELD_MAX);

@@ -57,7 +57,7 @@ pub(crate) struct Envelope {
     pub service: String,
     pub endpoint: String,
     pub request: Payload,
-    /// The call's routing target, if knowing it helps to choose a node.
+    /// The call's routing target. It is set only if it helps to choose a node.
     pub target: Option<Target>,
     pub stale_ok: bool,
 }
@@ -234,7 +234,8 @@ impl Client {
                 continue;
             }
             let at = Instant::now() + budget::wait(tries, asked);
-            // A node that dies loses all its calls in flight, which may be more than the budget allows to retry.
+            // The first retry after a lost connection is free. A node that dies loses all its calls in flight, which
+            // may be more than the retry budget covers.
             let is_free = tries == 0 && matches!(error, Error::Lost { .. });
             if at >= deadline || !(is_free || self.inner.budget.spend()) {
                 return Err(error.after_unknown(maybe_ran));

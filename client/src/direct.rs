@@ -45,7 +45,8 @@ pub struct Topology {
     listen: BTreeMap<u64, String>,
     /// The addresses that the reporting node knows from gossip, including nodes that have only just joined.
     gossiped: BTreeSet<String>,
-    /// The services of each node that runs only some. A node that is not listed runs all of them.
+    /// For each node that runs only some services, the services that it runs. A node that is not listed runs all
+    /// services.
     only: BTreeMap<u64, BTreeSet<String>>,
 }
 
@@ -67,7 +68,7 @@ struct State {
 pub struct Direct {
     /// Whether the cluster is known to have only one node, so that there is no route to choose.
     single: AtomicBool,
-    /// Counts calls.
+    /// A call counter, which spreads calls without an entity over the nodes.
     nth: AtomicUsize,
     state: Mutex<State>,
 }
@@ -148,7 +149,8 @@ impl Direct {
         let mut state = self.lock();
         state.fetching = false;
         let Some(topology) = reply else {
-            // The node may be leaving, and it may be the only one that the client knows.
+            // Refresh again soon, because the node may be leaving the cluster and may be the only node that the client
+            // knows.
             state.due = state.due.min(Instant::now() + EARLY_REFRESH_DELAY);
             return;
         };

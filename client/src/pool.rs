@@ -1,4 +1,4 @@
-//! The client's default connection and the node addresses that it can be made to.
+//! The client's default connection, and the addresses of the nodes that it can connect to.
 //!
 //! All calls share the connection. It is opened on demand and reopened after it breaks.
 
@@ -186,7 +186,8 @@ impl Pool {
 
     async fn connect(&self, address: &str, deadline: Instant) -> Result<Arc<Link>, Error> {
         if self.tls.is_none() && !self.nodes.iter().any(|given| given == address) && !is_loopback(address) {
-            // The token would be sent unencrypted, possibly to a host that is no longer a node.
+            // Without TLS the token would be sent unencrypted, possibly to a host that is no longer a node, so refuse
+            // to connect.
             return Err(unreachable(address, "the cluster's CA certificate is required to connect to another machine"));
         }
         let hello = Hello { cluster: self.cluster.get().copied(), ..self.hello.clone() };
@@ -203,7 +204,7 @@ impl Pool {
 
     /// Drops `link` as the shared connection, so that the next one goes to another node if there is one.
     pub fn avoid(&self, link: &Arc<Link>) {
-        // The holder of the lock is already making another connection.
+        // If the lock is taken, another caller is already reconnecting.
         let Ok(mut reconnect) = self.reconnect.try_lock() else { return };
         let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
         if current.as_ref().is_some_and(|current| Arc::ptr_eq(current, link)) {
@@ -227,8 +228,8 @@ fn is_loopback(address: &str) -> bool {
 }
 
 /// Chooses the error to report when every address failed. An authentication error is preferred, because every node
-/// would return it. The next choice is an "unreachable" error, with the other failures appended, so that an error from
-/// an address that another host has taken over does not hide the outage.
+/// would return it. The next choice is an "unreachable" error, with the other failures appended. This keeps an error
+/// from an unrelated host, which has taken over a node's address, from hiding the outage.
 fn error_to_report(mut failures: Vec<Error>) -> Option<Error> {
     let is_unauthenticated = |error: &Error| matches!(error, Error::Answered(error) if error.code == 401);
     let unreachable = |error: &Error| matches!(error, Error::Unreachable { .. });

@@ -27,7 +27,7 @@ impl Inner {
         if let Some(link) = self.pool.alive() {
             return Ok(link);
         }
-        // The connected node is gone, and other nodes may be gone too.
+        // The connection to this node was lost, so refresh the topology soon: other nodes may be gone too.
         self.direct.refresh_soon();
         match self.direct.any() {
             Some(link) => {

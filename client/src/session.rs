@@ -67,7 +67,8 @@ impl State {
 }
 
 impl Ticket {
-    /// Returns the request id for the next attempt. Its lowest outstanding number can advance between attempts.
+    /// Returns the request id for the next attempt. The id includes the session's lowest outstanding call number, which
+    /// can advance between attempts.
     pub fn id(&self) -> RequestId {
         let low = self.session.lock().outstanding.first().copied().unwrap_or(self.n);
         RequestId::Session { client: self.client, n: self.n, low: low.min(self.n) }

@@ -18,8 +18,8 @@ const WINDOW: u32 = 64;
 /// twice this many bytes in flight.
 const TAKEN_BYTES: usize = 512 << 10;
 
-/// The node itself reports a stream that did not start before the deadline. If that report is this late, the node
-/// counts as lost.
+/// The node itself reports a stream that did not start before the deadline. If no report arrives within this extra
+/// time, the client treats the node as lost.
 const ANSWER_GRACE: Duration = Duration::from_secs(1);
 
 /// How often a waiting reader checks whether the topology needs a refresh.
@@ -145,8 +145,8 @@ impl<T> Items<T> {
         }
     }
 
-    /// Returns credit for consumed items. It does so after half a window, while the other half is in flight, or before
-    /// the reader waits.
+    /// Returns flow-control credit for consumed items. Credit is sent after half a window, while the other half is
+    /// still in flight, or before the reader waits.
     fn take(&mut self) {
         if let Some(bytes) = self.given.take() {
             self.taken += 1;

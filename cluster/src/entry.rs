@@ -28,13 +28,14 @@ const EFFECTS: u8 = 1;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     pub fence: Fence,
-    /// The group's clock, which never decreases for one writer.
+    /// The group's clock at this entry. It never decreases from one entry of a writer to the next.
     pub now_ns: i64,
     /// The operations, with keys relative to the replica. An entry that opens a view has none.
     pub ops: Vec<Op>,
 }
 
-/// The fencing token of an entry: the view that it comes from, and its position in that view.
+/// The fencing token of an entry. It identifies the writer's view (its overlay of uncommitted writes) that produced the
+/// entry, and the entry's position in that view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fence {
     /// The service's name.

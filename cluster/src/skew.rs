@@ -11,10 +11,10 @@ use wire::ids::NodeId;
 
 /// A node whose clock is further than this from the cluster's median does not serve the groups that it leads.
 pub const OFF_MS: i64 = 500;
-/// A clock that was off counts as correct again within this distance.
+/// A clock that was flagged as wrong counts as correct again once its offset is within this limit.
 const BACK_MS: i64 = 250;
-/// A starting node does not serve if its clock is this far from those of half the nodes. The value is half the time for
-/// which a session is remembered.
+/// A starting node does not serve requests if its clock differs by this much from the clocks of half the nodes. The
+/// value is half the time for which a client session is remembered.
 const FAR_MS: i64 = 300_000;
 /// The number of samples kept for each peer. The one with the shortest round trip is used.
 const SAMPLES_MAX: usize = 8;
@@ -56,7 +56,7 @@ pub enum SkewStatus {
 pub struct Skew {
     peers: BTreeMap<NodeId, VecDeque<Sample>>,
     off: bool,
-    /// [`Skew::status`] has accepted the clock since the start.
+    /// Whether [`Skew::status`] has accepted the clock at least once since the node started.
     agreed: bool,
 }
 
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn p13_a_starting_node_serves_only_if_not_ahead_of_its_peers_or_if_it_is_alone() {
+    fn p13_a_starting_node_serves_only_if_it_is_alone_or_not_ahead_of_its_peers() {
         let (others, now) = ([NodeId(2), NodeId(3)], Duration::ZERO);
         assert_eq!(Skew::default().status(&others, false, now), SkewStatus::Unknown);
         assert_eq!(Skew::default().status(&others, true, now), SkewStatus::Fine);

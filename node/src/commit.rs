@@ -21,13 +21,14 @@ const NOT_SOURCES: [&str; 10] = [
 pub struct Commit {
     /// The hash, followed by `-dirty` if a tracked source file differs from the commit.
     pub name: String,
-    /// The files and directories whose change can change the name.
+    /// The files and directories that can affect `name` when they change.
     pub inputs: Vec<PathBuf>,
 }
 
 /// Returns the commit of the repository at `root`, or `None` if there is no repository or git fails.
 pub fn find(root: &Path) -> Option<Commit> {
-    // Git is not left to search for the repository, because a source archive may be unpacked inside another one.
+    // Do not let Git search parent directories for the repository, because a source archive may be unpacked inside an
+    // unrelated repository.
     let git = |args: &[&str], paths: &[&str]| {
         let mut git = Command::new("git");
         git.current_dir(root).env_remove("GIT_INDEX_FILE");

@@ -10,10 +10,10 @@ use std::sync::OnceLock;
 /// share them.
 static OWN: OnceLock<Vec<Service>> = OnceLock::new();
 
-/// Adds a program's own services, before anything asks for [`services`].
+/// Adds a program's own services. Call it before the first call to [`services`].
 ///
-/// One of them may have the name of a service that joined the catalogue after release 0.1.0, and then takes its place.
-/// The program may be older than that service, and must keep working on its rows.
+/// If one of them has the name of a built-in service that was added after release 0.1.0, it replaces that built-in
+/// service. The program may predate the built-in service, and must keep working with its existing rows.
 pub fn add(own: Vec<Service>) -> Result<(), String> {
     let is_in_first_release =
         |service: &&Service| service.endpoints().any(|endpoint| !endpoint.internal && endpoint.since < Format::V4);
@@ -26,7 +26,8 @@ pub fn add(own: Vec<Service>) -> Result<(), String> {
         }
         names.push(name);
     }
-    // The server compiles limits on first use. An invalid pattern in a program's own service must fail at the start.
+    // The server compiles field limits on first use. Compile them now, so that an invalid pattern in a program's own
+    // service fails at startup.
     for endpoint in own.iter().flat_map(Service::endpoints) {
         endpoint.limits();
     }
@@ -48,8 +49,8 @@ fn join(mut catalogue: Vec<Service>, own: &[Service]) -> Vec<Service> {
     catalogue
 }
 
-/// Returns all services, with `provider` for mail until the cluster's settings name another. Text messages go to an
-/// outbox only if mail does.
+/// Returns all services, with `provider` as the mail provider until the cluster's settings name another. SMS messages
+/// go to an outbox only if mail does too.
 pub fn services_with_mail(provider: MailProvider) -> Vec<Service> {
     let (all, fallback) = match provider.clone() {
         MailProvider::Outbox => (services::all(), Fallback::Outbox),

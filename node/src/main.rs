@@ -2,7 +2,8 @@
 
 use std::process::ExitCode;
 
-/// A listener's thread allocates a command's bytes and the applier frees them. See `benchmarks/README.md`.
+/// This allocator suits memory that is freed on another thread: a listener's thread allocates a command's bytes, and
+/// the applier frees them. See `benchmarks/README.md`.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -33,7 +33,7 @@ use std::sync::LazyLock;
 static ATLAS: LazyLock<Atlas> =
     LazyLock::new(|| Atlas::read(include_bytes!("../data/places.bin")).expect("checked in, and read by a test"));
 
-/// The place that people mean by `London`, `London, UK` or `Paris, Texas`: see [`Atlas::find`].
+/// Returns the most likely place for a query such as `London`, `London, UK` or `Paris, Texas`. See [`Atlas::find`].
 pub fn find(text: &str) -> Option<Place<'static>> {
     ATLAS.find(text)
 }

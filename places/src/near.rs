@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn distances() {
+    fn great_circle_distances_match_known_values() {
         let (london, paris, sydney) = ((51.5074, -0.1278), (48.8566, 2.3522), (-33.8688, 151.2093));
         assert_eq!(distance_km(london, paris).round(), 344.0);
         assert_eq!(distance_km(london, sydney).round(), 16994.0);

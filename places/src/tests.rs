@@ -76,7 +76,7 @@ fn matches_rank_by_primary_name_and_then_by_population() {
 }
 
 #[test]
-fn nearest_place() {
+fn the_nearest_place_to_a_point_is_found() {
     let name = |lat, lng, km| nearest(lat, lng, km).map(|(place, _)| place.name);
     assert_eq!(name(48.8534, 2.3488, 50.0), Some("Paris"));
     assert_eq!(name(0.0, -150.0, 50.0), None);
@@ -103,7 +103,7 @@ fn nearest_agrees_with_a_search_of_all_places() {
 }
 
 #[test]
-fn zones_of_points() {
+fn points_map_to_their_time_zones() {
     let rows = [
         (51.5, -0.12, "Europe/London"),
         (28.6, 77.2, "Asia/Kolkata"),

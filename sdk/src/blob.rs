@@ -199,7 +199,7 @@ impl Tx<'_> {
         place: &(K, String),
         upload: &Upload,
     ) -> Result<()> {
-        // The blob of an upload that has ended belongs to a row.
+        // Once an upload has ended, a row owns its blob, so the blob must not be deleted here.
         if upload.ended.is_none() {
             self.delete_blob(of, &place.0, &upload.blob);
         }

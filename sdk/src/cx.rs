@@ -21,8 +21,8 @@ pub trait Caller: Send + Sync {
         work();
         Box::pin(async { Ok(()) })
     }
-    /// Returns a caller whose calls take effect once under `id`. They are identified by the order in which they are
-    /// made.
+    /// Returns a caller whose calls are deduplicated under the request id `id`. Each call is identified by its position
+    /// in the sequence of calls.
     fn under(&self, id: &str) -> Arc<dyn Caller>;
     /// Returns a query's reply once it differs from `seen`, or `seen` itself after `time`. See [`Cx::follow_for`].
     fn follow(&self, endpoint: Endpoint, body: Bytes, seen: Bytes, time: Duration)
@@ -33,7 +33,8 @@ pub trait Caller: Send + Sync {
     fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Subscription>>>;
 }
 
-/// After this long without a change, the runtime checks that it would still be notified of one.
+/// How long [`Cx::follow`] waits without a change before it renews the wait, in case the runtime would no longer be
+/// notified of changes.
 const FOLLOWS_FOR: Duration = Duration::from_secs(10);
 
 /// The context of one async call. It is an owned value, so it can be held across awaits.
@@ -110,8 +111,9 @@ impl Cx {
         &*self.caller
     }
 
-    /// Returns a context whose calls take effect once under the request id `id`, in place of the current call's. They
-    /// are identified by the order in which they are made. Start `id` with a space, which no client's id contains.
+    /// Returns a context whose calls are deduplicated under the request id `id` instead of the current call's id. Each
+    /// call is identified by its position in the sequence of calls. Start `id` with a space, which no client's id
+    /// contains.
     pub fn under(&self, id: &str) -> Cx {
         Cx { caller: self.caller.under(id), node: self.node.clone() }
     }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub struct Owner([u8; 16]);
 
 impl Owner {
-    /// Replaces the owner in an export, which must not depend on a cluster's key.
+    /// The placeholder that replaces the owner in an export, because an export must not depend on a cluster's key.
     pub(crate) const NOBODY: Owner = Owner([0; 16]);
 
     pub(crate) fn of(key: &[u8; 32], account: &str) -> Owner {

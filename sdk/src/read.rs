@@ -26,13 +26,13 @@ pub trait Read {
 
     /// Returns whether `format` is active, so that its rows and messages may be written.
     ///
-    /// Nodes learn of a new format a moment apart, so this can be false on a new leader although rows of that format
-    /// exist. Use it only to decide what to write, and always read both forms.
+    /// Nodes learn of a new format at slightly different times, so this can be false on a new leader although rows of
+    /// that format exist. Use it only to decide what to write, and always read both forms.
     fn is_active(&self, format: Format) -> bool {
         self.active_format() >= format
     }
 
-    /// Returns the id of the entity that this call is about.
+    /// Returns the id of the entity that this call operates on.
     fn key(&self) -> &str {
         &self.scope().entity
     }

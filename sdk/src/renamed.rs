@@ -1,6 +1,6 @@
 //! The former names of renamed public items, which are kept so that existing programs compile.
 //!
-//! A module that exported a renamed type or function has that alias itself.
+//! Aliases for renamed types and functions that a module exported are defined in that module.
 
 use crate::public::{PublicRequest, Served};
 use crate::runtime::portable::{AccountData, ImportedRow, Portable};

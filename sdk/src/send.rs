@@ -48,8 +48,8 @@ impl Envelope {
 }
 
 impl Sent<'_> {
-    /// Runs `undo` once if the receiver refuses the message. It is an `internal` command of this service and must not
-    /// refuse. An undo that does is a bug, and is parked.
+    /// Runs `undo` once if the receiver refuses the message. `undo` is an `internal` command of this service and must
+    /// not return an error. If it does, that is a bug, and the undo is parked as a dead letter.
     pub fn if_refused<U: Request<Kind = kind::Command>>(self, undo: U) -> Result<()> {
         assert!(U::INTERNAL && U::SERVICE == self.service, "an undo is an internal command of the service that sends");
         assert!(!U::SHARED, "an undo is of an entity of the caller's account");

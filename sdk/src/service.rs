@@ -217,8 +217,8 @@ impl Service {
         self.setting(allowance.limit)
     }
 
-    /// Registers the function with which `commons config check` tries the service's provider. It makes one cheap,
-    /// uncached request without an effect, and returns a sentence that says what worked.
+    /// Registers the function that `commons config check` uses to test the service's provider. It makes one cheap,
+    /// uncached request without side effects, and returns a sentence that describes what worked.
     pub fn provider_check<F, Fut>(self, check: F) -> Service
     where
         F: Fn(Cx) -> Fut + Copy + Send + Sync + 'static,
@@ -251,8 +251,8 @@ impl Service {
         self
     }
 
-    /// Sets the hints of the service's errors. A hint is a sentence or two for people that names the remedy. The HTTP
-    /// listener and the CLI add it to every error of this service that has the reason.
+    /// Sets the hints for the service's errors. A hint is a sentence or two that tells a person how to fix the error.
+    /// The HTTP listener and the CLI add it to every error of this service with the matching reason.
     pub fn hints(self, hints: &'static [(Reason, &'static str)]) -> Service {
         Service { hints, ..self }
     }

@@ -144,7 +144,7 @@ impl Setting {
         Ok(value)
     }
 
-    /// Returns the error that asks the operator for this setting.
+    /// Returns the error that reports this setting as missing and asks the operator to set it.
     pub fn missing(&self) -> Error {
         let key = self.key;
         NOT_CONFIGURED

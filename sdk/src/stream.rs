@@ -41,7 +41,7 @@ pub struct RawItems {
 }
 
 impl RawItems {
-    /// Waits until the stream is live. An error before that is the result of the whole call.
+    /// Waits until the stream is live. If an error occurs before then, the whole call fails with it.
     pub async fn begun(&mut self) -> Result<()> {
         let first = {
             let live = async { self.live.wait_for(|live| *live).await.map(drop) };

@@ -73,7 +73,8 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Returns the due time of the timer that runs this command, or `None` if no timer does.
+    /// Returns the due time of the timer that triggered this command, or `None` if the command was not triggered by a
+    /// timer.
     pub fn fired(&self) -> Option<Time> {
         self.fired
     }

@@ -20,7 +20,7 @@ use std::sync::Arc;
 pub struct Scope {
     /// The account that owns the rows. It is empty for a shared entity ([`wire::Request::SHARED`]).
     pub account: Arc<str>,
-    /// The account that calls.
+    /// The calling account.
     pub caller: Arc<str>,
     pub service: &'static str,
     pub entity: Arc<str>,
@@ -133,7 +133,7 @@ impl<'a> Tx<'a> {
         }
     }
 
-    /// Sets the cluster's active format, which is format 3 otherwise.
+    /// Sets the cluster's active format. The default is format 3.
     #[doc(hidden)]
     pub fn with_format(self, format: Format) -> Tx<'a> {
         Tx { format, ..self }

@@ -31,8 +31,8 @@ pub mod worlds;
 pub use run::{Client, Items, Run};
 pub use simulation::Simulation;
 
-/// How many messages of a chain a shard delivers locally under this seed: the usual number, one, or none. Messages are
-/// therefore seen in flight even in a world with a single group.
+/// Returns how many messages of a chain a shard delivers locally for this seed: the usual number, one, or none. The
+/// lower limits put messages in flight even in a world with a single group.
 fn local_messages_max(seed: u64) -> usize {
     [actors::env::LOCAL_MESSAGES_MAX, 1, 0][(seed % 3) as usize]
 }

@@ -199,7 +199,8 @@ impl Drop for Ticket {
 }
 
 impl Client {
-    /// Calls an endpoint. An error comes from the service or from a panic in its code, never from a node's failure.
+    /// Calls an endpoint. A returned error always comes from the service or from a panic in its code, never from a node
+    /// failure.
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response, Error> {
         let endpoint = Endpoint::of::<R>();
         let reads = matches!(endpoint.kind, wire::Kind::Query | wire::Kind::Gather | wire::Kind::Local);

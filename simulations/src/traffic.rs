@@ -1,4 +1,4 @@
-//! What passes between a simulated cluster and its surroundings: the calls of clients, and requests to other servers.
+//! The types for traffic into and out of a simulated cluster: client calls, and requests to external servers.
 
 use bytes::Bytes;
 use std::sync::Arc;

@@ -5,7 +5,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// A deterministic world: one seed decides everything in it.
+/// A deterministic simulation, in which the seed determines everything that happens.
 pub struct World {
     pub name: &'static str,
     /// Runs a seed; prints every step if `trace`.

@@ -1,7 +1,7 @@
-//! Backups of three nodes under transfers, while a node is killed or cut off (P24).
+//! Takes backups of a three-node cluster during wallet transfers, while a node is killed or partitioned (P24).
 //!
-//! Each backup that reports success is restored and started. Its money must add up, and it must hold every transfer
-//! that had been acknowledged when the backup began.
+//! Each backup that reports success is restored and started. Its total balance must be correct, and it must hold every
+//! transfer that had been acknowledged when the backup began.
 
 use crate::cli::{self, Ran};
 use crate::cluster::{Cluster, Size};
@@ -85,7 +85,7 @@ pub async fn under_faults(wanted: usize) -> Result<()> {
             Some(network) => network.cut(victim, cut)?,
             None => cluster.nodes[victim].kill()?,
         }
-        // The fault outlasts an election, unless the backup ends before that.
+        // Keep the fault active for longer than an election takes, unless the backup ends first.
         let until = tokio::time::Instant::now() + Duration::from_secs(3);
         let is_over = || backup.is_finished() || tokio::time::Instant::now() > until;
         wait::until("the backup", SOON, || async { Ok(is_over().then_some(())) }).await?;

@@ -1,4 +1,4 @@
-//! A node's process, across restarts.
+//! Manages a node's process across restarts.
 
 use crate::http::Http;
 use crate::setup::{Setup, Verb};
@@ -182,7 +182,7 @@ impl Node {
         self.setup.listen()
     }
 
-    /// Returns the node's data directory. Under `commons dev` it is a subdirectory of the parent's.
+    /// Returns the node's data directory. Under `commons dev` it is a subdirectory of the parent process's directory.
     pub fn data(&self) -> PathBuf {
         match self.setup.verb {
             Verb::Start => self.setup.data.clone(),

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-/// One service's recorded provider. It stops when it is dropped.
+/// A server that replays the recorded responses of one service's provider. It stops when it is dropped.
 pub struct RecordedProvider {
     settings: BTreeMap<String, String>,
     server: JoinHandle<()>,

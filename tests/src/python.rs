@@ -24,7 +24,8 @@ impl Environment {
         };
         let documents = ["services/openapi.json", "client/account.openapi.json"];
         let wheel = output(python3().arg("client/python/generate.py").arg(dir.path()).args(documents))?;
-        // Debian's Python cannot put pip into an environment without another package, so the outer pip installs.
+        // Debian's Python needs an extra package to put pip into a virtual environment, so the system's pip installs
+        // the wheel.
         output(python3().args(["-m", "venv", "--without-pip"]).arg(dir.path().join("venv")))?;
         let install = ["install", "--quiet", "--no-index", wheel.trim()];
         output(python3().args(["-m", "pip", "--python"]).arg(dir.path().join("venv/bin/python")).args(install))?;

@@ -170,8 +170,8 @@ impl Setup {
 
     pub(crate) fn command(&self) -> Result<Command> {
         let mut words: Vec<OsString> = vec![];
-        // The kernel kills the node when the thread that started it ends, however it ends. Tests start their nodes from
-        // the test's own thread, `chaos` from its main one.
+        // The kernel kills the node when the thread that started it ends for any reason. Tests start their nodes from
+        // the test's own thread, and `chaos` starts them from its main thread.
         if cfg!(target_os = "linux") && binary::on_path("setpriv") {
             words.extend(["setpriv", "--pdeathsig", "KILL"].map(Into::into));
         }
@@ -188,11 +188,12 @@ impl Setup {
         for name in ["COMMONS_NODE", "COMMONS_TOKEN", "COMMONS_TOKEN_FILE", "RUST_LOG"] {
             command.env_remove(name);
         }
-        // Single-node tests count writes, so no usage report may be written during a test unless it overrides this.
+        // Single-node tests count writes, so the node must not write a usage report during a test. A test can override
+        // this variable.
         command.env("COMMONS_USAGE_SECS", "3600");
         // Without this, the node would mistake a test that polls /readyz for a load balancer, and delay its shutdown.
         command.env("COMMONS_SHUTDOWN_DELAY", "0");
-        // No test may reach the public server that a provider has as its default.
+        // Prevent tests from reaching the public servers that providers use by default.
         command.env("COMMONS_TEST_LOOPBACK_ONLY", "1");
         command.envs(self.env.iter().map(|(name, value)| (name, value)));
         Ok(command)

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 pub const WORKER: &str = "--wasm-worker";
 /// The first argument of a compiler process.
 pub const COMPILER: &str = "--wasm-compiler";
-/// The longest message from the worker, which the node does not trust.
+/// The maximum size of a message from the worker. It is limited because the node does not trust the worker.
 pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
 
 /// A message from the node. The worker ends each `Load` and `Run` with one `Done` of the same `id`.

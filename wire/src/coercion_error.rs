@@ -22,8 +22,8 @@ pub enum CoercionErrorKind {
     Type,
     /// The value is outside the field's [limits](crate::limits). The reason is `bad_field`.
     Limit,
-    /// The value is outside limits for which the service declares its own status and reason. The rule is the whole
-    /// detail.
+    /// The value breaks a limit for which the service declares its own status and reason. The text of the rule is used
+    /// unchanged as the error's `detail`.
     As { code: u16, reason: String },
 }
 

@@ -226,7 +226,8 @@ pub mod reasons {
     pub const NOT_YET: Reason = Reason::not_implemented("not_yet");
     /// The group has no leader at the moment.
     pub const NO_LEADER: Reason = Reason::unavailable("no_leader");
-    /// The node reaches too few peers to know the leader. The rest of the cluster may be working without it (P22).
+    /// The node can reach too few peers to know who the leader is. The rest of the cluster may be working without this
+    /// node (P22).
     pub const NO_QUORUM: Reason = Reason::unavailable("no_quorum");
     /// The disk is full and the command would add data. Delete something or add a node.
     pub const DISK_FULL: Reason = Reason::unavailable("disk_full");
@@ -240,7 +241,8 @@ pub mod reasons {
     pub const STOPPING: Reason = Reason::unavailable("stopping");
     /// The call's deadline has passed.
     pub const DEADLINE: Reason = Reason::timeout("deadline");
-    /// The call ran, but its messages have not finished. A retry returns the reply once they have (P9).
+    /// The call ran, but the messages that it sent to other entities are still being processed. A retry returns the
+    /// reply once they are done (P9).
     pub const SETTLING: Reason = Reason::timeout("settling");
 }
 

@@ -48,7 +48,7 @@ pub fn parse(text: &str) -> serde_json::Result<Value> {
 
 /// Works like [`parse`], for text that must be an object.
 pub fn parse_object(text: &str) -> serde_json::Result<Map<String, Value>> {
-    // A big integer on its own must not pass for an object.
+    // A bare big integer is represented as an object internally, but must not be accepted as one here.
     if text.trim_start().starts_with('{') { parse_as(text) } else { serde_json::from_str(text) }
 }
 
@@ -81,8 +81,8 @@ pub fn print(json: String) -> String {
     }
 }
 
-/// Rounds the big integers of a parsed request that cannot be kept: those in typed fields of `schema`, and all of them
-/// until format 4 is `active`, because an older node would take them for objects.
+/// Rounds a parsed request's big integers where they cannot be preserved. Those in typed fields of `schema` are always
+/// rounded. All are rounded until format 4 is `active`, because an older node would mistake them for objects.
 pub fn restrict(request: &mut Value, schema: &Coercer, active: Format) {
     if active >= Format::V4 { round_typed(request, schema, schema.root()) } else { round(request) }
 }

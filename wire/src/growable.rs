@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn json_schema_and_limits_see_a_plain_struct() {
+    fn a_growable_struct_has_the_json_schema_and_limits_of_a_plain_struct() {
         assert_eq!(serde_json::to_value(Link::default()).unwrap(), json!({"type": "", "shortURL": ""}));
         let link: Link = serde_json::from_value(json!({"shortURL": "abc"})).unwrap();
         assert_eq!(link, Link::default().short_url("abc".into()));

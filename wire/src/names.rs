@@ -11,7 +11,7 @@ const FILLERS: &str = "id uuid uid name key code by filter only with for str str
 /// The verbs that make an endpoint destructive without a declaration.
 const DESTRUCTIVE: &str = "delete remove drop truncate clear purge erase destroy wipe flush forget prune revoke cancel";
 
-/// The stem of a target or filter, and the stems that callers use instead of it.
+/// Each entry has the stem (see [`stem`]) of a target or filter field, and the synonyms that callers use for it.
 const SYNONYMS: &[(&str, &str)] = &[
     ("id", "id uuid uid guid identifier pk"),
     ("key", "key id name k"),
@@ -108,12 +108,12 @@ pub fn is_synonym(given: &str, declared: &str) -> bool {
     SYNONYMS.iter().any(|(stem, others)| *stem == declared && has(others, given))
 }
 
-/// Returns whether two names differ only in case, separators, number or a typing mistake.
+/// Returns whether two names differ only in case, separators, singular or plural form, or a typing mistake.
 pub fn is_misspelling(given: &str, declared: &str) -> bool {
     is_near(&words(given).concat(), &words(declared).concat())
 }
 
-/// Returns whether two joined names are equal but for a typing mistake.
+/// Returns whether two names, written without separators, are equal except for a typing mistake.
 pub fn is_near(given: &str, declared: &str) -> bool {
     let mistakes_max = match declared.len() {
         0..=2 => 0,

@@ -177,14 +177,14 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_frames_or_an_error(bytes in bytes(300)) {
+    fn arbitrary_bytes_decode_to_frames_or_an_error(bytes in bytes(300)) {
         let (frames, _) = all_frames(BytesMut::from(&bytes[..]));
         // The decoded frames must encode to exactly the bytes that they came from.
         prop_assert!(bytes.starts_with(&encoded(&frames)));
     }
 
     #[test]
-    fn damaged_frames_are_frames_or_an_error(frames in vec(frame(), 1..4), damage in vec(damage(), 1..4)) {
+    fn damaged_frames_decode_to_frames_or_an_error(frames in vec(frame(), 1..4), damage in vec(damage(), 1..4)) {
         let bytes = damaged(encoded(&frames).to_vec(), &damage);
         let (frames, _) = all_frames(BytesMut::from(&bytes[..]));
         prop_assert!(bytes.starts_with(&encoded(&frames)));
@@ -203,13 +203,13 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_a_value_or_an_error(bytes in bytes(300)) {
+    fn arbitrary_bytes_decode_to_a_value_or_an_error(bytes in bytes(300)) {
         reads_as_anything(&bytes);
         reads_as_anything(&[&[codec::VERSION], &bytes[..]].concat());
     }
 
     #[test]
-    fn damaged_values_are_values_or_errors(payload in payload(), damage in vec(damage(), 1..4)) {
+    fn damaged_values_decode_to_a_value_or_an_error(payload in payload(), damage in vec(damage(), 1..4)) {
         reads_as_anything(&payload);
         reads_as_anything(&damaged(payload, &damage));
     }

@@ -6,7 +6,8 @@ use crate::{apt, paths, process, programs, tools};
 use anyhow::{Context, Result};
 use std::path::PathBuf;
 
-/// The peers that conda-forge has in a newer version than Debian: a name, conda-forge's package, and Debian's.
+/// The comparison systems for which conda-forge has a newer version than Debian. Each entry has a name, the conda-forge
+/// package and the Debian package.
 const NEWER_PEERS: [(&str, &str, apt::Package); 2] =
     [("redis", "redis-server=8.8.0", apt::REDIS), ("postgresql", "postgresql=18.6", apt::POSTGRESQL)];
 
@@ -50,7 +51,7 @@ fn measure(mut args: Vec<String>, mut path: Vec<PathBuf>) -> Result<()> {
     };
     let mut command = programs::with_node(&cargo::build(Profile::Release, "benchmarks")?, &node);
     if !args.iter().any(|arg| arg == "--data") {
-        // On some systems /tmp is in memory.
+        // Keep the data in the target directory, because /tmp is in memory on some systems.
         command.arg("--data").arg(paths::target().join("bench"));
     }
     path.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));

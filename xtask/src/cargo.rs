@@ -92,8 +92,8 @@ pub fn command(args: &[&str]) -> Command {
 
 /// Prepares a command that runs cargo, directly or through a shell.
 ///
-/// `cargo run` describes xtask's own package in variables. The build script of ring watches them, so a child that
-/// inherited them would recompile ring and everything that depends on it.
+/// `cargo run` sets environment variables that describe xtask's own package. The build script of ring watches them, so
+/// a child that inherited them would recompile ring and everything that depends on it.
 pub fn isolate(command: &mut Command) {
     let prefixes = ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_", "CARGO_CRATE_", "CARGO_PRIMARY_"];
     for (name, _) in std::env::vars_os() {

@@ -38,7 +38,7 @@ pub enum ActorMessage {
 #[derive(Clone)]
 pub struct ActorConfig {
     pub shard: ShardConfig,
-    /// The shard's inbox, under its concrete type.
+    /// The shard's inbox, as a concrete `Mailbox` rather than a trait object.
     pub mailbox: Arc<Mailbox>,
     pub clock: Arc<Clock>,
     pub env: Arc<dyn Env>,
@@ -62,7 +62,7 @@ pub struct State {
     last_used: Instant,
     /// The time for which an [`ActorMessage::TimerDue`] is already scheduled.
     timer_wake_at: Option<Time>,
-    /// Whether recent messages took long, as they do when rows must come from the disk.
+    /// Tracks whether recent messages were slow to handle, as they are when rows must be read from disk.
     slow_runs: Arc<SlowRuns>,
 }
 

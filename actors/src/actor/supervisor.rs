@@ -77,8 +77,8 @@ pub struct FailureReport {
     pub starts_in: Option<Duration>,
 }
 
-/// A shard that fails this often within [`FAILURE_WINDOW`] is not restarted until the first of those failures is that
-/// old.
+/// A shard that fails this many times within [`FAILURE_WINDOW`] is not restarted until the first of those failures has
+/// left the window.
 const FAILURES_MAX: usize = 20;
 const FAILURE_WINDOW: Duration = Duration::from_secs(10);
 

@@ -60,7 +60,7 @@ impl ComputePool {
     /// Returns when the work is done. If the future is dropped while it waits, the work never runs.
     pub(crate) async fn run(&self, service: &'static str, account: &Arc<str>, work: Work) -> Result<()> {
         let permit = self.enter(service, account)?;
-        // The account's own limit comes first, so that its long queue does not delay other accounts.
+        // Acquire the account's own permit first, so that one account's long queue does not delay other accounts.
         let account_thread = permit.account_threads.clone().acquire_owned().await.expect("nobody closes it");
         let thread = tokio::select! {
             biased;

@@ -62,8 +62,8 @@ async fn spawn<T: Send + 'static>(
     running.await.map_err(|_| reasons::STOPPING.refuse("the node is stopping"))
 }
 
-/// Runs `work` on this thread, while another takes over its other tasks. The calling task itself is blocked. A runtime
-/// with one thread, as in simulations, just runs the work.
+/// Runs `work` on this thread, while another thread takes over this thread's other tasks. The calling task itself is
+/// blocked. A single-threaded runtime, as in simulations, just runs the work.
 #[allow(clippy::disallowed_methods, reason = "it is called only on a runtime with several threads")]
 pub(crate) fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {

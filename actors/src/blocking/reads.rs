@@ -130,7 +130,8 @@ impl Rows for Budgeted<'_> {
     }
 
     fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
-        // If the lower limit truncates the result, the result is one row over the budget, so it is never returned.
+        // If the reduced limit truncates the scan, the result is one row over the budget, so a truncated result is
+        // never returned.
         let rows = self.rows.scan(from, to, order, limit.min(self.remaining()? + 1))?;
         self.spend(rows.iter().map(|(_, row)| row))?;
         Ok(rows)

@@ -13,7 +13,7 @@ use wire::ids::Term;
 
 /// The writer name under which heartbeat entries are proposed. No service can have this name.
 pub(super) const HEARTBEAT: &str = "~clock";
-/// The smallest lead that counts. A smaller one can come from normal differences between healthy clocks.
+/// The smallest lead that is treated as a lead. Normal differences between healthy clocks can cause smaller ones.
 const LEAD_MIN: Duration = Duration::from_secs(2);
 /// How often the log repeats its warning.
 const WARN_INTERVAL: Duration = Duration::from_secs(3600);

@@ -14,12 +14,12 @@ use std::time::{Duration, Instant};
 
 /// How far the clock may jump beyond the time that has really passed.
 const JUMP_MAX_NS: i64 = 500_000_000;
-/// While it differs from the wall clock, the clock runs fast or slow by one part in this many.
+/// While the clock differs from the wall clock, it runs fast or slow by a fraction of `1 / SLEW`.
 const SLEW: u32 = 20;
 /// How far a clock that is ahead of the wall clock may run beyond the latest recorded time. A node that restarts
 /// continues from that time, so this bounds the difference between it and the nodes that kept running.
 const UNRECORDED_MAX_NS: i64 = 3_000_000_000;
-/// A heartbeat that was seen within this time shows that the cluster's time has a lead.
+/// If a heartbeat was seen within this time, the cluster's time is considered to be ahead of the wall clock.
 const HEARTBEAT_AGE_MAX: Duration = Duration::from_secs(3);
 
 /// A clock that follows a wall clock, but never goes back and limits forward jumps.
@@ -33,7 +33,7 @@ pub struct SlewedClock {
     time_ns: i64,
     /// The monotonic time of the last reading.
     at: Duration,
-    /// The limit for `time_ns`, which advances with the time that really passes.
+    /// The upper limit for `time_ns`. The limit advances with real elapsed time.
     ceiling_ns: i64,
     /// The latest time that a group has recorded or the wall clock has confirmed.
     anchor_ns: i64,

@@ -12,7 +12,7 @@ pub(crate) struct RecordedTimes {
     /// Each data group, with the applied index at which it was last read.
     replicas: Vec<(Arc<ReplicaCell>, Option<Index>)>,
     services: BTreeSet<&'static str>,
-    /// The time of the latest entry of a service or heartbeat.
+    /// The time of the latest log entry, whether a service or a heartbeat wrote it.
     pub(super) latest_ns: i64,
     /// The time of the latest heartbeat.
     pub(super) heartbeat_ns: i64,

@@ -1,4 +1,4 @@
-//! The retry budget, which limits how often a node sends calls to other nodes again.
+//! The retry budget, which limits how often a node resends calls to other nodes.
 //!
 //! The limit is a share of the calls that the node receives, so that retries cannot multiply the load during a failure.
 
@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 
 /// Ten calls earn one retry.
 const EARNED_PER_CALL: f64 = 0.1;
-/// Retries are also earned by time, so that a quiet node can retry too.
+/// The budget also grows over time, so that a node with little traffic can still retry.
 const EARNED_PER_SECOND: f64 = 20.0;
 /// The most retries that can be saved up.
 const BALANCE_MAX: f64 = 1000.0;
-/// The first wait between rounds, which doubles up to the longest.
+/// The initial and the maximum wait between retry rounds. The wait doubles with each round.
 const WAIT_MIN: Duration = Duration::from_millis(10);
 const WAIT_MAX: Duration = Duration::from_millis(200);
 

@@ -43,7 +43,8 @@ pub(crate) struct LocalGroups {
     cluster: Arc<ClusterView>,
     public_url: Arc<str>,
     format: ActiveFormat,
-    /// The applied index at which a read last timed out on each replica. Reads go to other nodes until it advances.
+    /// For each replica, the applied index at which a read last timed out. Reads go to other nodes until the replica's
+    /// applied index advances.
     stalled_at: BTreeMap<GroupId, AtomicU64>,
     /// Simulations have no pool, and run every read in place.
     pool: Option<ReadPool>,

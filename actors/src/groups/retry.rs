@@ -22,7 +22,7 @@ const LEADER_POLL: Duration = Duration::from_millis(10);
 /// Why one attempt failed.
 pub(crate) struct Failure {
     pub error: Error,
-    /// The leader that the failing node named.
+    /// The current leader, according to the node on which the attempt failed.
     pub leader_hint: Option<NodeId>,
     /// Whether another node might succeed.
     pub retryable: bool,
@@ -83,9 +83,9 @@ fn is_node_specific(error: &Error) -> bool {
 /// What repeating a call would do if an earlier attempt has already run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Safety {
-    /// Nothing, because the call only reads.
+    /// Repeating the call is harmless, because it only reads.
     ReadOnly,
-    /// Nothing, because the call takes effect once, for example under a request id.
+    /// Repeating the call is harmless, because it takes effect only once, for example because it has a request id.
     Idempotent,
     /// The call would take effect twice, so it is repeated only if it is known not to have run.
     AtMostOnce,
@@ -104,7 +104,7 @@ pub(crate) struct Retries<'a> {
 }
 
 impl<'a> Retries<'a> {
-    /// Starts a client's call, which adds to the retry budget.
+    /// Creates the retry state for a client's call. Each such call adds to the retry budget.
     pub(crate) fn for_call(cluster: &'a ClusterView, deadline: Instant, safety: Safety) -> Retries<'a> {
         cluster.retry_budget.earn();
         Retries::new(cluster, deadline, safety)
@@ -206,7 +206,7 @@ impl<'a> Retries<'a> {
         let is_fenced = error.is(&reasons::ID_GIVEN_UP);
         match error.outcome {
             Outcome::NotRun if self.may_have_run && !is_fenced => error.with_outcome(Outcome::Unknown),
-            // A read changes nothing, however it ended.
+            // A read changes nothing, so an unknown outcome can be reported as `not_run`.
             Outcome::Unknown if self.safety == Safety::ReadOnly => error.with_outcome(Outcome::NotRun),
             _ => error,
         }

@@ -33,25 +33,25 @@ const WRITE_ATTEMPT: Duration = Duration::from_secs(5);
 pub(crate) type GroupFuture<'a> = BoxFuture<'a, Result<(GroupResult, bool), Error>>;
 /// The results of several local groups, in no particular order.
 pub(crate) type GroupResults = Vec<(GroupId, Result<(GroupResult, bool), Error>)>;
-/// One attempt on one group: its result and whether that may be stale, or why it failed.
+/// The outcome of one attempt on one group: either the result and whether it may be stale, or the failure.
 pub(crate) type Attempt = Result<(GroupResult, bool), Failure>;
 
 /// An operation that can run on any group. It must be safe to run twice.
 pub(crate) trait GroupOperation: Sync {
-    /// Whether it writes, and so needs the group's leader.
+    /// Whether the operation writes, and therefore needs the group's leader.
     fn writes(&self) -> bool {
         false
     }
 
-    /// Runs it on a local replica.
+    /// Runs the operation on a local replica.
     fn run<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant) -> GroupFuture<'a>;
 
-    /// Runs it on several local replicas.
+    /// Runs the operation on several local replicas.
     fn run_each<'a>(&'a self, groups: Vec<GroupId>, call: &'a Call, until: Instant) -> BoxFuture<'a, GroupResults> {
         Box::pin(run_concurrently(groups, move |group| self.run(group, call, until)))
     }
 
-    /// The request that makes another node run it.
+    /// Builds the request that makes another node run the operation.
     fn peer_request(&self, request: GroupsRequest) -> PeerRequest;
 
     /// Encodes the call's body for another node. System operations are versioned with the protocol and need no schema.
@@ -69,7 +69,7 @@ pub(crate) trait GroupOperation: Sync {
 #[derive(Default)]
 pub(crate) struct Collected {
     pub results: Vec<GroupResult>,
-    /// Whether any of them may be stale.
+    /// Whether any of the results may be stale.
     pub stale: bool,
 }
 

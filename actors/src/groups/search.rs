@@ -6,9 +6,9 @@ use wire::ids::{GroupId, NodeId};
 /// What a node must have to serve a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Requirement {
-    /// It must lead the group.
+    /// The node must lead the group.
     Leader,
-    /// It must have a replica, which gets a read index from the leader.
+    /// The node must have a replica of the group. The replica gets a read index from the leader.
     Replica,
 }
 
@@ -27,7 +27,7 @@ pub(crate) struct NodeSearch {
     requirement: Requirement,
     /// The nodes that failed in this round.
     tried: Vec<NodeId>,
-    /// The leader that was named by the node that failed last.
+    /// The current leader, according to the node on which the last attempt failed.
     hint: Option<NodeId>,
     /// The nodes that may have done work for the call, in any round.
     worked: Vec<NodeId>,

@@ -34,7 +34,8 @@ pub(crate) struct ClusterView {
     /// The metadata at start-up. It is used only for what never changes: the number of groups and their slots.
     initial: Arc<Meta>,
     meta: watch::Receiver<Arc<Meta>>,
-    /// Leaders that earlier calls found, for groups whose leader no local replica knows. Zero means none.
+    /// Leader hints from earlier calls, used when no local replica knows a group's leader. Zero means that there is no
+    /// hint.
     leader_hints: BTreeMap<GroupId, AtomicU64>,
 }
 

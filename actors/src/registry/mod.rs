@@ -94,7 +94,7 @@ impl ServiceEntry {
         })
     }
 
-    /// Has the supervisor start the actor for `group`. If the supervisor has stopped, everything in `mailbox` is
+    /// Asks the supervisor to start the actor for `group`. If the supervisor has stopped, everything in `mailbox` is
     /// rejected.
     pub(crate) fn start_actor(&self, group: GroupId, mailbox: &Mailbox) {
         if self.supervisor.cast(SupervisorMessage::Start(group)).is_err() {

@@ -22,7 +22,7 @@ use wire::Format;
 const INTERVAL: Duration = Duration::from_millis(500);
 /// The longest wait before an audit that keeps failing is tried again.
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
-/// How often the log repeats that losses are not acknowledged.
+/// How often the warning about unacknowledged losses is logged again.
 const REMIND_EVERY: Duration = Duration::from_secs(3600);
 
 /// Spawns the task, which runs until the router is dropped.
@@ -59,7 +59,7 @@ pub(super) fn start(router: &Router) {
     });
 }
 
-/// Reads the audit's state and its first open loss, if this node leads the group that stores them.
+/// Reads the audit's state and the first unacknowledged loss, if this node leads the group that stores them.
 fn read_home(router: &Router) -> Result<Option<(AuditState, Option<Loss>)>, Error> {
     let cluster = &router.parts.cluster;
     let led = cluster.groups().get(&HOME).filter(|_| cluster.leads(HOME));
@@ -68,7 +68,7 @@ fn read_home(router: &Router) -> Result<Option<(AuditState, Option<Loss>)>, Erro
     store.view(|rows| Ok(read(&Committed(rows)))).map_err(engine_error)?
 }
 
-/// Runs an audit, and gives it up if another node takes over or another group is rebuilt.
+/// Runs an audit, and abandons it if another node becomes the leader or another group is rebuilt.
 async fn run(router: &Router, meta: &Meta, ticks: &mut Interval) -> Result<(), Error> {
     let call = |call: Call| -> Pending {
         let router = router.clone();

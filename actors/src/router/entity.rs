@@ -76,7 +76,7 @@ impl EntityCall<'_> {
         self.call.stale_ok && self.safety() == Safety::ReadOnly
     }
 
-    /// When an attempt on another node is given up.
+    /// Returns the deadline for one attempt on another node.
     fn remote_deadline(&self, retries: &Retries<'_>) -> Instant {
         match &self.run {
             RunEntity::Command(_) => self.call.deadline,

@@ -22,7 +22,7 @@ use wire::ids::NodeId;
 use wire::rpc::RequestId;
 use wire::{Kind, Outcome};
 
-/// For this long after a node failed to respond, it is chosen last.
+/// A node that failed to respond is the last choice for this long afterwards.
 const AVOID_TIME: Duration = Duration::from_secs(2);
 
 /// Forwards calls, and balances them over the nodes that run their service.
@@ -31,11 +31,12 @@ pub(super) struct Forwarder {
     loads: Mutex<BTreeMap<NodeId, Load>>,
 }
 
-/// What this node has forwarded to one other node.
+/// Statistics about the calls that this node has forwarded to one other node.
 #[derive(Default)]
 struct Load {
     in_flight: usize,
-    /// All calls so far. It breaks ties between nodes with the same number in flight.
+    /// The total number of calls forwarded so far. It breaks ties between nodes with the same number of calls in
+    /// flight.
     total: u64,
     failed_at: Option<Instant>,
 }
@@ -153,7 +154,7 @@ impl Forwarder {
         rows.map(|row| row.node).collect()
     }
 
-    /// The node with the fewest calls in flight from this one. Nodes that failed recently come last.
+    /// Returns the node to which this node has the fewest calls in flight. Nodes that failed recently are chosen last.
     fn least_loaded(&self, nodes: impl Iterator<Item = NodeId>) -> Option<NodeId> {
         let (loads, now, unused) = (self.loads(), monotonic_now(), Load::default());
         nodes.min_by_key(|node| {
@@ -183,7 +184,8 @@ fn not_running(service: &str) -> Error {
     reasons::NOT_RUN.refuse(detail).retry_after_ms(1000)
 }
 
-/// Like [`Failure::no_response`], but an unreachable node is described by its service and not as a leader.
+/// Like [`Failure::no_response`], but the error describes an unreachable node by the service that it runs, and not as a
+/// group's leader.
 fn no_response(error: PeerError, node: NodeId, has_time_left: bool, service: &str) -> Failure {
     match error {
         PeerError::NotSent(why) => {

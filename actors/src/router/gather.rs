@@ -41,7 +41,7 @@ impl Gather<'_> {
         Ok(if collected.stale { Answer::Stale(reply) } else { Answer::Reply(reply) })
     }
 
-    /// Reads the parts of `groups` for another node.
+    /// Reads the parts of a page that come from `groups`, on behalf of another node.
     pub(super) async fn serve(self, call: Call, codec: Codec, groups: Vec<GroupId>) -> Result<Bytes, Error> {
         let mut attempts = self.scatter.serve(&self, &call, groups).await;
         if let Run::Gather { wanted, order, .. } = self.service.endpoint(call.endpoint.name)?.1 {
@@ -101,7 +101,8 @@ fn first_share(needed: usize, groups: usize) -> usize {
 }
 
 /// Marks the parts that were cut off at `share` lines as incomplete, and returns the groups that may have more lines
-/// for the page. The mark keeps the merge from skipping an unread line, whatever a second read of other groups finds.
+/// for the page. The mark keeps the merge from skipping an unread line, even if a second read of other groups returns
+/// fewer lines.
 fn mark_incomplete(results: &mut GroupResults, share: usize, needed: usize, order: Order) -> Vec<GroupId> {
     let mut parts: Vec<(GroupId, &mut Part)> = Vec::new();
     for (group, result) in results {

@@ -35,7 +35,7 @@ const CALL_TIME_MAX: Duration = Duration::from_secs(30);
 type RunHandler = Arc<dyn Fn(Cx, Bytes) -> BoxFuture<'static, Result<Vec<u8>, Error>> + Send + Sync>;
 type RunStream = Arc<dyn Fn(Cx, Bytes, RawSink) -> BoxFuture<'static, Result<(), Error>> + Send + Sync>;
 
-/// What this node provides to such endpoints.
+/// The node's resources for running endpoints that belong to no entity.
 pub(super) struct Handlers {
     pub(super) context: NodeContext,
     pub(super) site: Site,
@@ -94,7 +94,7 @@ impl Handlers {
                 biased;
                 result = &mut running => result,
                 () = error_sink.closed() => {
-                    // The code may want to make a final call or publication.
+                    // Let the stream's code run a little longer, so that it can make a final call or publication.
                     let _ = tokio::time::timeout(STREAM_GRACE, running).await;
                     return;
                 }
@@ -131,7 +131,7 @@ impl Handlers {
     }
 }
 
-/// Makes the calls of one run of a handler or stream, under the account of its own caller.
+/// Makes the calls of one run of a handler or stream, as the account that called that handler or stream.
 struct HandlerCaller {
     router: Router,
     service: &'static str,
@@ -139,7 +139,7 @@ struct HandlerCaller {
     deadline: Instant,
     trace: Trace,
     request_id: RequestId,
-    /// How many calls it has made.
+    /// The number of calls that the handler has made so far.
     calls: AtomicU32,
     trusted: TrustedReplicas,
 }
@@ -188,7 +188,8 @@ impl Caller for HandlerCaller {
         self.trusted.clear();
         let (router, trusted) = (self.router.clone(), self.trusted.clone());
         Box::pin(async move {
-            // Ingress enforces the limits of other calls, and this one does not pass through it.
+            // Check the endpoint's limits here. Ingress normally enforces them, but a handler's calls do not pass
+            // through ingress.
             router.parts.services.check_limits(&call).map_err(|error| error.at(&call.endpoint.id()))?;
             let answer = router.dispatch(call, None).await;
             trusted.clear();
@@ -234,7 +235,7 @@ impl Caller for HandlerCaller {
     }
 }
 
-/// The reply of an endpoint that must not be a stream.
+/// Extracts the reply from an answer. The endpoint must not be a stream.
 pub(super) fn single_reply(answer: Answer) -> Result<Bytes, Error> {
     match answer {
         Answer::Reply(reply) | Answer::Stale(reply) => Ok(reply),

@@ -46,7 +46,7 @@ impl TrustedReplicas {
     }
 }
 
-/// One wait for a query's reply to change.
+/// The parameters for waiting until a query's reply changes.
 #[derive(Clone)]
 pub(super) struct Follow {
     pub(super) run: RunQuery,

@@ -176,7 +176,8 @@ impl Router {
         let router = self.clone();
         Box::pin(async move {
             let endpoint = call.endpoint.clone();
-            // Registering the call here also covers a handler between the calls that it makes under this id.
+            // Registering the call here keeps a handler's request id in flight even between the calls that the handler
+            // makes.
             let is_system = endpoint.service == system::SERVICE;
             let _in_flight = (!is_system).then(|| router.parts.local.in_flight.begin(&call.account, &call.request_id));
             if endpoint.internal && !router.parts.services.has_public_route(&endpoint) {

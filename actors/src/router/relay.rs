@@ -17,7 +17,8 @@ use wire::rpc::RequestId;
 const LAUNCH_TIMEOUT: Duration = Duration::from_secs(3600);
 /// How many launched handlers run on a node at the same time.
 const LAUNCHED_MAX: usize = 256;
-/// How long a further launch waits for a permit. Then it is dropped, and its job launches it again later.
+/// How long a launch waits for a permit when the limit is reached. After that it is dropped, and its job launches it
+/// again later.
 const LAUNCH_WAIT: Duration = Duration::from_secs(5);
 
 pub(super) struct RouterRelay {

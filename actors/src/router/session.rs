@@ -15,14 +15,14 @@ pub(super) struct Session(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    /// The session's random id, which is drawn for its first call.
+    /// The session's random id, which is generated on its first call.
     client: Option<u128>,
     last: u64,
     /// The numbers of the calls that have no reply yet.
     waiting: BTreeSet<u64>,
 }
 
-/// Keeps the record of one call from being deleted, until it is dropped.
+/// Keeps one call's idempotency record from being deleted until this ticket is dropped.
 pub(super) struct Ticket<'a> {
     session: &'a Session,
     n: u64,

@@ -81,7 +81,7 @@ impl Router {
         Router::start_with(services, groups, meta, key, peers, node, IdleConfig::default()).await
     }
 
-    /// Like [`Router::start`], with other idle times.
+    /// Like [`Router::start`], but with a custom [`IdleConfig`].
     pub async fn start_with(
         services: Vec<Service>,
         groups: BTreeMap<GroupId, GroupEntry>,

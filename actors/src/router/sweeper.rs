@@ -60,7 +60,7 @@ fn sweep_group(Parts { cluster, services, local, .. }: &Parts, group: GroupId, c
     let store = led.and_then(|entry| entry.rows.get());
     for service in services.iter() {
         let Some(mailbox) = service.mailboxes.get(&group) else { continue };
-        // A cast fails only if its receiver is stopping.
+        // Sending a message to an actor fails only if the actor is stopping.
         if let Some(actor) = mailbox.actor() {
             drop(actor.cast(ActorMessage::Tick));
         } else if store.as_ref().and_then(|store| cache.work_ns(store, service.name())).is_some_and(|at| at <= now.0) {

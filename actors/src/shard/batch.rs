@@ -9,7 +9,8 @@ use std::sync::Arc;
 
 /// A batch is closed at this many bytes, which is large enough to be efficient and small enough to replicate quickly.
 const BATCH_BYTES_MAX: usize = 512 << 10;
-/// Local deliveries may exceed that size by this much, so that the command that fills a batch can finish its chain.
+/// Local deliveries may exceed `BATCH_BYTES_MAX` by this much, so that the command that fills a batch can finish its
+/// chain of messages.
 const LOCAL_EXCESS_BYTES_MAX: usize = 64 << 10;
 
 pub(super) struct Batch {
@@ -46,7 +47,8 @@ impl Batch {
         self.bytes >= BATCH_BYTES_MAX
     }
 
-    /// Whether a message may be delivered locally, while messages of `queued_bytes` may still have to be stored.
+    /// Whether the batch has space to deliver a message locally, given that `queued_bytes` of other messages may still
+    /// have to be stored in it.
     pub(super) fn has_room_for_local(&self, queued_bytes: usize) -> bool {
         self.bytes + queued_bytes < BATCH_BYTES_MAX + LOCAL_EXCESS_BYTES_MAX
     }

@@ -30,8 +30,8 @@ impl ReplyCipher {
         opened.ok_or_else(|| reasons::STORAGE.refuse("a stored reply was encrypted with another key"))
     }
 
-    /// A keyed hash for payloads that are too short to hash plainly. Without the key, an attacker cannot try all
-    /// values.
+    /// Returns a keyed hash for payloads that are so short that a plain hash could be reversed by brute force. That
+    /// attack is impossible without the key.
     pub(super) fn keyed_hash(&self) -> Hmac<Sha256> {
         Mac::new_from_slice(&self.hash_key).expect("HMAC takes keys of any length")
     }

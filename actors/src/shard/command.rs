@@ -21,7 +21,7 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// The most that one command may change. An entry that does not fit into a batch of the log would stop the node.
+/// The maximum size of one command's effects. An entry that does not fit into a log batch would stop the node.
 pub const EFFECTS_BYTES_MAX: usize = 4 << 20;
 
 /// The type-erased function of a command endpoint.
@@ -36,7 +36,7 @@ pub struct Command {
     pub request_id: RequestId,
     pub body: Bytes,
     pub deadline: Instant,
-    /// Set while the disk is full: the error for this command, unless it has already run.
+    /// Set while the disk is full. The command is rejected with this error, unless it has already run.
     pub disk_full: Option<Error>,
     pub reply: ReplyTo,
 }
@@ -116,7 +116,7 @@ impl Shard {
         }
     }
 
-    /// Checks the conditions that depend on no row.
+    /// Runs the admission checks that do not need to read any row.
     fn admit(&self, command: &Command, now: Now) -> Result<(), Error> {
         if command.deadline <= now.instant || command.reply.is_gone() {
             return Err(reasons::DEADLINE.refuse("the call's deadline passed before it ran"));
@@ -295,8 +295,8 @@ pub(super) struct Execution<'a> {
     pub(super) body: &'a [u8],
     /// The timer that triggered the command, if any.
     pub(super) fired: Option<&'a Due>,
-    /// Whether it comes from a message. Such a command may send beyond the backlog limit, because two full channels
-    /// would otherwise wait for each other for ever.
+    /// Whether the command comes from a message. Such a command may send beyond the backlog limit, because two full
+    /// channels would otherwise deadlock.
     pub(super) from_message: bool,
 }
 

@@ -83,7 +83,7 @@ impl ChannelEnds {
 }
 
 impl Shard {
-    /// Records that this shard has skipped numbers in the channel from `from`.
+    /// Records that this shard, as the receiver, has skipped message numbers in the channel whose sender is `from`.
     pub(super) fn record_receiver_skip(&mut self, from: &ShardAddress, skip: Range<u64>, batch: &mut Batch) {
         let messages = messages_between(skip.start, skip.end);
         if messages > 0 {
@@ -96,7 +96,8 @@ impl Shard {
         }
     }
 
-    /// Records the numbers that the outbox has skipped, no later than in the entry that overwrites a channel's row.
+    /// Records the message numbers that the outbox has skipped. This must happen no later than in the log entry that
+    /// overwrites the channel's row.
     pub(super) fn record_sender_skips(&mut self, batch: &mut Batch) {
         if self.format >= Format::V5 {
             let (service, skips) = (self.shard_id.service, self.outbox.take_skips());

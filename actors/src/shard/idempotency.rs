@@ -85,7 +85,7 @@ impl IdempotencyRecord {
         IdempotencyRecord { hash, low, reply }
     }
 
-    /// The saga that the reply is held for.
+    /// Returns the saga that must end before the reply is released, if there is one.
     pub(super) fn saga(&self) -> Option<u64> {
         match self.reply {
             StoredReply::Pending(saga) | StoredReply::PendingFor { saga, .. } => Some(saga),
@@ -93,8 +93,8 @@ impl IdempotencyRecord {
         }
     }
 
-    /// When this record, which is stored at `key`, expires if its saga ends now. A session's record has no expiry, and
-    /// is deleted with the session.
+    /// Returns when this record, which is stored at `key`, will expire if its saga ends now. A session's record has no
+    /// expiry, and is deleted with the session.
     pub(super) fn settled_due(&self, key: &[u8], now: Time) -> Option<Time> {
         match self.reply {
             StoredReply::PendingFor { retention, .. } => Some(now.plus(retention)),
@@ -147,7 +147,7 @@ impl IdempotencyRecord {
     }
 }
 
-/// The hash of the call that a request id stands for, as `format` stores it.
+/// Returns the hash that identifies a call in its idempotency record, computed as `format` requires.
 ///
 /// Since format 4 it is XXH3, which is fast on every processor. It is compared only with the record of the same account
 /// and request id, so a collision could only give a reused id its first reply instead of an error. A sensitive payload

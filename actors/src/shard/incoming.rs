@@ -116,8 +116,8 @@ impl Shard {
         }
         let (mut to_report, mut launches) = (message.link.as_ref(), vec![]);
         if let Some(done) = done {
-            // If this message sends exactly one further message, that one reuses this message's id in the saga and
-            // reports for both.
+            // If this message sends exactly one further message, the new message inherits this message's id in the
+            // saga, and one report covers both.
             let sent = done.outgoing.len();
             let hands_over = sent == 1 || (sent > 1 && self.mutants.has(Mutant::ShareSagaId));
             if let Some(link) = to_report.take_if(|_| hands_over) {
@@ -160,7 +160,7 @@ impl Shard {
         let Incoming { message, disk_full, .. } = incoming;
         let service = self.service.clone();
         let Some((endpoint, Run::Command(run))) = service.run(&letter.endpoint) else {
-            // A node with a newer binary may become the leader and run it.
+            // The endpoint is unknown here, but a node with a newer binary may become the leader and run the command.
             let id = format!("{}.{}", service.name(), letter.endpoint);
             return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's binary has no command {id}")));
         };

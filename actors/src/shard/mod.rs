@@ -102,7 +102,7 @@ pub struct Shard {
     quarantine: Quarantine,
     timers: Timers,
     sweeps: Sweeps,
-    /// The latest time seen. It never goes back within this shard (P13).
+    /// The latest time that this shard has seen. It never decreases (P13).
     latest: Time,
     /// The cluster's active format, which commands can ask for.
     format: Format,

@@ -64,7 +64,8 @@ impl Channel {
         !self.in_flight && self.last > self.acked
     }
 
-    /// Returns the number just before the first message after `n`.
+    /// Returns the number just before the next message that follows `n`. This is `n` itself, unless a rebuild skipped
+    /// the numbers after it.
     fn past_gap(&self, n: u64) -> u64 {
         self.gaps.iter().find(|gap| gap.contains(&n)).map_or(n, |gap| gap.end)
     }
@@ -168,8 +169,8 @@ impl Outbox {
         for (to, channel) in self.channels.iter_mut().filter(|(_, channel)| channel.is_waiting()) {
             let first = channel.acked + 1;
             let (mut messages, mut bytes) = (Vec::new(), 0);
-            // They are read one by one, because there are usually only one or two and a scan costs as much as ten
-            // lookups.
+            // The messages are read one by one, because there are usually only one or two and a scan costs as much as
+            // ten lookups.
             for n in (first..=channel.last).take(MESSAGES_MAX) {
                 let row = rows.get(&message_key(&from.service, to, n));
                 match row.and_then(|row| row.inspect(|row| bytes += row.len()).map(|row| decode(&row)).transpose()) {
@@ -239,7 +240,7 @@ pub(crate) fn pending_channels(rows: &dyn Rows, service: &str) -> Result<Vec<(Sh
     Ok(waiting)
 }
 
-/// The number of messages between two numbers of a channel, not counting any from before a rebuild.
+/// Counts the messages between two sequence numbers of a channel, excluding any from before a rebuild.
 pub(super) fn messages_between(from: u64, to: u64) -> u64 {
     (to - from).min(to % NUMBERS_PER_REBUILD)
 }
@@ -321,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_from_before_a_rebuild_keep_their_numbers_and_new_ones_skip() {
+    fn messages_from_before_a_rebuild_keep_their_numbers_and_new_ones_get_unused_numbers() {
         let (mut rows, to) = (Committed::default(), ShardAddress { service: "wallet".into(), group: GroupId(2) });
         for rebuilds in 0..3_u64 {
             rows.0.insert(Bytes::from_static(b"\0~rebuild"), rebuilds.to_be_bytes().to_vec().into());

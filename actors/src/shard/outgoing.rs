@@ -22,7 +22,7 @@ pub(super) struct ShardId {
 #[derive(Default)]
 pub(super) struct EncodedMessages {
     pub(super) messages: Vec<(ShardAddress, Bytes)>,
-    /// Their ids within their saga.
+    /// The ids of the messages within their saga.
     pub(super) ids: Vec<u64>,
 }
 
@@ -80,7 +80,7 @@ pub(super) fn invocation(from: &runtime::Envelope) -> Invocation {
 }
 
 impl Shard {
-    /// The shards that `outgoing` is for.
+    /// Returns the shards that will receive the messages in `outgoing`.
     pub(super) fn receivers<'a>(
         &'a self,
         account: &'a str,

@@ -1,4 +1,5 @@
-//! Parked messages (dead letters): messages that were rejected and have no caller or undo to report that to.
+//! Parked messages (dead letters): messages that were rejected and have neither a caller to notify nor an undo command
+//! to run.
 //!
 //! They stay in the receiver's rows until an operator resends or drops them (P8).
 
@@ -54,7 +55,7 @@ pub(crate) struct ParkedId {
     at_ns: i64,
     from: ShardAddress,
     n: u64,
-    /// This field is last, so that ids sort like their keys, whatever groups those are in.
+    /// This field is last, so that ids sort by row key first, regardless of their group.
     pub(crate) group: GroupId,
 }
 
@@ -100,7 +101,7 @@ impl FromStr for ParkedId {
 
     fn from_str(text: &str) -> Result<ParkedId, Error> {
         let parsed = || {
-            // An account's name may have dots of its own.
+            // An account's name may itself contain dots.
             let (service, rest) = text.split_once('.')?;
             let (group, rest) = rest.split_once('.')?;
             let mut last = rest.rsplitn(5, '.');
@@ -202,7 +203,7 @@ pub(crate) fn read(row: &[u8]) -> Result<Parked, Error> {
 /// What an operator does with a parked message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Unpark {
-    /// It is sent again, as a new message (P7).
+    /// The message is sent again, as a new message (P7).
     Retry,
     Drop,
 }

@@ -100,7 +100,7 @@ pub(crate) fn parse_saga_key(key: &[u8]) -> Result<(String, u64), Error> {
     sdk::runtime::keys::service_of(key).zip(number).ok_or_else(broken)
 }
 
-/// Returns the number of the saga that a message in an outbox belongs or reports to.
+/// Returns the number of the saga that an outbox message belongs to or reports to.
 pub(crate) fn saga_of_message(row: &[u8]) -> Result<Option<u64>, Error> {
     Ok(match decode(row)? {
         Message { what: MessageKind::Report { saga, .. }, .. } => Some(saga),

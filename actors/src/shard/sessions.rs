@@ -27,7 +27,7 @@ struct Session {
     used: Time,
 }
 
-/// Whether a call with some number may run in its session.
+/// The decision on whether a call may run, based on its sequence number in its session.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum SessionVerdict {
     Accept,

@@ -32,7 +32,7 @@ struct Backlog {
 }
 
 impl Sweeps {
-    /// Takes note of a staged effect that adds to the expiry index.
+    /// Updates the sweep state for a staged effect that adds an entry to the expiry index.
     pub(super) fn staged(&mut self, op: &Op, service: &str) {
         if let Op::Put { key, value } = op
             && value.is_empty()

@@ -38,7 +38,7 @@ impl Timers {
         Ok(Timers { next_ns: next(rows, service)?, is_next_first: true, in_flight: None })
     }
 
-    /// Takes note of a staged effect that sets a timer.
+    /// Updates the cached timer state for a staged effect that sets a timer.
     pub(super) fn staged(&mut self, op: &Op, service: &str) {
         if let Op::Put { key, .. } = op
             && let Some((due_ns, _)) = keys::parse_timer(service, key)
@@ -168,7 +168,7 @@ impl Shard {
             return Ok(true);
         };
         let Some((endpoint, Run::Command(run))) = service.run(&due.timer.endpoint) else {
-            // A node with a newer binary may become the leader and fire it.
+            // The endpoint is unknown here, but a node with a newer binary may become the leader and fire the timer.
             tracing::debug!(
                 service = service.name(),
                 endpoint = due.timer.endpoint,
@@ -244,8 +244,8 @@ impl Shard {
         )
     }
 
-    /// Runs a command that has no caller to retry it, up to three times in a row while it panics. The outer error means
-    /// that it cannot run yet.
+    /// Runs a command that has no caller to retry it. If it panics, it is tried up to three times in a row. The outer
+    /// error means that it cannot run yet.
     pub(super) fn execute_with_retries(
         &mut self,
         execution: Execution<'_>,

@@ -14,7 +14,7 @@ use wire::ids::GroupId;
 pub struct Backlog {
     /// The number of messages in its outboxes.
     pub messages: u64,
-    /// How long the oldest of them has waited.
+    /// How long the oldest outbox message has waited.
     pub message_age: Duration,
     /// How late the most overdue timer is.
     pub timer_delay: Duration,

@@ -1,7 +1,7 @@
 //! Finds the entities that receive the most calls on this node.
 //!
-//! Calls are counted in a bounded map (Misra and Gries, 1982). An entity with more than one in [`TRACKED`] of all calls
-//! is never missed, and no count is too high.
+//! Calls are counted in a bounded map (Misra and Gries, 1982). An entity that receives more than one in every
+//! [`TRACKED`] calls is never missed, and counts are never overestimated.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -78,7 +78,7 @@ impl State {
     fn roll_window(&mut self, now: Instant) {
         let lasted = now.saturating_duration_since(self.began);
         if lasted >= WINDOW {
-            // A window that ended long ago says nothing about the present.
+            // Discard a window that ended long ago, because its counts are out of date.
             self.last = if lasted < 2 * WINDOW { self.top(now) } else { vec![] };
             (self.began, self.counts) = (now, BTreeMap::new());
         }

@@ -1,7 +1,7 @@
 //! `_.Parked`, `_.RetryParked` and `_.DropParked`: list, resend and drop parked messages (P7, P8).
 //!
-//! A *parked* message is a dead letter: its receiver rejected it, and there was no caller or undo to report that to.
-//! These endpoints are for operators, because they cover all accounts.
+//! A *parked* message is a dead letter: its receiver rejected it, and there was neither a caller to notify nor an undo
+//! command to run. These endpoints are for operators, because they cover all accounts.
 
 use super::{LIMIT, PAGE_MAX, System, page_size, peer_call, shard_call};
 use crate::call::Call;

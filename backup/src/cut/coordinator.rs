@@ -18,7 +18,7 @@ use wire::Error;
 use wire::error::reasons;
 use wire::ids::{GroupId, NodeId};
 
-/// The wait after a failed attempt, which lets the calls that the attempt held back catch up.
+/// The wait after a failed attempt, so that the calls that the attempt paused can complete.
 const RETRY_WAIT: Duration = Duration::from_secs(1);
 /// The time limit for a node to report which groups it leads, or to write to the meta group.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -101,7 +101,8 @@ impl Agent {
         if !self.nodes().contains(&node) {
             return Err(crate::api::CUT_GONE.refuse(format!("{node} is not a node of this cluster")));
         }
-        // Clients would repeat a call that is merely unavailable, but a cut does not survive the loss of its node.
+        // Report the cut as gone, because it does not survive the loss of its node. Clients would keep retrying a plain
+        // "unavailable" error.
         let gone = |error: Error| crate::api::CUT_GONE.refuse(format!("cannot read from {node}: {}", error.detail));
         self.ask(node, PeerRequest::Read(request), until).await.map_err(gone)
     }
@@ -113,7 +114,8 @@ impl Agent {
         }
         self.release(&cut);
         if !name.is_empty() {
-            // A time in the future would hide that later backups are missing.
+            // Limit the time to the present, because a future timestamp would hide the fact that later backups are
+            // missing.
             let backup = LastBackup { name, taken_ns: taken_ns.clamp(0, self.parts.host.now_ns()) };
             self.record(Change::Completed { backup, scheduled }, deadline).await?;
         }
@@ -144,7 +146,7 @@ impl Agent {
     }
 }
 
-/// Repeats `attempt` for as long as another one can end before the deadline, and returns the last result.
+/// Retries `attempt` as long as there is time for another attempt before the deadline, and returns the last result.
 async fn retry<T, F: Future<Output = Result<T, Error>>>(
     deadline: Instant,
     attempt: impl Fn() -> F,

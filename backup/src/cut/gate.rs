@@ -16,7 +16,7 @@ type Held = Option<Vec<(Term, Entry, Done)>>;
 pub struct Gate {
     group: Arc<dyn Group>,
     held: Mutex<Held>,
-    /// The proposals that have passed and have no outcome yet.
+    /// The number of proposals that have passed the gate and have no outcome yet.
     in_flight: Arc<AtomicUsize>,
 }
 
@@ -37,7 +37,7 @@ impl Gate {
         })
     }
 
-    /// Whether every proposal that has passed has its outcome.
+    /// Whether every proposal that has passed the gate has an outcome.
     pub(super) fn is_drained(&self) -> bool {
         self.in_flight.load(Ordering::Acquire) == 0
     }

@@ -25,7 +25,7 @@ use wire::ids::{GroupId, Index};
 const IDLE_MAX: Duration = Duration::from_secs(120);
 /// How often a node whose groups are being read reminds the other nodes to keep their parts of the cut.
 const KEEP_EVERY: Duration = Duration::from_secs(20);
-/// The most cuts on one node. A further one replaces the one that was used least recently.
+/// The most cuts that one node holds. Beyond this limit, a new cut replaces the least recently used one.
 const CUTS_MAX: usize = 4;
 
 /// The cuts on this node, each with the time of its last use.
@@ -36,7 +36,7 @@ pub(super) struct HeldCut {
     groups: BTreeMap<GroupId, Pinned>,
     /// Dropping the sender ends the pause.
     pause: Mutex<Option<oneshot::Sender<()>>>,
-    /// When the other nodes were last reminded.
+    /// When the other nodes were last reminded to keep their parts of the cut.
     reminded: Mutex<Instant>,
 }
 
@@ -60,7 +60,7 @@ impl Agent {
         lock(&self.cuts)
     }
 
-    /// Returns a cut, and counts it as used.
+    /// Returns a cut, and updates the time of its last use.
     pub(super) fn held(&self, cut: &str) -> Result<Arc<HeldCut>, Error> {
         let mut cuts = self.cuts();
         let (used, held) = cuts.get_mut(cut).ok_or_else(|| CUT_GONE.refuse("the node no longer holds this cut"))?;
@@ -112,7 +112,7 @@ impl Agent {
         tokio::spawn(async move {
             let expiry = || lock(&cuts).get(&cut).map(|(used, _)| *used + IDLE_MAX);
             while let Some(expiry) = expiry().filter(|expiry| *expiry > Instant::now()) {
-                // tidy: sleep because a client that was killed sends nothing
+                // tidy: sleep because a killed client never releases its cut, so the cut must time out
                 tokio::time::sleep_until(expiry).await;
             }
             lock(&cuts).remove(&cut);

@@ -52,7 +52,7 @@ pub trait Host: Send + Sync + 'static {
     fn secrets(&self) -> Vec<Secret>;
 }
 
-/// What an [`Agent`] is made from.
+/// The dependencies that are needed to create an [`Agent`].
 pub struct Parts {
     pub me: NodeId,
     pub cluster: ClusterId,
@@ -68,7 +68,7 @@ pub struct Parts {
     pub mutant: Option<Mutant>,
 }
 
-/// A deliberate fault, with which the simulations prove that they detect the missing check.
+/// A deliberate fault that disables one check. Simulations use it to prove that they detect the resulting bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
     /// A cut is accepted although an applied index has moved.
@@ -100,7 +100,7 @@ pub(crate) enum PeerRequest {
     /// Checks that the pinned groups have applied no further entries, and ends the pause.
     Confirm(String),
     Read(ReadBackupRequest),
-    /// The cut is still being read, on another node.
+    /// Asks the node to keep its part of the cut, because the cut is still being read on another node.
     Keep(String),
     Release(String),
     /// Changes the cluster's metadata, on the meta leader. Returns whether the cluster was paused before, and the

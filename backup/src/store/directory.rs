@@ -13,7 +13,7 @@ use std::{fmt, fs};
 #[derive(Debug)]
 pub struct Directory {
     root: PathBuf,
-    /// Numbers the temporary files, because two groups may write equal chunks at once.
+    /// A counter that makes temporary file names unique, because two groups may write identical chunks at once.
     writes: AtomicU64,
 }
 

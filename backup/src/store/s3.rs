@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
-/// A failed request is repeated up to this often, and for at most this long.
+/// The maximum number of retries of a failed request, and the time limit for retrying.
 const RETRIES: usize = 6;
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -87,8 +87,8 @@ pub struct S3 {
 }
 
 impl S3 {
-    /// `location` is `BUCKET` or `BUCKET/PREFIX`. `http` gets [`S3Options::ca_file`] and returns the client. This makes
-    /// no request.
+    /// Creates the store without making any request. `location` is `BUCKET` or `BUCKET/PREFIX`. `http` receives
+    /// [`S3Options::ca_file`] and returns the HTTP client.
     pub fn new(
         location: &str,
         options: &S3Options,
@@ -185,7 +185,7 @@ impl HttpService for Connector {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let (head, body) = request.into_parts();
         let response = (self.0)(Request::from_parts(head, body.collect().await?.to_bytes())).await;
-        // Every request of a backup can be repeated, so the error is of a kind that is retried.
+        // Every backup request is safe to repeat, so use an error kind that the S3 library retries.
         Ok(response.map_err(|why| HttpError::new(HttpErrorKind::Request, io::Error::other(why)))?.map(Into::into))
     }
 }

@@ -31,7 +31,7 @@ pub type Rows = BTreeMap<Bytes, Bytes>;
 pub struct InstantGroup {
     id: GroupId,
     pub store: ReplicaStore,
-    /// Makes every read find one more entry, as if another leader kept writing.
+    /// When this is set, every read finds one more applied entry, as if another leader kept writing.
     pub moves: AtomicBool,
 }
 

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::LazyLock;
 
-/// The text that values are cut from. A repeated letter would cost a compressing store almost nothing.
+/// The text from which values are sliced. A single repeated letter would be almost free to write for a store that
+/// compresses its data.
 static NOISE: LazyLock<String> = LazyLock::new(|| Alphanumeric.sample_string(&mut SmallRng::seed_from_u64(0), 1 << 20));
 
 /// The writes of one writer. Each key has a single writer, so its final value is known. Together, the writers choose
@@ -61,7 +62,7 @@ impl ExpectedValues {
         (&self.key, &self.value)
     }
 
-    /// Writes each of its keys once.
+    /// Writes each of this writer's keys once.
     pub async fn fill(&mut self, writer: &mut impl Writer) -> anyhow::Result<()> {
         for n in 0..self.keys / self.writers {
             let (key, value) = self.held(n);

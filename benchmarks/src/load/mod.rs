@@ -32,7 +32,7 @@ pub struct Round {
     pub p99: Duration,
     /// The flush rate of the whole device, from all processes. It is `None` if the kernel does not count flushes.
     pub flushes_per_second: Option<f64>,
-    /// The CPU time per command that the store used. The next field is the same for the writers.
+    /// The CPU time that the store used per command. The next field is the CPU time that the writers used per command.
     pub store: Duration,
     pub writers: Duration,
     /// The share of the machine's CPU that other processes used during the round.
@@ -74,7 +74,8 @@ pub async fn round<W: Writer + 'static>(writers: Vec<W>, load: Load, pids: &[u32
     summary(done.into_iter().flat_map(|(_, seen, _)| seen).collect(), answered, load.length, before, after)
 }
 
-/// Works until the round is over. Returns the latencies of the commands within it, and the number of all commands.
+/// Runs one worker until the round is over. Returns the latencies of the commands within the measured period, and the
+/// total number of commands.
 async fn drive<W: Writer>(
     mut worker: Worker<W>,
     n: usize,

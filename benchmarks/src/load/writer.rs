@@ -1,4 +1,4 @@
-//! What a worker needs from a store.
+//! The [`Writer`] trait, through which a worker sends commands to a store.
 
 use anyhow::{Result, bail};
 

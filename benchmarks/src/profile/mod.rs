@@ -3,9 +3,9 @@
 //! It observes the release binary from outside, in a separate pass for each measurement because observing has a cost. A
 //! *command* is one step of the case (for `e1`: publish, consume and acknowledge). The figures are sums over all nodes.
 //!
-//! They leave out time spent waiting and compactions after a pass, and inlined functions count for their callers. They
-//! include a node's background work. That matters most for allocations, whose probes slow the node and change its batch
-//! sizes.
+//! The figures exclude time spent waiting and compactions after a pass, and inlined functions are attributed to their
+//! callers. They include a node's background work. That matters most for allocations, whose probes slow the node and
+//! change its batch sizes.
 
 mod flame;
 mod perf;

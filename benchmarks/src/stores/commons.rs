@@ -20,7 +20,8 @@ pub struct Commons {
     pub nodes: Vec<Node>,
     /// The cluster's operator token.
     pub token: String,
-    /// The token of an ordinary account. Its calls pass admission, which those with the cluster's token skip.
+    /// The token of an ordinary account. Its calls go through admission control, which calls with the operator token
+    /// skip.
     pub account_token: String,
     binary: PathBuf,
     /// Extra arguments for the nodes that are started next.
@@ -126,7 +127,7 @@ impl Commons {
         Ok(values)
     }
 
-    /// Fails unless no compaction is due and the nodes are idle, which shows that none is running either.
+    /// Fails if a compaction is due or the nodes are busy. Idle nodes show that no compaction is running.
     pub async fn ensure_compacted(&self) -> Result<()> {
         let (before, length) = (CpuTime::together(&self.pids()), Duration::from_millis(500));
         load::wait(length).await;

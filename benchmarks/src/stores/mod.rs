@@ -1,7 +1,7 @@
-//! The stores that are measured: Commons and its peers.
+//! The stores that are measured: Commons and its *peers*, the systems that it is compared with.
 //!
 //! The peers' protocols are implemented here with less overhead than their client libraries have, because a client
-//! takes its CPU time from the store on the same machine.
+//! competes for CPU time with the store on the same machine.
 
 mod commons;
 mod etcd;
@@ -83,7 +83,7 @@ impl Store {
         })
     }
 
-    /// Writes each of this many keys once.
+    /// Fills the store with `keys` keys, writing each key once.
     pub async fn fill(&self, keys: u64, bytes: usize) -> Result<()> {
         match self {
             Store::Rpc(ours) | Store::Http(ours) => {

@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn replies_reach_their_workers_in_order_wherever_a_read_ends() {
+    fn replies_reach_their_workers_in_order_however_the_input_is_split() {
         let replies = ["+OK\r\n", "$4\r\na\r\nb\r\n", "-ERR no\r\n"];
         let all = replies.concat().into_bytes();
         for end in 0..all.len() {

@@ -9,7 +9,8 @@ use std::net::SocketAddr;
 
 /// PostgreSQL refuses to run as root. In a user namespace it runs as another user and still owns our directories.
 const AS_A_USER: &[&str] = &["--map-user=65534", "sh", "-c"];
-/// Debian keeps the server's programs off the `PATH`. Any that are on it come first.
+/// Debian does not put the server's programs on the `PATH`, so their directory is appended. Programs that are already
+/// on the `PATH` take precedence.
 pub const FIND_PROGRAMS: &str = "PATH=$PATH:$(ls -d /usr/lib/postgresql/*/bin 2>/dev/null | tail -n 1)";
 const TABLES: &str = "CREATE TABLE kv (key text PRIMARY KEY, value text);
     CREATE TABLE wallets (id text PRIMARY KEY, balance bigint CHECK (balance >= 0));

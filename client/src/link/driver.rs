@@ -15,8 +15,8 @@ use wire::frame::{Frame, Kind};
 const UNSENT_MAX: usize = 1 << 20;
 /// How many calls are taken from the queue at once and sent in one write.
 const BATCH: usize = 256;
-/// If a caller gives up after this long and nothing was received meanwhile, the connection counts as dead, even if TCP
-/// has not noticed.
+/// If a caller gives up after waiting at least this long, and nothing was received meanwhile, the connection is
+/// considered dead, even if TCP has not noticed.
 const DEAD_AFTER: Duration = Duration::from_secs(3);
 
 enum Waiting {

@@ -44,7 +44,7 @@ pub enum CallResult {
 /// An event on a stream.
 #[derive(Debug)]
 pub enum Event {
-    /// The stream has started, and misses no item from now on.
+    /// The stream has started, and will deliver every item from now on.
     Live,
     Item(Reply),
     End,
@@ -93,7 +93,7 @@ impl Link {
         result
     }
 
-    /// Opens a stream with credit for as many items as `window`.
+    /// Opens a stream, and grants the node flow-control credit for `window` items.
     pub async fn open(&self, mut frame: Frame, window: u32) -> Option<(u64, mpsc::Receiver<Event>)> {
         let stream = self.next.fetch_add(1, Ordering::Relaxed);
         frame.stream = stream;

@@ -54,7 +54,7 @@ macro_rules! example {
             }
 
             #[tokio::test]
-            async fn sends_what_the_example_says() {
+            async fn each_example_sends_the_documented_request() {
                 let recorder = Recorder(Mutex::default());
                 assert_eq!(recorded(&recorder).await, Err(()));
                 let request = serde_json::from_str($request).expect("the example is JSON");

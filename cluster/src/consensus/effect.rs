@@ -16,7 +16,8 @@ pub struct BatchId(pub u64);
 pub enum Sync {
     /// The driver reports `Synced` only after an fsync.
     Disk,
-    /// No message depends on the batch, so it only has to be written in order (Raft §1.5). An fsync does no harm.
+    /// No message depends on the batch, so it only has to be written in order (Raft §1.5). An fsync is allowed but not
+    /// required.
     Order,
 }
 

@@ -68,7 +68,8 @@ impl Replica {
         let start = Start { index: Index(metadata.index), term: Term(metadata.term) };
         let generation = self.staged_generation.take().expect("a snapshot is stepped only when staged");
         self.node.mut_store().reset(start);
-        // Earlier writes of this turn must go with the reset or after it, never before the flip.
+        // Earlier writes of this turn must be written with the log reset or after it, never before the switch to the
+        // new generation (the flip).
         self.unsynced.hold(next_batch);
         let append = self.append.get_or_insert_with(|| empty_append(self.id));
         append.entries.clear();
@@ -80,7 +81,7 @@ impl Replica {
         out.push(Effect::Flip { group: self.group, replica: self.id, generation, applied: start, conf });
     }
 
-    /// Releases the held writes, with the reset first, now that the new generation is on disk.
+    /// Called once the new generation is on disk. Releases the writes that were held back, starting with the log reset.
     pub(super) fn flipped(&mut self, generation: Generation, next_batch: BatchId) {
         let Some(install) = self.install.as_mut().filter(|install| install.generation == generation) else { return };
         if install.phase == InstallPhase::Flipping {

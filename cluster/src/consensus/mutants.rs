@@ -15,7 +15,7 @@ pub enum Mutant {
     EmptyShortcut,
     /// Allows ticks, `MsgTimeoutNow` and a second snapshot during an installation (Raft §3).
     TickInstalling,
-    /// A lost snapshot is never reported (Raft §3).
+    /// Never reports a lost snapshot as failed (Raft §3).
     NoSnapshotDeadline,
     /// The log is purged up to the applied index (Raft §3).
     PurgeToApplied,
@@ -23,7 +23,7 @@ pub enum Mutant {
     NonVoterLeads,
     /// A sole voter sends before its vote is durable (Raft §4).
     SoleVoterSends,
-    /// A sole voter ticks with an unsynced tail (Raft §4).
+    /// A sole voter ticks while its log has unsynced entries (Raft §4).
     SoleVoterTicks,
     /// Accepts proposals from peers (Raft §1.2).
     PeersPropose,

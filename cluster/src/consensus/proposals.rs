@@ -27,8 +27,9 @@ impl Proposals {
         self.open.insert((index, term), ticket);
     }
 
-    /// Records that entry (`index`, `term`) is committed, and returns its ticket if this replica proposed it. By log
-    /// matching, another proposal at this index or a later one of an older term can never commit, and gets `NotRun`.
+    /// Records that entry (`index`, `term`) is committed, and returns its ticket if this replica proposed it. By Raft's
+    /// log matching property, any other proposal at this index, and any proposal of an older term at a later index, can
+    /// never commit. Those are answered `NotRun`.
     pub(super) fn committed(&mut self, index: u64, term: u64, out: &mut Vec<Effect>) -> Option<Ticket> {
         let mine = self.open.remove(&(index, term));
         if let Some(ticket) = mine {

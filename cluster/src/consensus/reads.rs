@@ -20,8 +20,8 @@ struct ReadRound {
     context: Vec<u8>,
     reads: Vec<PendingRead>,
     started: Duration,
-    /// The term and role in which the round began. If either changes, raft-rs may have dropped the round silently (Raft
-    /// §5).
+    /// The term and role in which the round began. If either changes, raft-rs may have dropped the round silently
+    /// (Raft §5).
     term: u64,
     role: StateRole,
 }

@@ -105,9 +105,9 @@ impl Replica {
         self.append_must_sync |= must_sync;
     }
 
-    /// Decides which batch a ready waits for. Reporting a ready as persisted also reports all earlier ones (P28). So a
-    /// ready with nothing to write is reported at once only if none is outstanding, and otherwise waits with the
-    /// newest.
+    /// Decides which batch a `Ready` waits for. Reporting a `Ready` as persisted also reports all earlier ones (P28).
+    /// So a `Ready` with nothing to write is reported at once only if no other is outstanding. Otherwise it waits for
+    /// the same batch as the newest outstanding `Ready`.
     fn wait_for_sync(
         &mut self,
         mut pending: Pending,

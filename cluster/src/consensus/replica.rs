@@ -41,7 +41,8 @@ pub(super) struct Replica {
     pub(super) install: Option<Install>,
     /// The generation of a snapshot that raft-rs has accepted but not yet returned in a ready.
     pub(super) staged_generation: Option<Generation>,
-    /// The pending write. It goes into this turn's batch, unless it is held for a flip.
+    /// The pending log write. It goes into this turn's batch, unless it is held back until a snapshot's rows become
+    /// live (the flip).
     pub(super) append: Option<ReplicaAppend>,
     pub(super) append_must_sync: bool,
     /// The newest term whose hard state is on disk (P27).
@@ -59,8 +60,8 @@ pub(super) struct Replica {
     pub(super) unflushed_voter_change: Option<u64>,
     /// Vote requests are refused until this time (P25).
     pub(super) refuse_votes_until: Duration,
-    /// The number of elections that this replica has started after a timeout. It is used to vary the next timeout (Raft
-    /// §7).
+    /// The number of elections that this replica has started after a timeout. It is used to vary the next timeout
+    /// (Raft §7).
     pub(super) campaigns: u64,
     /// True until the first tick after opening.
     pub(super) fresh: bool,
@@ -175,7 +176,7 @@ impl Replica {
         self.flush_requested = false;
     }
 
-    /// Takes this turn's write, unless a flip holds it back (Raft §3).
+    /// Takes this turn's log write, unless it is held back until a snapshot's rows become live (Raft §3).
     pub(super) fn take_append(&mut self) -> Option<(ReplicaAppend, bool)> {
         if self.install.as_ref().is_some_and(|install| install.holds_writes()) {
             return None;

@@ -64,7 +64,8 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
 /// Restarts the log at the applied state, after a crash between a flip and its log reset. The term and vote are
 /// preserved (Raft §2).
 fn reset_to_state(seed: &ReplicaSeed, applied: Start, mut hard_state: pb::HardState) -> Recovered {
-    // The snapshot may have brought a newer term that was held back with the reset. No vote was given in that term.
+    // The snapshot may have brought a newer term, which was to be written together with the log reset. This replica
+    // cast no vote in that term.
     if hard_state.term < applied.term.0 {
         hard_state.term = applied.term.0;
         hard_state.vote = 0;

@@ -21,8 +21,8 @@ pub struct Settings {
     /// A queued or running snapshot transfer that shows no progress for this long is reported as failed (Raft §3). The
     /// log is also retained this long for an interrupted transfer to resume.
     pub snapshot_max: Duration,
-    /// The same limit for a delivered snapshot, which only needs a flip and an fsync to be installed. Its receiver may
-    /// have been killed in between.
+    /// Like `snapshot_max`, but for a snapshot that has been delivered and only needs a flip and an fsync to be
+    /// installed. The limit is needed because the receiver may be killed before it installs the snapshot.
     pub install_max: Duration,
     /// Whether a leader may propose its own removal. Only the simulator enables this, to test the consequences
     /// (Raft §4).

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::ids::ReplicaId;
 
-/// The one built snapshot that is kept for any peer that needs it.
+/// Caches one built snapshot, which can be sent to any peer that needs it.
 #[derive(Default)]
 pub(super) struct SnapshotCache {
     built: Option<SnapshotHandle>,
@@ -150,8 +150,9 @@ impl Replica {
         let mut snapshot_cache = self.node.store().snapshot_cache.borrow_mut();
         snapshot_cache.retire();
         snapshot_cache.built = Some(handle);
-        // This snapshot satisfies any request made in this turn. If it were requested again, the stream would take the
-        // request's place in the queue, nothing would be built, and other peers' requests would wait for the deadline.
+        // This snapshot satisfies any request made in this turn, so clear the request. Otherwise a second build would
+        // be queued and then replaced by this snapshot's stream. That build would never finish, and other peers'
+        // requests would wait until its deadline.
         snapshot_cache.wanted = None;
     }
 

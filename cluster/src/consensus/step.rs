@@ -74,8 +74,8 @@ impl Replica {
         Ok(())
     }
 
-    /// Whether the message comes from a second leader of this term. Then some replica has forgotten a vote. It need not
-    /// be this one, which keeps following the leader that it knows.
+    /// Whether the message comes from a second leader of this term, which means that some replica has forgotten its
+    /// vote. The fault may be in another replica, so this replica keeps following the leader that it already knows.
     fn is_of_second_leader(&self, message: &pb::Message) -> bool {
         let Some(known) = self.leader().filter(|_| message.term == self.node.raft.term) else { return false };
         let checked = one_leader(self.group, Term(message.term), known, ReplicaId(message.from));

@@ -36,7 +36,7 @@ impl Unsynced {
         self.queue.drain(..done).collect()
     }
 
-    /// Holds the readies that waited for `next_batch` until the flip is done.
+    /// Holds back the readies that were waiting for `next_batch` until the snapshot's rows have become live (the flip).
     pub(super) fn hold(&mut self, next_batch: BatchId) {
         for pending in self.queue.iter_mut().filter(|pending| pending.batch == Some(next_batch)) {
             pending.batch = None;

@@ -26,8 +26,8 @@ pub struct GroupView {
     pub term: Term,
     /// The group's leader, as far as this replica knows.
     pub leader: Option<ReplicaId>,
-    /// The replica leads and has applied an entry of its own term, so writers may open a view (P1) and membership
-    /// changes may be proposed.
+    /// Whether the replica leads and has applied an entry of its own term. Only then may writers open a view of
+    /// uncommitted writes (P1) and membership changes be proposed.
     pub serving: bool,
     pub last: Index,
     /// The term of the entry at `last`.
@@ -40,7 +40,8 @@ pub struct GroupView {
     pub installing: bool,
     /// Bytes of log held in memory.
     pub log_bytes: usize,
-    /// How urgently peers must catch up from a snapshot: the retained log, in eighths of its limit.
+    /// How urgently peers must catch up from a snapshot. It is the size of the log retained for them, in eighths of the
+    /// retention limit.
     pub pressure: u8,
     /// The progress of the other replicas, sorted by id. It is empty except on a leader.
     pub peers: Vec<PeerView>,
@@ -124,7 +125,8 @@ impl Replica {
 }
 
 impl GroupView {
-    /// The number of entries that are normally in flight under load. A peer that lacks no more is keeping up.
+    /// The number of entries that are normally in flight under load. A peer that lags by at most this many entries is
+    /// keeping up.
     pub const IN_FLIGHT: u64 = 256;
 
     /// On a leader, returns the number of voters, itself included, that are active and have nearly all of its log.

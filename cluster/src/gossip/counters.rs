@@ -46,8 +46,8 @@ pub struct Counters {
     pub largest: u64,
     /// Datagrams that were accepted.
     pub received: u64,
-    /// Authentic datagrams without our token, which were answered with a hello. Each incarnation of a peer causes one
-    /// or two, so a high count suggests replays.
+    /// The number of authentic datagrams that lacked our token and were answered with a hello. Each incarnation of a
+    /// peer causes one or two, so a high count suggests replays.
     pub introduced: u64,
     /// Authentic datagrams that had no effect: a hello or bye to an earlier incarnation of this node, or a replay.
     pub stale: u64,
@@ -113,7 +113,8 @@ impl Stats {
         self.counters.lock().expect("nothing panics while it counts")
     }
 
-    /// Counts a dropped datagram. The first of each reason and source is logged, and returns true.
+    /// Counts a dropped datagram. The first drop for each combination of reason and source is logged, and only then
+    /// does this return true.
     pub fn refuse(&self, refusal: DropReason, source: IpAddr) -> bool {
         *self.count().of(refusal) += 1;
         let first = self.first(refusal, source);

@@ -47,8 +47,8 @@ struct Instance {
     heartbeat: u64,
     /// When the heartbeat counter last increased.
     last_heartbeat_at: Duration,
-    /// Whether the previous increase was recent too. A single increase may be stale information relayed by a third
-    /// node.
+    /// Whether the heartbeat counter increased twice in a short time. A single increase may be stale information
+    /// relayed by a third node.
     rose_twice: bool,
     /// Whether the instance has ever been seen alive. Only such instances are reported.
     met: bool,

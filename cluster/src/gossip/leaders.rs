@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_digits_name_no_group() {
+    fn decoding_ignores_invalid_and_excess_digits() {
         assert_eq!(decode("é1").collect::<Vec<_>>(), [GroupId(4)]);
         assert_eq!(decode(&"f".repeat(9999)).count(), 4 * DIGITS_MAX);
     }

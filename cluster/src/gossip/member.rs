@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::ids::{Incarnation, NodeId};
 
-/// A node as it describes itself.
+/// The information that a node publishes about itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
     pub node: NodeId,
@@ -28,7 +28,7 @@ pub enum Liveness {
     Dead,
 }
 
-/// A node as this one sees it.
+/// The status of a cluster member, as observed by the local node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MemberStatus {
     pub member: Member,

@@ -90,7 +90,7 @@ struct Tuning {
     tick: Duration,
     /// A poll after a longer gap than this is late.
     late: Duration,
-    /// A node that is silent for longer than this is dead.
+    /// A node that is silent for longer than this is declared dead.
     suspect: Duration,
     /// How long chitchat keeps dead nodes. It is short so that restarts do not fill the datagrams. chitchat still
     /// recognises those nodes long afterwards.
@@ -111,7 +111,7 @@ const TUNING: Tuning = Tuning {
     resolve: Duration::from_secs(5),
 };
 
-/// Why gossip does not start.
+/// Why gossip failed to start.
 #[derive(Debug, thiserror::Error)]
 pub enum GossipError {
     #[error("gossip's `{field}` has {length} bytes, at most {most} fit")]
@@ -181,7 +181,7 @@ impl Gossip {
         Ok(Gossip { address, stats, announced, view, seen, failed, leave: Some(leave), thread: Some(thread) })
     }
 
-    /// Returns the address to which other nodes send.
+    /// Returns the address to which other nodes send their gossip datagrams.
     pub fn address(&self) -> SocketAddr {
         self.address
     }

@@ -139,8 +139,8 @@ struct GossipLoop {
     announced: watch::Receiver<Announced>,
     member: Member,
     advertise: SocketAddr,
-    /// The nodes that chitchat contacts by itself. It needs one heartbeat more than our detector to count a node as
-    /// live, and until then we contact that node.
+    /// The nodes that chitchat considers live and contacts by itself. chitchat needs one more heartbeat than our
+    /// detector to consider a node live, so until then this thread contacts that node.
     live: Vec<SocketAddr>,
     tuning: Tuning,
     stats: Arc<Stats>,

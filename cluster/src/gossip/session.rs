@@ -75,7 +75,7 @@ pub struct Session {
     sent: VecDeque<SentMessage>,
 }
 
-/// The senders of the latest known incarnation of a node.
+/// The processes that send as the latest known incarnation of a node.
 #[derive(Default)]
 struct PeerSessions {
     incarnation: Incarnation,
@@ -168,7 +168,8 @@ impl Session {
         }
         let at = match peer.senders.iter().position(|sender| sender.token == head.token) {
             Some(at) => at,
-            // No other sender may be evicted for this one, because its datagrams could then be replayed.
+            // Reject the new sender instead of evicting an existing one, because an evicted sender's datagrams could be
+            // replayed.
             None if peer.senders.len() == DUPLICATES_MAX => return Err(DropReason::TooManyDuplicates),
             None => {
                 let opening = (head.key, derive(key, head.node, head.incarnation, head.token));

@@ -33,7 +33,7 @@ const FIRST_WAIT: Duration = Duration::from_secs(1);
 /// The longest delay before gossiping. It is shorter than the time for which chitchat keeps dead nodes.
 const LONGEST_WAIT: Duration = Duration::from_secs(16);
 
-/// One start of this node.
+/// The record of one start of this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Started {
     pub at: SystemTime,

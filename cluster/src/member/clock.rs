@@ -18,7 +18,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// How often they are read while this node has no lease.
 const NO_LEASE_POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// A slower response is too imprecise to use.
+/// A clock reading whose response takes longer than this is too imprecise to use.
 const WITHIN: Duration = Duration::from_millis(900);
 /// If the wall clock and the monotonic clock diverge by more than this between two polls, the wall clock has jumped.
 const JUMP_MS: i64 = 100;

@@ -44,8 +44,8 @@ fn log_replaced(before: &Meta, after: &Meta) {
 }
 
 impl Member {
-    /// Sets the function that says how long a node may be down before its replicas are rebuilt on other nodes. Until
-    /// then no node is replaced.
+    /// Sets the function that returns how long a node may be down before its replicas are rebuilt on other nodes. No
+    /// node is replaced until this function is set.
     pub fn set_replace_after(&self, setting: impl Fn() -> Duration + Send + Sync + 'static) {
         let _ = self.inner.replace_after.set(Box::new(setting));
     }

@@ -1,5 +1,5 @@
-//! Carries out an eviction (P29). It has the steps of the node that received the operator's request, and the other
-//! nodes' responses.
+//! Carries out an eviction (P29). This module contains both the steps taken by the node that received the operator's
+//! request and the handlers on the other nodes.
 //!
 //! No step needs a quorum, and every step can be repeated. To finish an interrupted eviction, request it again on any
 //! surviving node.
@@ -27,8 +27,8 @@ pub enum EvictError {
 }
 
 impl Member {
-    /// Plans the eviction of `named` without changing anything, and returns it with the time until it may begin. `None`
-    /// means that no eviction is needed to remove them.
+    /// Plans the eviction of the nodes in `named` without changing anything. Returns the plan and the time to wait
+    /// before it may begin, or `None` if the nodes can be removed without an eviction.
     pub async fn plan_eviction(&self, named: &BTreeSet<NodeId>) -> Result<Option<(Eviction, Duration)>, EvictError> {
         let (meta, surveys) = self.inner.survey_all(&BTreeSet::new()).await;
         let planned = eviction::plan(&meta, named, &surveys).map_err(EvictError::Refused)?;
@@ -82,8 +82,8 @@ impl Member {
         self.inner.lock_lease().is_held(self.inner.started.elapsed())
     }
 
-    /// Adopts a newer meta that came from an address instead of a known node. It is ignored during an eviction, because
-    /// it may come from an evicted node.
+    /// Adopts a newer meta that was fetched by address instead of from a known node. The meta is ignored during an
+    /// eviction, because it may come from an evicted node.
     pub fn offer_meta(&self, meta: &Meta) {
         if !meta.nodes.iter().any(|row| self.has_evicted(row.node)) {
             self.inner.adopt_meta(meta);

@@ -41,7 +41,7 @@ use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
 
 /// The kinds of call between nodes, as sent in a frame's header.
 pub mod kind {
-    /// A call of a service, from router to router.
+    /// A service call that one node's router forwards to another's.
     pub const ROUTER: u8 = 1;
     /// [`crate::meta::request::MetaRequest`].
     pub const META: u8 = 2;
@@ -103,7 +103,7 @@ struct MemberState {
     /// The origin of the monotonic clock, which consensus shares.
     started: Instant,
     lease: Mutex<NodeLease>,
-    /// The first replicas of rebuilt groups that this process has created.
+    /// For each rebuilt group, the first replica, if this process created it.
     rebuilt: Mutex<BTreeSet<ReplicaId>>,
     replace_after: OnceLock<Box<dyn Fn() -> Duration + Send + Sync>>,
     controller: Mutex<PlacementController>,

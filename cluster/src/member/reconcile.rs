@@ -20,7 +20,7 @@ use wire::ids::{GroupId, NodeId};
 const TICK: Duration = Duration::from_millis(100);
 /// How often the state is flushed while a replica's removal waits for that.
 const FLUSH: Duration = Duration::from_secs(1);
-/// How often interrupted snapshots are swept.
+/// How often the node deletes interrupted snapshots that were not resumed.
 const SWEEP: Duration = Duration::from_secs(1);
 /// How often the node reports to the meta leader.
 const REPORT: Duration = Duration::from_millis(500);
@@ -174,7 +174,8 @@ impl MemberState {
     /// flushed its removal.
     fn flush_removals(&self, meta: &Meta) {
         let leaving = meta.topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving);
-        // Wait until the removal is applied, because every few flushes cost a compaction.
+        // Request the flush only after the removal is applied. Needless flushes are expensive, because every few
+        // flushes trigger a compaction.
         let has_left = |placed: &&Placement| {
             let store = self.slots.get(&placed.group).and_then(|slot| slot.get());
             store.is_some_and(|store| {
@@ -226,8 +227,8 @@ async fn report(inner: Arc<MemberState>) {
         };
         *inner.lock_full_nodes() = directives.full.into_iter().collect();
         *inner.lock_transfers() = directives.hand_over.into_iter().collect();
-        // A node with a meta replica must do this too. If that replica was removed, it gets no more updates, and would
-        // never learn that it may be deleted.
+        // A node with a meta replica must also check the version. If that replica was removed from the meta group, it
+        // gets no more updates, and the node would never learn that it may delete the replica.
         if directives.version > inner.current_meta().version() {
             inner.search().await;
         }

@@ -74,7 +74,8 @@ impl MemberState {
     fn step(&self, keyring: &Keyring, rotation: &Rotation, meta: &Meta) -> Result<bool, RotationError> {
         let mut changed = false;
         while keyring.is_behind(rotation)? {
-            // Save before and after, so that the saved meta is always encrypted under a secret that the node holds.
+            // Save meta both before and after changing the keyring, so that the saved meta is always encrypted under a
+            // secret that the node holds.
             (self.parts.save)(meta)?;
             changed |= keyring.follow(rotation)?;
             (self.parts.save)(meta)?;
@@ -88,7 +89,7 @@ impl MemberState {
         if phase == Phase::Closed || rotation.done.contains(&node) || self.registered.borrow().is_err() {
             return;
         }
-        // This is repeated on every tick until meta shows it.
+        // The report is repeated on every tick until meta records it.
         let answer = self.ask_leader(&MetaRequest::Followed { node, number, phase }).await;
         if let Ok(MetaResponse::Refused(why)) | Err(why) = answer {
             tracing::debug!(why, "could not report progress of the secret rotation to the meta leader");

@@ -38,8 +38,8 @@ pub(super) fn is_degraded(meta: &Meta) -> bool {
     meta.topology.placed.iter().any(|placed| meta.absent.contains_key(&placed.node))
 }
 
-/// Reduces the planned nodes of a group to the moves that cannot wait until the cluster is whole again. Nothing moves
-/// for balance, and nothing leaves a running node while another replica of the group is on an absent one.
+/// Restricts the planned nodes of a group to the moves that cannot wait until all nodes are back. No replica moves just
+/// for balance, and no replica leaves a running node while another replica of the group is on an absent node.
 pub(super) fn urgent_moves(meta: &Meta, group: GroupId, planned: &[NodeId]) -> Vec<NodeId> {
     let is_absent = |node: &NodeId| meta.absent.contains_key(node);
     let placed = meta.topology.of(group);

@@ -46,8 +46,8 @@ impl fmt::Debug for DataKey {
     }
 }
 
-/// Encrypts the data key under the secret in use, if it is not already. Returns false if this node cannot do that yet,
-/// and the old secret must not be retired until it has been done.
+/// Encrypts the data key under the current secret, unless it already is. Returns false if this node cannot do that yet.
+/// The old secret must not be retired until the key has been re-encrypted.
 pub fn rewrap(meta: &mut Meta, keyring: &Keyring) -> Result<bool, TrustError> {
     let in_use = match &meta.rotation {
         // Some nodes know only the old secret so far, although the leader may be ahead of them.

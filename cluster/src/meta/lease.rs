@@ -51,8 +51,8 @@ pub async fn lease(
 /// Chooses the number that this incarnation still holds, or else one that was never leased, or else the one that
 /// expired longest ago.
 ///
-/// The order matters because a node whose clock is far ahead may lead meta, and would see all leases as expired. A
-/// number that is held, and therefore renewed, is then the last that it gives out.
+/// The order matters because a node whose clock is far ahead may lead meta, and would see all leases as expired. With
+/// this order, a number that is still in use, and so was renewed recently, is the last that such a leader reassigns.
 fn choose(rows: &BTreeMap<u16, WorkerRow>, node: NodeId, incarnation: Incarnation, now_ns: i64) -> Option<u16> {
     let ours = |row: &WorkerRow| (row.node, row.incarnation) == (node, incarnation) && row.ends_ns > now_ns;
     let reusable = |row: &WorkerRow| row.ends_ns.saturating_add(SKEW.as_nanos() as i64) <= now_ns;

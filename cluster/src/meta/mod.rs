@@ -211,9 +211,9 @@ pub async fn caught_up(group: &dyn Group) -> Result<(), MetaError> {
 
 /// Whether this node accepts reports, which it does as soon as it is elected meta leader.
 ///
-/// It must not wait until it serves. If two nodes of three run out of disk space at once, each drops entries until it
-/// learns that the other is full too. They learn that from the response to a report, and without them a new leader
-/// cannot commit the entry that it needs in order to serve.
+/// The node must not wait until it is ready to serve. If two of three nodes run out of disk space at once, each drops
+/// entries until it learns that the other is full too. They learn that from the response to a report. Until they accept
+/// entries again, a new leader cannot commit the entry that it needs in order to serve.
 pub fn accepts_reports(group: &dyn Group, store: &ReplicaStore) -> bool {
     group.leading().is_some() || group.leader() == Some(store.replica())
 }

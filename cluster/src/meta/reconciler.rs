@@ -18,8 +18,8 @@ pub enum MembershipAction {
     HandOver(ReplicaId),
 }
 
-/// Whether meta has dropped the replica, so that it may be deleted. A removed replica keeps voting until then (Raft
-/// §4). A cached meta that is older than the replica does not list it either, but that case is recognised because the
+/// Whether meta has dropped the replica, so that it may be deleted. A removed replica keeps voting until then
+/// (Raft §4). A cached meta that is older than the replica does not list it either, but that case is recognised because the
 /// replica's id is not allocated yet.
 pub fn has_dropped(meta: &Meta, group: GroupId, replica: ReplicaId) -> bool {
     replica < meta.topology.next_replica && !meta.topology.of(group).any(|placed| placed.replica == replica)
@@ -41,7 +41,8 @@ pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -
     if let Some(gone) = view.conf.learners.iter().find(|replica| !is_placed(replica)) {
         return Some(MembershipAction::Change(Change::Remove(*gone)));
     }
-    // Remove inactive voters first, because the remaining voters may need an active leaving one for their quorum.
+    // Remove inactive voters first, because the remaining voters may need a leaving voter that is still active for
+    // their quorum.
     let leavers = view.conf.voters.iter().copied().filter(|replica| !is_placed(replica) && *replica != view.replica);
     let leaver = leavers.min_by_key(|replica| is_active(view, *replica));
     if let Some(ready) = view.conf.learners.iter().copied().find(|replica| is_caught_up(view, *replica)) {

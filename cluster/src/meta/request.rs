@@ -63,7 +63,7 @@ pub enum MetaResponse {
     Reported(Directives),
     /// `None` means that there is no newer version.
     Meta(Option<Meta>),
-    /// The node may open only replicas from `floor` on. Its earlier ones are lost.
+    /// The node may open only replicas whose ids are `floor` or higher. Its earlier replicas are lost.
     Lost {
         floor: ReplicaId,
         meta: Meta,

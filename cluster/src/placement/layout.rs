@@ -238,7 +238,7 @@ impl Layout {
         false
     }
 
-    /// Makes the chain's moves, its last one first.
+    /// Carries out the moves of a chain in reverse order.
     fn walk_back(&mut self, steps: &[Option<Step>], end: usize) {
         let mut to = end;
         while let Some(Step { group, from }) = steps[to] {

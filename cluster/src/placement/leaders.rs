@@ -57,8 +57,8 @@ struct Assignment {
 type Step = Option<(usize, usize)>;
 
 impl Assignment {
-    /// Moves one leadership off each node from which a chain leads to a node with at least two fewer, starting with the
-    /// busiest node. Returns whether any moved.
+    /// Moves one leadership off each node that has a chain of transfers to a node leading at least two fewer groups,
+    /// starting with the busiest node. Returns whether any leadership moved.
     fn even(&mut self) -> bool {
         let mut nodes: Vec<usize> = (0..self.leads.len()).collect();
         nodes.sort_by_key(|node| Reverse(self.leads[*node].len()));

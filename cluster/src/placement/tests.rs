@@ -148,7 +148,7 @@ proptest! {
             let next = place(&specs, &groups, n, &plan);
             if specs.len() > n {
                 let (moves, share) = (moved(&plan, &next), self::count(&next, NodeId(node)));
-                // Use the node's even share, rounded up, if rounding or zones gave it less.
+                // If rounding or zones gave the node fewer replicas than an even share, use the even share, rounded up.
                 let share = share.max((count * n).div_ceil(node as usize));
                 prop_assert!(moves <= (share * 13).div_ceil(10), "node {node}: {moves} moves for a share of {share}");
             }
@@ -177,8 +177,8 @@ proptest! {
             prop_assert!(plan[group].contains(leader));
             prop_assert!(!excluded.contains(leader) || plan[group].iter().all(|node| excluded.contains(node)));
         }
-        // Check the balance (compare Hall's theorem): no leader has two groups more than another node that could lead
-        // its group.
+        // Check the balance (compare Hall's theorem): no node leads at least two more groups than another node that
+        // could take over one of its groups.
         let load = |node: &NodeId| chosen.values().filter(|leader| *leader == node).count();
         for (group, leader) in &chosen {
             let able = |node: &&NodeId| !excluded.contains(node) || excluded.contains(leader);
@@ -190,7 +190,7 @@ proptest! {
     }
 
     #[test]
-    fn equal_nodes_each_lead_their_share_rounded(count in 1..100_usize, nodes in 1..20_u64, n in 1..5_usize, current in proptest::collection::vec(1..24_u64, 100)) {
+    fn equal_nodes_each_lead_an_even_share_of_groups_rounded_up_or_down(count in 1..100_usize, nodes in 1..20_u64, n in 1..5_usize, current in proptest::collection::vec(1..24_u64, 100)) {
         let specs: Vec<NodeSpec> = (1..=nodes).map(|node| spec(node, 0, 1)).collect();
         let plan = place(&specs, &groups(count), n, &Plan::new());
         let current: BTreeMap<GroupId, NodeId> = groups(count).into_iter().map(|g| (g, NodeId(current[g.0 as usize]))).collect();
@@ -242,7 +242,7 @@ fn lowering_the_replication_removes_replicas_and_moves_none() {
 /// This runs at a tenth of the size that placement must handle (1,000 nodes and 16,384 groups), and only requires it to
 /// finish.
 #[test]
-fn cost_of_planning_a_large_cluster() {
+fn planning_a_large_cluster_finishes() {
     let size = |name: &str, usual: u64| std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(usual);
     let (nodes, count) = (size("PLACEMENT_NODES", 100), size("PLACEMENT_GROUPS", 1_638));
     let mut specs: Vec<NodeSpec> = (1..=nodes).map(|node| spec(node, node % 7, 1)).collect();

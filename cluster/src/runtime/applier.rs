@@ -157,7 +157,8 @@ impl Applier {
     }
 }
 
-/// Deletes a staged snapshot that is no longer needed. Any remains are swept at the next flip or start.
+/// Deletes a staged snapshot that is no longer needed. Any leftover rows are deleted at the next snapshot installation
+/// or restart.
 fn drop_staged(store: &ReplicaStore, staged: storage::replica::Staged) {
     if let Err(error) = store.abandon(staged) {
         tracing::debug!(%error, "could not delete a staged snapshot");

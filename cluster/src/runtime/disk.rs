@@ -32,7 +32,7 @@ pub struct DiskPressure(Arc<DiskState>);
 struct DiskState {
     level: AtomicU8,
     free_bytes: AtomicU64,
-    /// Whether any node is full. This spares the lock on `others` in the common case.
+    /// Whether any node is full. This avoids locking `others` in the common case.
     any: AtomicBool,
     others: Mutex<FullNodes>,
 }
@@ -89,7 +89,7 @@ impl DiskPressure {
     pub fn accepts_entries(&self, group: GroupId) -> bool {
         match self.level() {
             DiskLevel::Fine | DiskLevel::Low => true,
-            // The leader of such a group sends only deletes.
+            // The leader of a group that needs full nodes for its quorum sends only deletes.
             DiskLevel::Full => self.0.any.load(Ordering::Relaxed) && self.others().starved.contains(&group),
             DiskLevel::Spent => false,
         }

@@ -2,8 +2,8 @@
 //! another thread costs more than a turn.
 //!
 //! The log thread runs a turn after an fsync, the applier after a round, and the network thread after a frame. Async
-//! tasks never do: they put their requests in the inbox and wake a thread. A turn waits for no I/O, so a hung disk
-//! delays no tick.
+//! tasks never run turns: they put their requests in the inbox and wake a thread. A turn never waits for I/O, so a hung
+//! disk cannot delay a tick.
 
 use super::notify::Notify;
 use super::outbox::Outbox;
@@ -18,7 +18,8 @@ use wire::ids::GroupId;
 
 /// The most requests in one turn. A longer turn would delay all of them.
 const REQUESTS_PER_TURN_MAX: usize = 4096;
-/// A turn takes no more requests beyond this size, because it becomes one log batch, which must fit in a segment.
+/// A turn stops taking requests at this total size, because its requests become one log batch, which must fit in a log
+/// segment.
 const REQUEST_BYTES_PER_TURN_MAX: usize = 4 << 20;
 
 /// Runs the ready loop of a live node.
@@ -220,7 +221,8 @@ mod tests {
     use super::*;
     use std::sync::Arc;
 
-    /// This happens after a commit that must be announced to the followers before the next tick.
+    /// The thread must be woken early when, for example, a commit has to be announced to the followers before the next
+    /// tick.
     #[test]
     fn the_loops_own_thread_is_woken_once_if_it_would_sleep_past_a_turn() {
         let (sender, inbox) = RequestSender::new();

@@ -52,7 +52,8 @@ impl Fences {
         if let Some(before) = self.marks.insert(fence.writer.clone(), mark)
             && let Err(violation) = clock_never_falls(group, &fence.writer, before.now_ns, mark.now_ns)
         {
-            // The entry is committed, so stopping here would stop every replica at every start.
+            // Only log the violation. The entry is committed, so stopping here would stop every replica, and would do
+            // so again after every restart.
             tracing::error!(violation, "a committed entry violates an invariant; applying it anyway");
         }
         Ok(Some(put(&fence.writer, mark)))

@@ -136,8 +136,8 @@ pub(super) fn open_stores(
 ) -> Result<Stores, OpenError> {
     let mut stores = Stores::new();
     for (id, state) in replica::replicas(&**engine)? {
-        // Skip the draft of a rebuild. At first it has no membership, and later it is recognised by having a higher id
-        // than the replica that it copies.
+        // Skip the unfinished copy (draft) that a rebuild creates. At first a draft has no membership. Later it is
+        // recognised by having a higher id than the replica that it copies.
         if state.conf_state.is_empty() {
             continue;
         }

@@ -104,8 +104,8 @@ pub struct ReadyLoop {
     waiting: BTreeMap<Ticket, Waiter>,
     next_ticket: u64,
     leaderships: Leaderships,
-    /// The groups that this node leads but does not serve yet, because it has applied no entry of its term. Each has
-    /// its term, and whether this node is the sole voter.
+    /// The groups that this node leads but does not serve yet, because it has applied no entry of its term. The value
+    /// is the term, and whether this node is the sole voter.
     awaiting: BTreeMap<GroupId, (Term, bool)>,
     /// The requests to open a replica that wait for the destruction of its predecessor.
     opening: BTreeMap<GroupId, LoopRequest>,
@@ -148,7 +148,8 @@ impl ReadyLoop {
     /// Runs one turn. The caller must read `now` after it has collected `requests` (Raft §1.1).
     pub fn turn(&mut self, requests: Vec<LoopRequest>, now: Duration) -> Vec<LoopJob> {
         let (mut jobs, mut view_requests) = (Vec::new(), Vec::new());
-        // Ticks come every 50 ms, whatever the disk does.
+        // Ticks come every 50 ms even if the disk is slow, so a long gap between turns means that the whole process was
+        // stalled.
         if now.saturating_sub(std::mem::replace(&mut self.turned, now)) > STALL_THRESHOLD {
             self.slow_disk_detector.process_stalled(now);
         }
@@ -372,7 +373,7 @@ impl ReadyLoop {
                 _ => Err(NotLeading),
             }),
             Some(Waiter::Change(done)) => done(outcome),
-            // Answered by the applier already.
+            // The applier has already answered this ticket.
             None => {}
         }
     }

@@ -308,7 +308,7 @@ mod tests {
         snapshots.carry_out(SnapshotJob::Stream { group: GROUP, to: TO, snapshot, message: Bytes::new() });
     }
 
-    /// Signals that the receiver is ready, and returns what is then built.
+    /// Signals that the receiver is ready, and returns the id of the snapshot that is built in response.
     fn on_admitted(transfers: &Shipped, at: usize, told: &mpsc::Receiver<Input>) -> SnapshotId {
         let on_admitted = std::mem::replace(&mut transfers.lock().unwrap()[at].0.on_admitted, Box::new(|| {}));
         on_admitted();

@@ -67,7 +67,7 @@ fn a_replica_that_is_opened_before_its_predecessor_is_forgotten_still_runs() {
 }
 
 #[test]
-fn an_interrupted_rebuild_is_ignored_at_a_start_and_then_continued() {
+fn an_interrupted_rebuild_is_not_opened_at_startup_and_can_be_resumed() {
     use storage::replica::{ReplicaState, ReplicaStore};
     let (parts, group, into) = (founded(), GroupId(1), ReplicaId(9));
     let (old, recovered) = (parts.stores[&group].clone(), storage::log::Recovered::default());

@@ -186,7 +186,7 @@ fn apply(applier: &mut super::Applier, jobs: &Receiver<super::ApplyJob>, driver:
     loop {
         match jobs.try_recv() {
             Ok(first) => driver.run_turn(applier.apply(std::iter::once(first).chain(jobs.try_iter()).collect())?),
-            // The timeout is for a loop that panicked, which ends without waking this thread.
+            // The timeout is needed because a ready loop that panics ends without waking this thread.
             Err(TryRecvError::Empty) => _ = driver.sender.apply_notify.wait(Duration::from_secs(1)),
             Err(TryRecvError::Disconnected) => return Ok(()),
         }

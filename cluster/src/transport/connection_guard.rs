@@ -22,7 +22,8 @@ pub struct PeerInstance {
     process: u64,
     /// The peer has left the cluster, or this node is stopping.
     left: bool,
-    /// The serial numbers of its newest Raft and call connections. A peer that redials has given up the older one.
+    /// The serial numbers of the peer's newest Raft and call connections. A peer that redials has abandoned its older
+    /// connection.
     newest: [u64; 2],
     /// How often the peer's Raft connection has timed out, indexed by [`Side`].
     silences: [u64; 2],

@@ -82,8 +82,8 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
                 if since.elapsed() >= STEADY {
                     backoff.reset();
                     if !ended.silent {
-                        // Perhaps only this connection broke, so record no error for the other classes unless the next
-                        // dial fails.
+                        // Perhaps only this connection broke. Record no error until the next dial fails, because an
+                        // error would also affect the peer's other connections.
                         drop_waiting(shared, peer);
                         tracing::info!(
                             node = %peer.node, reason = ended.why,

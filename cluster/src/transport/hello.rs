@@ -102,8 +102,8 @@ impl From<LinkError> for ConnectError {
     }
 }
 
-/// Maps a TLS error to a rejection, which means that the two sides share no secret. In TLS 1.3 a client may get that
-/// error only when it reads.
+/// Converts a TLS error, which means that the two sides share no secret, to a rejection. In TLS 1.3 a client may not
+/// get that error until its first read.
 pub fn trust(error: &std::io::Error) -> Option<Rejection> {
     let tls = error.get_ref()?.downcast_ref::<rustls::Error>()?;
     Some(Rejection::Trust(tls.to_string()))

@@ -55,8 +55,8 @@ use tokio::sync::{mpsc, watch};
 use wire::Formats;
 use wire::ids::{ClusterId, Incarnation, NodeId};
 
-/// The identity of this node. A node without a cluster has id 0. It may only [`ask`], and answers only other nodes that
-/// have no cluster either.
+/// The identity of this node. A node without a cluster has id 0. Such a node may only make one-shot calls with [`ask`],
+/// and it answers only other nodes that have no cluster either.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Me {
     pub cluster: Option<ClusterId>,
@@ -115,7 +115,8 @@ pub enum CallError {
     TimedOut,
 }
 
-/// Locks a mutex and ignores poisoning. That is safe because no lock here guards a change with two steps.
+/// Locks a mutex and ignores poisoning. That is safe because every update under these locks is a single step, so a
+/// panic cannot leave one half done.
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -24,7 +24,7 @@ enum LinkState {
     /// A dial is in progress. Frames are queued until the connection opens.
     Dialling,
     Open,
-    /// The last try failed and the next has not begun.
+    /// The last dial failed and the next has not begun.
     Down,
 }
 
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_frame_is_written_at_once_unless_it_would_overtake_or_pile_up() {
+    async fn a_frame_is_written_directly_only_if_no_earlier_data_is_waiting() {
         let (near, far) = tokio::io::duplex(200);
         let (link, mut far) = (Arc::new(Mutex::new(Link::new(Box::new(near)))), Link::new(Box::new(far)));
         let queue = Queue::new(100);

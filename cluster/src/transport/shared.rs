@@ -43,10 +43,10 @@ pub struct Limits {
     pub one_shot_idle: Duration,
     /// The most incoming snapshots at a time.
     pub snapshots: usize,
-    /// A snapshot transfer fails after about this much silence. Keep-alives are sent at a third of it.
+    /// A snapshot transfer fails after about this much silence. Keep-alives are sent at one third of this interval.
     pub snapshot_silence: Duration,
     pub snapshot_bytes_per_second: u64,
-    /// The rate limit of snapshots while no group led by this node lacks a copy.
+    /// The rate limit of snapshots. It applies only while every group led by this node is fully replicated.
     pub move_bytes_per_second: u64,
 }
 
@@ -157,8 +157,8 @@ impl NetworkState {
         self.known(node).or_else(|| (self.address_of)(node).and_then(|_| self.peer(node)))
     }
 
-    /// Returns the peer. A new one is added, and a Raft connection to it is kept from then on. Returns `None` for this
-    /// node itself and after a stop.
+    /// Returns the peer. An unknown peer is added first, and a Raft connection to it is kept open from then on. Returns
+    /// `None` for this node itself and after a stop.
     pub fn peer(self: &Arc<Self>, node: NodeId) -> Option<Arc<Peer>> {
         let mut peers = self.peers.write().unwrap_or_else(PoisonError::into_inner);
         if node == self.me.node || *self.stopped.borrow() {

@@ -1,10 +1,11 @@
 //! Limits the combined rate of the snapshots that this node sends. A replica that catches up must not starve normal
-//! requests, but it must also finish however much is written in the meantime.
+//! requests, but it must also finish, no matter how much is written in the meantime.
 //!
-//! There are two limits. The first is a share of the *time* that a transfer takes from this disk to the receiver's
-//! rows, so some capacity is always left and transfers slow down with the machines. The second is a number of bytes per
-//! second, for shared networks. Both are relaxed as the log retained for the receiver grows (the *pressure*), and are
-//! lifted well before that log reaches its limit. Otherwise a move would never finish in a busy group.
+//! There are two limits. The first lets transfers run for only a share of the *time*, measured from reading this disk
+//! to writing the receiver's rows. Some capacity is therefore always left, and transfers slow down when the machines
+//! do. The second is a number of bytes per second, for shared networks. Both are relaxed as the log retained for the
+//! receiver grows (the *pressure*), and are lifted well before that log reaches its limit. Otherwise a move would never
+//! finish in a busy group.
 
 use super::locked;
 use std::sync::Mutex;
@@ -22,13 +23,13 @@ const REST_MAX: Duration = Duration::from_secs(10);
 
 pub struct Throttle {
     bytes_per_second: u64,
-    /// The rate limit while every group is fully replicated. A move that only rebalances is not worth slowing calls
-    /// down for, and each of its bytes is compacted several times.
+    /// The rate limit while every group is fully replicated. It is low because a move that only rebalances should not
+    /// slow down calls, and each byte that it transfers is compacted several times.
     rebalance_bytes_per_second: u64,
     /// The pressure of the log that is retained for receivers, from 0 to 8.
     pressure: AtomicU8,
     fully_replicated: AtomicBool,
-    /// When the pause that is required by the data sent so far ends.
+    /// The end of the pause that must follow the data sent so far.
     rests_until: Mutex<Option<Instant>>,
 }
 

@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 /// The file's name in the data directory.
 pub const FILE: &str = "secret";
 
-/// The most secrets in the file. A cluster rotates one secret at a time, so more indicate a mistake.
+/// The maximum number of secrets in the file. A cluster rotates one secret at a time, so a longer list indicates a
+/// mistake.
 const LINES_MAX: usize = 8;
 /// The size limit of the file, which allows for comments.
 const BYTES_MAX: u64 = 4 << 10;

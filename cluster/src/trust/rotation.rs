@@ -149,8 +149,8 @@ impl Rotation {
             // A node whose file was changed by hand ahead of time keeps the new secret as its current one.
             (Phase::Accept, Some(old)) if held.current != new => (old, vec![new]),
             (Phase::Accept | Phase::Use, old) => (new, old.into_iter().collect()),
-            // A node that missed the previous phase goes through it first, so that nothing stays encrypted under the
-            // old secret.
+            // A node that missed the previous phase completes that phase first, so that nothing stays encrypted under
+            // the old secret.
             (Phase::Closed, Some(old)) if held.current != new => (new, vec![old]),
             (Phase::Closed, _) => (new, Vec::new()),
         };
@@ -159,7 +159,7 @@ impl Rotation {
     }
 }
 
-/// Why a node does not follow a change of secrets.
+/// The reason why a node cannot apply a step of a secret rotation.
 #[derive(Debug, thiserror::Error)]
 pub enum FollowError {
     #[error("{0}")]

@@ -132,7 +132,7 @@ async fn nodes_with_the_old_and_the_new_secret_connect_during_a_rotation() {
     let everybody = [&untold, &told, &ahead, &after];
     for (i, from) in everybody.into_iter().enumerate() {
         for (j, to) in everybody.into_iter().enumerate() {
-            // Any two nodes with a secret in common connect. Only the first and the last have none.
+            // Any two nodes that share a secret can connect. Only the first and the last node share no secret.
             let common = i.abs_diff(j) < 3;
             let met = nodes_meet(from, to).await;
             assert_eq!(met.is_ok(), common, "{i} dials {j}: {met:?}");

@@ -101,7 +101,7 @@ fn ignored_fields(service: &str, endpoint: &str, given: &Given, is_strict: bool)
     let services = crate::linked::services();
     let checked = match services.iter().find(|own| own.name() == service).and_then(|own| own.versions(endpoint)) {
         Some(own) => own.unknown_fields(&given.raw, if is_strict { Strictness::Strict } else { Strictness::Lenient }),
-        // Only the node has this endpoint, so only the node can tell which unknown fields are dangerous.
+        // This binary does not know the endpoint, so only the node can decide which unknown fields are dangerous.
         None => match given.unknown.first().filter(|_| is_strict) {
             Some(path) => {
                 let detail = format!("unknown field `{path}`: strict mode refuses every unknown field");

@@ -122,7 +122,8 @@ impl ConnectArgs {
         }
         let config = Config::load()?;
         let Some(name) = self.context.as_ref().or(config.current.as_ref()) else { return Ok(None) };
-        // Choosing either the variable or the context could act as the wrong account, or on the wrong cluster.
+        // A token variable conflicts with the context. Silently preferring either one could make the command act as the
+        // wrong account, or on the wrong cluster.
         if let Some(set) = ["COMMONS_TOKEN", "COMMONS_TOKEN_FILE"].into_iter().find(|name| env(name).is_some())
             && self.context.is_none()
         {

@@ -1,4 +1,4 @@
-//! `commons data` adds, lists and removes the data sets that some services answer from.
+//! `commons data` adds, lists and removes the data sets that some services use to answer requests.
 
 use crate::connect::ConnectArgs;
 use crate::data_files::{DataFiles, file_name};
@@ -86,7 +86,7 @@ async fn add(set: &DataSet, paths: &[PathBuf], client: &Client) -> Result<DataIn
     // Check access first, so that a token without the scope is refused before the slow reading of the files.
     ask(client, &ReadDataRequest::default().name(name())).await?;
     let (import, owned_paths) = (set.import, paths.to_vec());
-    // Read on another thread, because the client's connection needs this one in the meantime.
+    // Read the files on another thread, because the current thread must keep driving the client's connection.
     let read = tokio::task::spawn_blocking(move || {
         let pack = import(&mut DataFiles::new(&owned_paths, progress("reading", 0))?)?;
         Ok::<_, String>((pack.summary.clone(), pack.into_blocks()?))

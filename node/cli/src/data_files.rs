@@ -85,7 +85,7 @@ fn stream(name: &str, file: &mut dyn Read, is_wanted: &dyn Fn(&str) -> bool, vis
         let inner = if has_extension(name, &["tgz"]) { format!("{stem}.tar") } else { stem.into() };
         let mut decoder = MultiGzDecoder::new(file);
         stream(&inner, &mut decoder, is_wanted, visit)?;
-        // A tar file ends before its gzip checksum, which shows whether the download is whole.
+        // The tar archive ends before the gzip checksum, which must still be read to detect an incomplete download.
         if has_extension(&inner, &["tar"]) {
             std::io::copy(&mut decoder, &mut std::io::sink()).map_err(|why| why.to_string())?;
         }

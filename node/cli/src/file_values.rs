@@ -37,7 +37,7 @@ fn find<'a>(fields: &'a [Field], path: &[String]) -> Option<&'a Field> {
 fn read(schema: &Value, file: &str) -> io::Result<Vec<u8>> {
     let (mut content, mut rest) = (vec![], File::open(file)?);
     rest.by_ref().take(REQUEST_BYTES_MAX + 1).read_to_end(&mut content)?;
-    // Half the limit leaves room for the escapes of JSON.
+    // Allow only half of the request limit, because JSON escaping makes the content larger.
     if content.len() as u64 > REQUEST_BYTES_MAX / 2 && schema["title"] == vcard_photos::REQUEST && is_vcard(&content) {
         output::remark("the photos are not sent, so line numbers in the reply do not count their lines");
         content = vcard_photos::shorten(BufReader::new(content.as_slice().chain(rest)), REQUEST_BYTES_MAX)?;

@@ -27,9 +27,11 @@ pub fn become_owner(command: &Command) -> Result<(), Failure> {
     changed.map_err(|why| Failure::Run(format!("cannot become user {user} ({why}); run this command as that user")))
 }
 
-/// Returns the user and group that own a node's files, if this process is root and they are another user's.
+/// Returns the user and group that own a node's files, if this process runs as root and the files belong to another
+/// user.
 pub fn other_owner(data: &Path) -> Option<(u32, u32)> {
-    // A node that runs as root may have its data in a volume that belongs to someone else, so its own file comes first.
+    // Check the owner of the `identity` file before that of the directory. A node that runs as root may keep its data
+    // in a volume that another user owns.
     let owner = data.join("identity").metadata().or_else(|_| data.metadata()).ok()?;
     (rustix::process::geteuid().is_root() && owner.uid() != 0).then(|| (owner.uid(), owner.gid()))
 }

@@ -8,8 +8,8 @@ use std::process::ExitCode;
 use wire::{Outcome, Reason};
 
 impl Failure {
-    /// Prints the failure and returns its exit code. The message and its hint share one line, and with
-    /// `--output json` or `yaml` the error object follows. `target` supplies the token and the node that advice is about.
+    /// Prints the failure and returns its exit code. The message and its hint share one line, and with `--output json`
+    /// or `yaml` the error object follows. The token and the node address in `target` are used to choose the hint.
     pub fn report(&self, format: Format, target: Option<&ConnectArgs>) -> ExitCode {
         let token = target.and_then(ConnectArgs::resolved_token);
         let mut lines = self.lines(format, token.as_deref());
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_of_a_service_has_that_services_hint() {
+    fn a_service_error_gets_the_hint_that_the_service_declares() {
         let error = services::wallet::INVALID_ACCOUNT.because("invalid account").at("wallet.read");
         let lines = Failure::from(Error::Answered(error)).lines(Format::Table, None);
         assert!(lines[0].ends_with("Hint: No wallet has this id. Create it with wallet.Create."), "{lines:?}");

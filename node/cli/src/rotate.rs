@@ -42,7 +42,8 @@ pub async fn run(secrets: Secrets, address: String, window: Duration, data: &Pat
         look.tick().await;
         let meta = match cluster.ask(&MetaRequest::Get { newer_than: 0 }).await {
             Ok(meta) => meta,
-            // Any node answers these polls, and this one may just be switching to its new certificate.
+            // Only a failure of the first poll is fatal. Later, the polled node may just be switching to its new
+            // certificate.
             Err(failure) if said.is_none() => return Err(failure),
             Err(_) => continue,
         };
@@ -64,7 +65,7 @@ pub async fn run(secrets: Secrets, address: String, window: Duration, data: &Pat
     }
 }
 
-/// Returns once a node refuses the old secret, which it does a moment after the meta group has retired it.
+/// Waits until the node refuses the old secret, which happens shortly after the meta group has retired that secret.
 async fn until_refused(row: &NodeRow, old: &Keyring) {
     let (node, started, mut look) = (row.node, Instant::now(), tokio::time::interval(LOOK_EVERY));
     let mut is_reported = false;

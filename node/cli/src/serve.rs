@@ -16,7 +16,7 @@ use node_server::start::{Config, Mode, Options, SHUTDOWN_DELAY, run_with};
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// Runs a node until it is told to stop.
+/// Runs a node until it receives a shutdown signal.
 pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
     logs::start(start.log_format, Some(start.observe.logs.clone()));
     if let Some(warning) = node_config::check(&start, connection).map_err(Failure::Usage)? {
@@ -120,7 +120,7 @@ pub fn repair(data: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Runs nodes on this machine until it is told to stop.
+/// Runs development nodes on this machine until a shutdown signal arrives.
 pub fn dev(dev: Dev) -> Result<(), Failure> {
     logs::start(super::args::LogFormat::Text, None);
     runtime()?.block_on(async {

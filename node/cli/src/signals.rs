@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// A node promises to exit within 15 s of its shutdown delay. That includes 5 s to transfer leadership and 5 s for
+/// A node must exit within 15 s after its shutdown delay ends. That includes 5 s to transfer leadership and 5 s for
 /// calls to finish.
 const GONE_WITHIN: Duration = Duration::from_millis(14_500);
 

@@ -1,11 +1,11 @@
 //! The HTTP client with which backups reach an S3 server.
 //!
-//! It follows the `outbound.*` settings. `--outbound`, the address guard and the limits of services' calls do not apply,
-//! because only the operator chooses the server, and none of them must stop a backup.
+//! It follows the `outbound.*` settings. `--outbound`, the address guard and the limits of services' calls do not
+//! apply, because only the operator chooses the server, and none of them must stop a backup.
 //!
-//! Release 0.1.1 ignored `outbound.proxy` for backups, so a cluster may have a proxy that cannot reach its bucket. If the
-//! proxy gives no connection, the client therefore tries without it. It then keeps to the route that answered first, so
-//! a proxy that has worked is not bypassed when it fails for a moment.
+//! Release 0.1.1 ignored `outbound.proxy` for backups, so a cluster may have a proxy that cannot reach its bucket. If
+//! connecting through the proxy fails, the client therefore tries a direct connection. It then keeps using the route
+//! that answered first, so a proxy that has worked is not bypassed when it fails briefly.
 
 use crate::config::Trust;
 use crate::{Client, Names, Reach, SystemNames};
@@ -86,7 +86,7 @@ impl Routes {
     }
 }
 
-/// The path is signed and may be longer than a caller's, so it is not parsed.
+/// The path is not parsed, because it is signed and may be longer than a caller's URL is allowed to be.
 fn url_of(request: &Request<Bytes>) -> Result<Url, String> {
     let uri = request.uri();
     let server = uri.authority().and_then(|authority| authority.as_str().rsplit('@').next()).unwrap_or_default();

@@ -18,10 +18,11 @@ use std::sync::Arc;
 use tokio::time::{Instant, timeout_at};
 use wire::error::Outcome;
 
-/// The compressed bytes that are decoded at once. Deflate expands at most about a thousandfold, so this bounds a piece.
+/// The number of compressed bytes that are decoded at once. Deflate expands data at most about a thousandfold, so this
+/// limits the size of a decoded piece.
 const GZIP_STEP: usize = 1024;
 
-/// A response whose body has not been read, with everything that must stay alive until it has.
+/// A response whose body has not been read yet, with everything that must stay alive while the body is read.
 pub(crate) struct Opened {
     pub response: Response<Incoming>,
     pub connection: Connection,
@@ -43,12 +44,14 @@ pub(crate) struct Reader {
 struct Gzip {
     decoder: MultiGzDecoder<Vec<u8>>,
     pending: Bytes,
-    /// Whether the decoder has had input since it last finished. An empty body is not an invalid one.
+    /// Whether the decoder has had input since it last finished. This keeps an empty body from being reported as
+    /// invalid gzip.
     is_started: bool,
 }
 
 impl Reader {
-    /// Splits a response into its head and its body. The head of a decoded body loses the headers of the encoded one.
+    /// Splits a response into its head and its body. If the body will be decoded, `Content-Encoding` and
+    /// `Content-Length` are removed from the head.
     pub(crate) fn new(opened: Opened, url: Url, wants_gzip: bool) -> (Fetched, Reader) {
         let Opened { response, connection, pooled_in, permit } = opened;
         let (head, body) = response.into_parts();
@@ -65,7 +68,7 @@ impl Reader {
         (head, Reader { body, gzip, url, connection, pooled_in, _permit: permit })
     }
 
-    /// Returns the pieces of the body. They end with `late` at the deadline.
+    /// Returns the body as a stream of pieces. The stream fails with the error `late` if the deadline passes.
     pub(crate) fn until(self, deadline: Instant, late: Error) -> BoxStream<'static, Result<Bytes>> {
         let pieces = futures::stream::try_unfold((self, late), move |(mut reader, late)| async move {
             let next = timeout_at(deadline, reader.next()).await.ok().filter(|_| Instant::now() < deadline);
@@ -113,7 +116,7 @@ async fn receive(body: &mut Incoming, host: &Host) -> Result<Option<Bytes>> {
     Ok(None)
 }
 
-/// The exchange failed after the request may have arrived.
+/// Returns the error for an exchange that failed when the server may already have received the request.
 pub(crate) fn broken(host: &Host, why: impl Display) -> Error {
     BAD_ANSWER.refuse(format!("{host}: {why}")).with_outcome(Outcome::Unknown)
 }

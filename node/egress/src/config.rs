@@ -78,7 +78,7 @@ impl Trust {
         Trust { public, private: path.map(read).unwrap_or_default() }
     }
 
-    /// Adds the certificates of a PEM file, and ignores those that are invalid unless all are.
+    /// Adds the certificates of a PEM file and skips invalid ones. Fails if the file has no valid certificate.
     pub(crate) fn add_file(&mut self, path: &str) -> Result<(), String> {
         let file = std::fs::read(path).map_err(|why| format!("cannot read {path}: {why}"))?;
         let pem = wire::text_file::to_utf8(&file);
@@ -157,7 +157,7 @@ impl Configs {
             if self.settings.configured(&PROXY).is_ok() {
                 break;
             }
-            // tidy: sleep because `Settings` does not signal the arrival of its first copy
+            // tidy: sleep because `Settings` does not signal when the cluster's settings first arrive
             tokio::time::sleep(PENDING_WAITS.1).await;
         }
         let get = |setting| self.settings.get(setting);
@@ -188,7 +188,7 @@ fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, String> {
     Ok(certificates)
 }
 
-/// Returns the `User-Agent` that names this contact.
+/// Returns the `User-Agent` value that includes the given contact information.
 fn agent(contact: &str) -> Result<String, String> {
     let is_allowed = |byte: u8| matches!(byte, b' '..=b'~') && !b"()\\".contains(&byte);
     if contact.len() > CONTACT_BYTES_MAX || !contact.bytes().all(is_allowed) {

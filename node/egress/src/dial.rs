@@ -46,7 +46,7 @@ pub(crate) struct Target<'a> {
     pub chosen_by: ChosenBy,
 }
 
-/// Why there is no connection.
+/// The reason why a connection could not be opened.
 pub(crate) enum DialError {
     /// A rule of this node forbids it, or the proxy cannot be reached.
     Refused(Error),
@@ -70,7 +70,8 @@ impl DialError {
 }
 
 impl Client {
-    /// Opens a TCP connection. Keep the permit for as long as the stream, and limit the time of both.
+    /// Opens a TCP connection. The caller must hold the permit while the stream is open, and must limit how long it
+    /// keeps them.
     pub async fn dial(&self, host: &Host, port: u16, chosen_by: ChosenBy) -> Result<(Box<dyn Stream>, Permit)> {
         self.dial_for(None, Target { host, port, chosen_by }).await.map_err(|error| error.at(host))
     }
@@ -113,7 +114,7 @@ impl Client {
         Ok(())
     }
 
-    /// Applies the rules that need no lookup.
+    /// Applies the rules that need no DNS lookup.
     pub(crate) fn check(&self, target: Target<'_>) -> Result<()> {
         self.check_enabled()?;
         match target.chosen_by {
@@ -132,7 +133,8 @@ impl Client {
             ChosenBy::Caller => target.host.to_string(),
             ChosenBy::Operator => format!("{}:{}", target.host, target.port),
         };
-        // An account's calls to the operator's servers count together with all others, which protects those servers.
+        // Calls to the operator's servers are counted together for all accounts, which protects those servers from
+        // overload.
         let account = account.filter(|_| target.chosen_by == ChosenBy::Caller);
         let permit = self.lane(target.chosen_by).permits.take(account, host).await;
         // The node may have been paused during the wait.
@@ -199,7 +201,7 @@ impl Client {
                 && let (host, Ok(port)) = (Host::Name(name.into()), port.parse())
                 && (!self.is_loopback_only || is_loopback(&host))
             {
-                // A node whose name does not resolve now cannot be called by that name either.
+                // Skip a node whose name does not resolve, because a caller cannot reach it by that name either.
                 addresses.extend(self.operator.names.look_up(&host, port).await.unwrap_or_default());
             }
         }

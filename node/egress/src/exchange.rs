@@ -20,13 +20,14 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 use wire::error::Outcome;
 
-/// A request with an effect cannot be repeated if the server closes the connection as it is sent, so it reuses only a
-/// connection that has been idle for less than any common server's keep-alive time.
+/// The longest idle time of a connection that is reused for a request with side effects. It is below the keep-alive
+/// time of common servers, because such a request cannot be retried if the server closes the connection while it is
+/// sent.
 const IDLE_MAX_FOR_EFFECTS: Duration = Duration::from_secs(1);
 /// The time that a pooled connection gets to finish its previous exchange.
 const READY_WITHIN: Duration = Duration::from_millis(100);
 
-/// One request on its way through its redirects.
+/// The state of one request while its redirects are followed.
 struct Call {
     client: Client,
     fetch: Fetch,
@@ -136,8 +137,8 @@ impl Call {
     }
 }
 
-/// Returns whether the client asks for gzip and decodes it. A caller who names encodings or a range gets the bytes as
-/// they were sent, and `HEAD` reports the size of the plain body.
+/// Returns whether the client asks for gzip and decodes it. It does not if the caller sets `Accept-Encoding` or
+/// `Range`, or for `HEAD`, which must report the uncompressed size.
 fn wants_gzip(fetch: &Fetch) -> bool {
     let has = |wanted: &str| fetch.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case(wanted));
     fetch.method != Method::Head && !has("accept-encoding") && !has("range")

@@ -64,7 +64,7 @@ pub struct Client {
     configs: Arc<Configs>,
     pause: Arc<Pause>,
     is_loopback_only: bool,
-    /// Whether addresses must pass `guard`. Only the client of backups, which no caller can direct, is exempt.
+    /// Whether addresses must pass `guard`. Only the backup client is exempt, because callers cannot choose its target.
     is_guarded: bool,
     /// The time for connecting to one address.
     connect_timeout: Duration,
@@ -78,7 +78,8 @@ struct Lane {
     permits: Arc<Permits>,
 }
 
-/// Returns the addresses at which a node is reached. A listener on all addresses is also on the advertised one.
+/// Returns the addresses at which a node can be reached. They include the HTTP port on the host of `listen`, because
+/// the HTTP listener may be bound to all interfaces.
 pub fn reached_at(listen: &str, http: &str) -> Vec<String> {
     let host = listen.rsplit_once(':').map_or(listen, |(host, _)| host);
     let port = http.rsplit_once(':').map_or(http, |(_, port)| port);

@@ -12,7 +12,8 @@ pub trait Names: Send + Sync {
     fn look_up(&self, host: &Host, port: u16) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>>;
 }
 
-/// The most concurrent lookups. One holds a thread while its nameserver is silent, even after its caller has left.
+/// The maximum number of concurrent lookups. A lookup holds a thread until its nameserver answers, even if its caller
+/// has stopped waiting.
 const LOOKUPS: usize = 32;
 
 pub struct SystemNames {

@@ -63,7 +63,8 @@ impl Permits {
         self.account.fetch_min(calls / 2, Ordering::Relaxed);
     }
 
-    /// Takes the narrowest permit first, so that a call that waits for a slow host holds nothing that others need.
+    /// Acquires the most specific permit first, so that a call that waits for a slow host holds no permit that other
+    /// calls need.
     pub(super) async fn take(&self, account: Option<&Arc<str>>, host: String) -> Permit {
         let of_host = self.wait((account.cloned(), Some(host)), self.limits.host).await;
         let of_account = match account {

@@ -26,7 +26,8 @@ use wire::Outcome;
 
 /// The time for everything before the content of the mail.
 const PREPARE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The time for the content and its confirmation. It is long, because running out of it leaves the outcome unknown.
+/// The time limit for sending the content and receiving its confirmation. It is long, because a timeout here leaves the
+/// outcome unknown.
 const CONTENT_TIMEOUT: Duration = Duration::from_secs(180);
 /// A check has to end within the deadline of its call.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
@@ -64,7 +65,7 @@ async fn submit(client: &Client, server: &Server, mail: Option<&Envelope>) -> Re
         result
             .map_err(|error| if error.status().is_some() { refusal("the content", &error) } else { unconfirmed() })?;
     }
-    // The result no longer depends on the server.
+    // Ignore errors, because the result is already known whatever the server answers to `QUIT`.
     let _ = timeout(QUIT_TIMEOUT, connection.quit()).await;
     Ok(())
 }

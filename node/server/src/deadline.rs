@@ -6,8 +6,8 @@ use std::time::Duration;
 pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
 /// The longest time that a call may take.
 pub const DEADLINE_MAX: Duration = Duration::from_secs(60);
-/// How long after its deadline a listener times a call out. The runtime answers first, as it knows whether the call
-/// ran.
+/// How long after a call's deadline the listener times it out. The delay lets the runtime answer first, because the
+/// runtime knows whether the call ran.
 pub const DEADLINE_GRACE: Duration = Duration::from_millis(200);
 
 /// Returns a call's time limit: the one that its caller asked for, within bounds, or else the default.

@@ -1,4 +1,4 @@
-//! The error of starting a node, which repair and recovery share because they open the same files.
+//! The error type for starting a node. Repair and recovery use it too, because they open the same files.
 
 use crate::assembly::AssemblyError;
 use crate::bootstrap::cached_meta::CachedMetaError;
@@ -10,8 +10,8 @@ use std::path::PathBuf;
 use storage::data_dir::DataDirError;
 use wire::ids::NodeId;
 
-/// Why the node did not start or did not stop well. Each message says what to do, except for damaged or lost data,
-/// whose remedy depends on whether other nodes hold the same data.
+/// The reason why the node failed to start or to stop cleanly. Each message says what to do, except for damaged or lost
+/// data, whose remedy depends on whether other nodes hold the same data.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error("{0}")]

@@ -13,7 +13,7 @@ const HOSTS_MAX: usize = 256;
 pub struct LogThrottle(Mutex<BTreeMap<IpAddr, Instant>>);
 
 impl LogThrottle {
-    /// Returns whether this host may be logged again.
+    /// Returns whether enough time has passed to log another line about this host.
     pub fn is_due(&self, host: IpAddr, now: Instant) -> bool {
         let mut last_logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if last_logged.get(&host).is_some_and(|at| now.saturating_duration_since(*at) < QUIET) {

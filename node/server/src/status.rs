@@ -132,8 +132,8 @@ impl Status for NodeStatus {
             let missing: Vec<_> = missing.map(|row| format!("{} at {}", row.node, row.listen)).collect();
             return Err(format!("no quorum: no contact with {}; start them", missing.join(", ")));
         }
-        // An operator who replaces disks one by one waits for readiness, so it must mean that the next disk can be
-        // replaced.
+        // An operator who replaces disks one at a time waits for readiness after each. The node must therefore report
+        // ready only when it is safe to replace the next disk.
         if let Some(former) = meta.predecessor(self.node) {
             return Err(format!("this node is still taking over the replicas of {former}; see commons moves"));
         }
@@ -174,7 +174,8 @@ impl NodeStatus {
         meta.nodes.iter().map(|row| row.node).filter(alive).collect()
     }
 
-    /// Returns the known leaders. Raft names those of the groups that are placed on this node, and gossip the others.
+    /// Returns the known group leaders. They come from Raft for groups with a replica on this node, and from gossip for
+    /// the other groups.
     fn leaders(&self, meta: &Meta) -> BTreeMap<GroupId, NodeId> {
         let gossiped = self.gossip.get().map(Gossip::leaders).unwrap_or_default();
         let leader = |group: GroupId, handle: &GroupHandle| match handle.leading() {

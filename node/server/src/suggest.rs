@@ -1,8 +1,9 @@
 //! Suggests the name that a caller probably meant.
 
-/// Returns `; did you mean "wallet"?`, or nothing when no name is near.
+/// Returns a suffix such as `; did you mean "wallet"?`, or an empty string if no name is similar enough.
 pub fn did_you_mean<'a>(given: &str, names: impl Iterator<Item = &'a str>) -> String {
-    // A caller's name may be as long as a whole request, and computing the edit distance takes quadratic time.
+    // A name that a caller supplies may be as long as a whole request, and computing the edit distance takes quadratic
+    // time.
     if given.chars().count() > 64 {
         return String::new();
     }

@@ -42,7 +42,8 @@ macro_rules! table {
             [$($(Endpoint::of::<$request>(),)+)*].into_iter()
         }
 
-        /// What the audit log keeps of a call, if it is a call of `_` that is audited.
+        /// Returns the details that the audit log records for a call, if it is an audited call to the system service
+        /// `_`.
         pub fn audit_detail(call: &Call) -> Result<Option<Value>, Error> {
             match (call.endpoint.service, call.endpoint.name) {
                 $($($((SERVICE, $request::ENDPOINT) => $audit(call),)?)+)*

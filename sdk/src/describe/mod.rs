@@ -17,7 +17,7 @@ use wire::coerce::{Coercer, Origin};
 use wire::limits::keyword;
 use wire::{Endpoint, Format, Kind};
 
-/// The schema keyword that gives the format in which an extension added a field to a reply.
+/// The schema keyword that records the cluster format version in which an extension added a reply field.
 const SINCE: &str = "x-commons-since";
 
 /// The description of a service that `commons describe`, the console and the catalogue routes show.
@@ -63,7 +63,7 @@ pub struct DescribedEndpoint {
     /// The endpoint's own errors: those that its field limits declare and those that the service lists.
     #[serde(default)]
     pub errors: Vec<DescribedError>,
-    /// Whether the service lists every reason with which this endpoint's code refuses.
+    /// Whether the service lists every error reason that this endpoint's code can return.
     #[serde(default)]
     pub lists_errors: bool,
     pub examples: Vec<DescribedExample>,
@@ -242,7 +242,7 @@ fn examples(service: &Service, endpoint: &Endpoint) -> Vec<DescribedExample> {
     .collect()
 }
 
-/// Returns the request that an empty JSON object stands for.
+/// Returns the default request, which is what an empty JSON object decodes to.
 fn unsaid(endpoint: &Endpoint, takes: &Coercer) -> Value {
     let nothing = takes.coerce(json!({}), Origin::Json).ok();
     let bytes = nothing.and_then(|nothing| (endpoint.request_from_json)(nothing).ok());

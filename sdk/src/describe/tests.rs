@@ -309,7 +309,7 @@ fn options_set_the_paths_server_and_security_of_the_document() {
 }
 
 #[test]
-fn an_unlisted_refusal_makes_the_sandbox_panic() {
+fn an_error_reason_that_the_service_does_not_list_makes_the_sandbox_panic() {
     const NOT_LISTED: Reason = Reason::conflict("not_listed");
     let service = Service::new("odd", "x").refuses::<GetRequest>(&[TAKEN]);
     let service = service.query(|_: &View, _: GetRequest| Err(NOT_LISTED.because("no")));
@@ -320,14 +320,14 @@ fn an_unlisted_refusal_makes_the_sandbox_panic() {
 }
 
 #[test]
-fn a_listed_refusal_does_not_make_the_sandbox_panic() {
+fn an_error_reason_that_the_service_lists_does_not_make_the_sandbox_panic() {
     let service = Service::new("odd", "x").refuses::<GetRequest>(&[TAKEN]);
     let service = service.query(|_: &View, _: GetRequest| Err(TAKEN.because("no")));
     assert!(crate::Sandbox::new(service).call(GetRequest::default()).unwrap_err().is(&TAKEN));
 }
 
 #[test]
-fn every_status_that_a_service_lists_is_a_response() {
+fn every_error_status_that_a_service_lists_appears_as_an_openapi_response() {
     const LISTED: &[Reason] = &[
         Reason { code: 402, word: "unpaid" },
         Reason { code: 410, word: "expired" },

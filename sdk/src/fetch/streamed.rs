@@ -11,11 +11,11 @@ use wire::Outcome;
 /// Who chose the URL of a request, which decides the addresses that it may reach.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ChosenBy {
-    /// A caller or another server chose it, so it must pass the address guard.
+    /// A caller or another server chose the URL, so it must pass the check for forbidden addresses.
     #[default]
     Caller,
-    /// The server is named by a setting, so it may be private and its connections are pooled. A redirect to another
-    /// server counts as chosen by a caller.
+    /// A setting names the server, so its address may be private and its connections are pooled. If it redirects to
+    /// another server, the new URL is treated as chosen by a caller.
     Operator,
 }
 

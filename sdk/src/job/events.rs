@@ -43,7 +43,7 @@ pub struct JobRequest {
 
 /// An event in the life of a job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-// The released name is part of the schema hash.
+// The schema keeps the type's released name, because the name is part of the schema hash.
 #[schemars(rename = "Word")]
 pub enum JobEvent {
     /// It is time for an attempt.
@@ -255,7 +255,7 @@ pub(super) fn ended(ended: Result<()>) -> (u16, String) {
             let Error { code, detail, reason, outcome, .. } = error;
             let unsure = outcome == Outcome::Unknown && reason == JOB_UNKNOWN.word;
             let mut why = if unsure { format!("{reason}: {detail}") } else { detail };
-            // The `why` field of the command that receives this has a limit.
+            // Truncate the message to the size limit of the `why` field in the command that receives it.
             why.truncate(why.floor_char_boundary(WHY_BYTES_MAX));
             (code.max(1), why)
         }

@@ -22,7 +22,7 @@ use wire::endpoint::kind;
 use wire::{Endpoint, Key, Reason, error::reasons};
 pub use work::Job;
 
-/// An effect that must not happen twice may or may not have happened.
+/// It is unknown whether an external effect happened, and the effect must not be repeated.
 pub const JOB_UNKNOWN: Reason = Reason::internal("job_unknown");
 
 /// A job fails after this many attempts have begun, which bounds retries when its nodes keep dying.

@@ -20,7 +20,8 @@ use wire::{Bytes, Endpoint, Outcome, codec, error::reasons};
 const RENEW: Duration = Duration::from_secs(3);
 /// The delays before an event with an unknown outcome is sent again.
 const AGAIN: [Duration; 3] = [Duration::from_millis(50), Duration::from_millis(200), Duration::from_millis(800)];
-/// An attempt stops if it could not renew its lease for this long, which is before the next attempt can begin.
+/// An attempt stops if it could not renew its lease for this long. This makes it stop before the next attempt can
+/// begin.
 const SILENT_MAX: Duration = Duration::from_secs(8);
 
 /// The context of a job's attempt. Calls to endpoints ([`Cx::call`]) take effect once across all attempts, provided
@@ -216,8 +217,8 @@ mod tests {
     use crate::{NodeContext, Stamp};
     use futures::future::BoxFuture;
 
-    /// A node that is cut off once an attempt has begun. Its calls hang or are refused at once, while its clock
-    /// advances.
+    /// A fake node that loses contact with the cluster once an attempt has begun. Its calls hang or are rejected
+    /// immediately, while its clock advances.
     struct CutOff(Mutex<Time>, bool);
 
     impl Caller for CutOff {

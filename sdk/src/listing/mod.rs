@@ -222,7 +222,7 @@ fn live<V: Stored>(layout: &Layout<V>, bytes: bytes::Bytes, now: Time) -> Result
 const SCANNED_ROWS_MAX: usize = 10_000;
 /// The most bytes of lines on one page, unless the first line alone is larger. A frame holds twice as much.
 const PAGE_BYTES_MAX: usize = 4 << 20;
-/// For the scan limit, each multiple of this size in a row counts as one more row.
+/// Large rows count more towards the scan limit: one extra row for every this many bytes.
 const BYTES_AS_A_ROW: usize = 1024;
 
 /// One group's contribution to a page.

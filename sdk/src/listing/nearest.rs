@@ -29,8 +29,8 @@ type Class<V> = (&'static CurveIndex<V>, String);
 pub struct Nearest<R, V: 'static> {
     /// Returns the index of the row and the class to search. It may refuse the request.
     pub among: fn(&R) -> Result<Class<V>>,
-    /// Returns the least and greatest distance of a range of points that share their leading bits, or `None` if none of
-    /// them is wanted. For a single point, both bounds are its distance.
+    /// Returns the minimum and maximum distance for a range of points that share their leading bits, or `None` if the
+    /// request excludes all of them. For a single point, both bounds are its distance.
     pub distances: fn(&R, RangeInclusive<u64>) -> Option<RangeInclusive<u64>>,
 }
 

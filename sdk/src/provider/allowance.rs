@@ -49,7 +49,8 @@ impl Allowance {
 
     async fn send(&self, cx: &Cx, amount: u64, limit: u64) -> Result<()> {
         let request = SpendRequest { setting: self.limit.key.into(), seconds: self.period.as_secs(), amount, limit };
-        // A handler's calls are identified by their order (P12), and whether this one is made depends on the cache.
+        // Use a separate request id. A handler's calls are identified by their order (P12), and this call is skipped on
+        // a cache hit, which would change that order.
         let cx = cx.under(&format!(" allowance {}", crate::hex(&cx.node_context().random::<16>())));
         match cx.call_as(endpoint(self.service), request).await {
             Ok(SpendResponse { wait_ms: None }) => Ok(()),
@@ -57,7 +58,7 @@ impl Allowance {
                 let detail = format!("this account has reached its limit of {limit}, which {} sets", self.limit.key);
                 Err(ALLOWANCE_USED.refuse(detail).retry_after_ms(wait_ms))
             }
-            // Whether or not the usage was counted, the work that it pays for has not started.
+            // Report `not_run` whether or not the usage was counted, because the work that it pays for has not started.
             Err(error) => Err(error.with_outcome(wire::Outcome::NotRun)),
         }
     }

@@ -1,4 +1,4 @@
-//! A node's cache of providers' replies, and the sharing of equal calls that are in flight.
+//! A node's cache of provider replies. It also coalesces identical concurrent requests into one.
 
 use super::state::lock;
 use crate::fetch::{Fetch, Fetched};
@@ -13,7 +13,8 @@ const BYTES_DEFAULT: usize = 64 << 20;
 /// The memory that an entry is assumed to need in addition to its body and headers.
 const ENTRY_BYTES: usize = 512;
 
-/// A digest of a whole request. It covers the credentials, so that a changed key is tried at once.
+/// A digest of a whole request. It includes the credentials, so that a new API key bypasses the entries cached with the
+/// old one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct CacheKey([u8; 32]);
 

@@ -1,4 +1,4 @@
-//! The internal endpoint through which `commons config check` tries a service's provider.
+//! The internal endpoint through which `commons config check` tests a service's provider.
 
 use crate::runtime::Run;
 use crate::{Cx, Endpoint, Format, Request, Result};

@@ -9,7 +9,7 @@ use wire::Outcome;
 
 /// The provider rejected the request as invalid.
 pub const PROVIDER_REFUSED: Reason = Reason::bad_request("provider_refused");
-/// The provider does not know what was asked for.
+/// The provider could not find the requested item.
 pub const PROVIDER_NOT_FOUND: Reason = Reason::not_found("provider_not_found");
 /// The provider's rate limit or quota is used up.
 pub const PROVIDER_LIMITED: Reason = Reason::too_many("provider_limited");

@@ -19,10 +19,10 @@ pub static RATE_LIMITS: Setting = Setting::text(
 
 /// After this many failures in a row the circuit opens.
 const FAILURES_MAX: u32 = 5;
-/// An open circuit admits one probe in this time.
+/// While the circuit is open, one probe request is allowed per this interval.
 const OPEN_FOR: Duration = Duration::from_secs(15);
-/// A call waits this long for the rate limit, or for one interval between calls if that is longer, but never longer than
-/// the second value.
+/// Bounds on how long a call waits for the rate limit. It may wait for the first duration or for one interval between
+/// calls, whichever is longer, but never longer than the second duration.
 const WAIT: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(6));
 
 #[derive(Clone, Copy)]
@@ -99,7 +99,8 @@ impl Health {
             Some(error) if error.code == 429 => {
                 self.limited_until = now.plus(Duration::from_millis(error.retry_after_ms.into()));
             }
-            // Rejected credentials are a 503, and must not delay the first call with a corrected key.
+            // Only 502 and 504 count as failures. Rejected credentials give a 503, which must not open the circuit and
+            // delay the first call with a corrected key.
             Some(error) if matches!(error.code, 502 | 504) => {
                 self.failures = self.failures.saturating_add(1);
                 self.probe_at = now.plus(OPEN_FOR);

@@ -125,8 +125,8 @@ impl ProviderRequest {
         self.body("application/x-www-form-urlencoded", pairs.join("&"))
     }
 
-    /// Replaces the base URL with one that a caller or another server has named. The request then passes the address
-    /// guard and carries none of the provider's credentials.
+    /// Replaces the base URL with one that a caller or another server supplied. The request must then pass the check
+    /// for forbidden addresses, and carries none of the provider's credentials.
     pub fn at(self, url: impl Into<String>) -> ProviderRequest {
         ProviderRequest { elsewhere: Some(url.into()), ..self }
     }
@@ -153,8 +153,8 @@ impl ProviderRequest {
         ProviderRequest { lifetime: Some(Lifetime { fresh, stale }), ..self.safe() }
     }
 
-    /// Keeps the cached reply for the calling account alone. Use it when the request holds a caller's own text, such as
-    /// a prompt or an address, because the age of a shared reply shows that another account has asked the same.
+    /// Caches the reply for the calling account only. Use it when the request contains a caller's own text, such as a
+    /// prompt or an address, because the age of a shared reply would reveal that another account made the same request.
     pub fn per_account(self) -> ProviderRequest {
         ProviderRequest { is_per_account: true, ..self }
     }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use wire::Outcome;
 
-/// The waits before the retries of a safe request. Each is lengthened by up to half at random.
+/// The delays before the retries of a safe request. Each gets up to 50% of random jitter added.
 const RETRY_WAITS: [Duration; 2] = [Duration::from_millis(100), Duration::from_millis(400)];
 /// A retry is made only if this much of the call's time is left for it.
 const ATTEMPT_TIME_MIN: Duration = Duration::from_millis(500);
@@ -94,7 +94,7 @@ impl<'a> Call<'a> {
             return Ok((fresh, false));
         }
         let load = || async {
-            // Another call may have finished between the lookup above and this one's turn.
+            // Check the cache again, because another call may have filled it since the lookup above.
             if let Some(fresh) = within(lifetime.fresh) {
                 return Ok(fresh);
             }
@@ -103,7 +103,8 @@ impl<'a> Call<'a> {
             Ok(cached)
         };
         let result = match self.providers.cache.share(key, load()).await {
-            // The allowance may have been that of another account whose call this one shared.
+            // This call may have been coalesced with a call from another account whose allowance is used up, so try
+            // again separately.
             Err(error) if error.is(&ALLOWANCE_USED) => load().await,
             result => result,
         };

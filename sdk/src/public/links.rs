@@ -18,7 +18,7 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'
 const NONCE: [u8; NONCE_BYTES] = [0; NONCE_BYTES];
 const SECOND_NS: i64 = 1_000_000_000;
 
-/// The cluster's public URL and the key for its links, for runtimes.
+/// The cluster's public URL and the key that protects its links. Only runtimes use this type.
 #[doc(hidden)]
 #[derive(Clone)]
 pub struct Site {

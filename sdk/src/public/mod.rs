@@ -94,8 +94,8 @@ pub struct PublicRequest {
     pub path: String,
     /// The offset of the first byte to return or, in an upload, the offset of `content`.
     pub at: i64,
-    /// The tag of the content that the ingress has started to send, when it asks for a further piece. The client cannot
-    /// set it.
+    /// The ETag of the content that the ingress has started to send. The ingress sets it when it requests a further
+    /// piece, and the client cannot set it.
     pub etag: String,
     /// Whether this is a `HEAD` request, which must change nothing.
     pub is_head: bool,

@@ -12,12 +12,12 @@ pub enum Op {
     DeleteRange { from: Bytes, to: Bytes },
 }
 
-/// What the staged writes say about a key.
+/// The state of a key according to the staged writes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Staged<'a> {
     Put(&'a Bytes),
     Deleted,
-    /// The key has no staged write, so the underlying rows decide.
+    /// The key has no staged write, so its value must be read from the underlying rows.
     Unknown,
 }
 

@@ -20,8 +20,8 @@ impl Seal {
         Seal(Aes256GcmSiv::new(Key::<Aes256GcmSiv>::from_slice(key)))
     }
 
-    /// Encrypts `plain` with a random `nonce`. `place` is associated data that says where the value is stored, and
-    /// decryption needs the same.
+    /// Encrypts `plain` with a random `nonce`. `place` is associated data that identifies where the value is stored.
+    /// Decryption needs the same `place`.
     pub fn seal(&self, place: &[u8], plain: &[u8], nonce: [u8; NONCE_BYTES]) -> Vec<u8> {
         let sealed = self.0.encrypt(Nonce::from_slice(&nonce), Payload { msg: plain, aad: place });
         [&nonce[..], &sealed.expect("a row is far below the cipher's 64 GiB")].concat()

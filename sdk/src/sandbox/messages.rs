@@ -34,7 +34,8 @@ struct InFlight {
     /// The entity that sent it.
     from: Arc<str>,
     outgoing: Outgoing,
-    /// Whether it belongs to a call that `settles`, whose caller is told of a refusal.
+    /// Whether the message was sent by an endpoint declared with `settles`, whose caller gets the error if the message
+    /// is refused.
     is_awaited: bool,
     /// Whether the message is an undo, which must not be refused.
     is_undo: bool,
@@ -96,7 +97,8 @@ impl Sandbox {
 }
 
 impl Inner {
-    /// Dispatches a command's messages. Returns an error if their outcome replaces the call's reply.
+    /// Dispatches a command's messages. Returns an error if the endpoint `settles` and a message is refused or held.
+    /// That error replaces the call's reply.
     pub(super) fn settle(
         &mut self,
         account: &Arc<str>,

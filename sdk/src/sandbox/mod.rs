@@ -256,7 +256,7 @@ fn finish<T>(work: impl Future<Output = T>) -> T {
     }
 }
 
-/// A caller whose calls take effect once under an id.
+/// A caller whose calls are deduplicated under a request id.
 struct Under {
     sandbox: Sandbox,
     id: String,

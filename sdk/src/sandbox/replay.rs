@@ -16,7 +16,7 @@ use std::sync::Arc;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Recording {
-    /// Where the exchanges come from.
+    /// A description of where the exchanges were recorded.
     pub source: String,
     /// The settings under which they were recorded.
     #[serde(default)]

@@ -17,7 +17,7 @@ use wire::endpoint::{decode, encode};
 const NOTHING_COMES: Reason = Reason::unavailable("nothing_comes");
 
 type Event = Box<dyn FnOnce(&Sandbox) + Send>;
-/// Account, bus and topic.
+/// An account name, a bus name and a topic.
 type Topic = (Arc<str>, &'static str, String);
 
 /// The events to run while streams wait, and the listeners of each topic.
@@ -29,8 +29,8 @@ pub(super) struct Streams {
 }
 
 impl Sandbox {
-    /// Queues `event` to run when a stream next waits. Events run in the order in which they were queued, and a stream
-    /// that waits when none is left ends.
+    /// Queues `event` to run the next time that a stream waits. Events run in the order in which they were queued. A
+    /// stream ends if it waits while the queue is empty.
     pub fn meanwhile(&self, event: impl FnOnce(&Sandbox) + Send + 'static) {
         self.lock().streams.to_come.push_back(Box::new(event));
     }

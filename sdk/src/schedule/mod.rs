@@ -65,7 +65,8 @@ struct Cron {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct Set {
     bits: u64,
-    /// The field is `*` or `?` without a step. Such a day field leaves the choice of day to the other one.
+    /// Whether the field is `*` or `?` without a step. If one day field is like this, the other day field alone selects
+    /// the days.
     any: bool,
 }
 
@@ -137,7 +138,7 @@ impl Cron {
                 start = change.timestamp();
                 from = change.offset().to_datetime(start);
                 if local < from {
-                    // The clocks skip the matching time.
+                    // The matching local time does not exist, because a clock change skips it.
                     break start;
                 }
             } else if self.is_second_pass(local, instant) && !self.is_frequent() {
@@ -149,7 +150,7 @@ impl Cron {
         i64::try_from(firing.as_nanosecond()).ok().map(Time)
     }
 
-    /// Whether the clocks have already shown `local` once before `instant`.
+    /// Returns whether `instant` is the second occurrence of the local time `local`, after the clocks were set back.
     fn is_second_pass(&self, local: DateTime, instant: Timestamp) -> bool {
         let offsets = self.zone.to_ambiguous_timestamp(local).offset();
         matches!(offsets, AmbiguousOffset::Fold { after, .. } if after == self.zone.to_offset(instant))

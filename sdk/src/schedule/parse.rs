@@ -30,7 +30,7 @@ const WEEKDAY: Field =
 /// The shortest period allowed, in nanoseconds.
 const SHORTEST: i64 = 10_000_000_000;
 
-/// The limit of [`SHORTEST`], applied to the seconds field.
+/// The most firings per minute that the seconds field may select. It corresponds to [`SHORTEST`].
 const FIRINGS_PER_MINUTE_MAX: u32 = 6;
 
 pub(super) fn schedule(text: &str) -> Result<Schedule, NoSchedule> {

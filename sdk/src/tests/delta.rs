@@ -1,4 +1,5 @@
-//! Tests that staged writes and the rows beneath them always add up to all writes in order.
+//! Tests that reading staged writes layered over the base rows always gives the same result as applying all writes in
+//! order.
 
 use super::{pick, random};
 use crate::runtime::{Delta, Layered, Op, Order, Rows};

@@ -83,7 +83,7 @@ fn chosen(endpoint: &str, request: &Value, active: u32) -> String {
 }
 
 #[test]
-fn the_oldest_endpoint_that_can_carry_a_write_is_chosen() {
+fn a_write_goes_to_the_oldest_endpoint_version_that_can_represent_it() {
     const PENDING: &str = "upgrade_pending";
     for (endpoint, request, by_format) in [
         ("Put", json!({"id": "a", "text": "1234", "comment": "hi"}), ["Put", "Put", "Put"]),

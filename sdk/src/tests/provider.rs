@@ -40,7 +40,7 @@ fn cached() -> ProviderRequest {
 }
 
 #[test]
-fn a_missing_or_unread_setting_fails_without_a_request() {
+fn a_call_fails_without_a_request_if_a_setting_is_missing_or_not_loaded_yet() {
     let sandbox = sandbox(200, "1");
     sandbox.unconfigure("tide.key");
     let error = send(&sandbox, cached()).unwrap_err();
@@ -191,7 +191,7 @@ fn an_allowance_counts_real_calls_of_one_account_for_one_day() {
 }
 
 #[test]
-fn settings_are_read_as_people_type_them() {
+fn setting_values_are_normalised_and_invalid_ones_are_rejected() {
     let mode = Setting::choice("a.mode", &["smtp", "outbox"], "");
     let (flag, wait) = (Setting::flag("a.flag", ""), Setting::duration("a.wait", ""));
     for (setting, typed, stored) in [

@@ -1,7 +1,8 @@
 //! The `app` service hosts static sites, scripts and `wasi:http` components.
 //!
 //! An app is an entity of its account, with its versions, content and logs. Its public id is a shared entity. A job
-//! deploys each version: it gets the archive, chooses what to serve, tries the module, stores the content and switches.
+//! deploys each version: it fetches the archive, chooses what to serve, health-checks the module, stores the content
+//! and switches traffic to the new version.
 //!
 //! These are not supported: build commands, containers, custom domains and WebSockets.
 

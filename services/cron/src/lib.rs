@@ -1,10 +1,11 @@
-//! The `cron` service calls a URL on a schedule, or once at a given time. Each run calls at least once and is recorded.
+//! The `cron` service calls a URL on a schedule, or once at a given time. Each run calls the URL at least once and is
+//! recorded.
 //!
-//! A job's timer is stored in the job's own group, and a firing is one commit, so the failure of a node neither loses
-//! nor duplicates a run. The call is a durable job, which survives the node that makes it. It is retried until it
-//! succeeds, fails for good, or the next run is due.
+//! A job's timer is stored in the job's own Raft group, and each firing is one commit, so the failure of a node neither
+//! loses nor duplicates a run. The call is a durable job, which survives the failure of the node that makes it. It is
+//! retried until it succeeds, fails permanently, or the next run is due.
 //!
-//! A limit on the number of jobs in an account and `cron.paused` events are not implemented.
+//! The service does not limit the number of jobs in an account, and does not publish `cron.paused` events.
 
 mod api;
 #[cfg(feature = "implementation")]

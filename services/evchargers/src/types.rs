@@ -1,4 +1,4 @@
-//! The records of Open Charge Map, as replies show them. What a record lacks is empty, 0 or false.
+//! The records of Open Charge Map, as they appear in replies. Missing fields are empty, 0 or false.
 
 wire::api_types! {
     /// A position in WGS 84.

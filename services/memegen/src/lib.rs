@@ -1,4 +1,5 @@
-//! The `memegen` service draws captions on a template or on a picture of the caller, and stores the result at a URL.
+//! The `memegen` service draws captions on a template or on a picture that the caller supplies, and stores the result
+//! at a URL.
 
 mod api;
 #[cfg(feature = "implementation")]

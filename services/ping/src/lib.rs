@@ -1,4 +1,5 @@
-//! The `ping` service checks a target over ICMP, TCP or HTTP. A target that is down is an answer and not an error.
+//! The `ping` service checks a target over ICMP, TCP or HTTP. A target that is down produces a normal response, not an
+//! error.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -58,7 +58,8 @@ fn row(Described { name, summary, endpoints, .. }: &Described) -> String {
     )
 }
 
-/// Returns what a service needs besides a node. Its manifest says so in `[package.metadata.commons]`, as `needs = "…"`.
+/// Returns the service's external requirements, which its manifest declares as `needs = "…"` in
+/// `[package.metadata.commons]`.
 fn needs(service: &str) -> String {
     let path = format!("services/{service}/Cargo.toml");
     let manifest: toml::Table = read(&path).parse().unwrap_or_else(|why| panic!("{path}: {why}"));

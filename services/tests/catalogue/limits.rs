@@ -253,7 +253,7 @@ fn each_limit_accepts_values_just_inside_and_rejects_values_just_outside() {
     assert!(taken > 100 && refused > 100, "{taken} taken, {refused} refused: the test tests nothing");
 }
 
-/// A limit that is stated and not enforced would be a lie in the docs.
+/// If a schema stated a limit that is not enforced, the documentation would be wrong.
 #[test]
 fn schemas_state_only_limits_that_are_enforced() {
     const UNKNOWN: &[&str] = &["exclusiveMinimum", "exclusiveMaximum", "multipleOf", "contains", "minContains", "not"];

@@ -26,7 +26,7 @@ fn is_built(service: &Service, endpoint: &str) -> bool {
 }
 
 #[test]
-fn all_lists_every_service_by_name() {
+fn the_catalogue_lists_every_service_in_name_order() {
     let all: Vec<_> = services::all().iter().map(Service::name).collect();
     assert!(all.is_sorted() && all.iter().all(|name| *name == name.to_lowercase()), "{all:?}");
     assert!(catalogue().iter().map(|(service, _)| service.name()).eq(all), "services::all and this test differ");

@@ -54,7 +54,7 @@ fn a_stored_reply_expires_with_its_secret() {
 }
 
 #[test]
-fn a_failure_writes_to_the_log_whether_or_not_there_is_a_code() {
+fn a_failed_check_writes_a_log_entry_whether_or_not_a_code_exists() {
     let validate = || otp::ValidateRequest { id: id(), code: "000000".into(), ..Default::default() };
     let verify = || otp::VerifyRequest { id: id(), code: "000000".into() };
     let effects = |delta: Delta| delta.into_ops().len();

@@ -41,7 +41,7 @@ struct Sides<'a> {
     reversal: Option<Side<'a>>,
 }
 
-/// Payer, payee, amount.
+/// One wallet's record of a transfer: the payer, the payee and the amount.
 type Side<'a> = (&'a str, &'a str, i128);
 
 impl Sums {

@@ -20,8 +20,8 @@ use wire::error::reasons;
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId, Term};
 use wire::{Endpoint, Error};
 
-/// The prefix of requests between backup agents, which share the routers' connections. No request of a router begins
-/// with it.
+/// The prefix of requests between backup agents, which share the routers' connections. No router request begins with
+/// this prefix.
 pub const PREFIX: &[u8] = &[0xff];
 
 /// Any secret would do, but a fixed one keeps runs repeatable.

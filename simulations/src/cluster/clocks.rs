@@ -27,7 +27,8 @@ const MS_NS: i64 = 1_000_000;
 pub struct Wall {
     pub ahead_ns: i64,
     pub drift_ppm: i64,
-    /// How far it was set back after all clocks had been ahead by that much. This does not count as being off.
+    /// How far the clock was set back after all clocks had been ahead by that amount. This correction does not count as
+    /// clock skew.
     pub corrected_ns: i64,
 }
 
@@ -95,8 +96,8 @@ impl World {
         self.believed |= self.machines[machine].wall.ahead_ns > OFF_MS * MS_NS;
     }
 
-    /// Sets a clock wrong, or corrects it if it is wrong. Only one is wrong at a time, because with two the nodes could
-    /// not determine the right time.
+    /// Sets a clock wrong, or corrects it if it is wrong. Only one clock is wrong at a time, because with two wrong
+    /// clocks the nodes could not determine the right time.
     pub(super) fn set_clock(&mut self, machine: usize) {
         if let Some(off) = (0..self.machines.len()).find(|at| self.machines[*at].wall.is_off()) {
             self.machines[off].wall.ahead_ns = 0;
@@ -231,8 +232,8 @@ impl World {
         None
     }
 
-    /// Returns whether a node must wait: it is one of two, has not served yet, and its clock is far from the other's,
-    /// so it cannot know which is right.
+    /// Returns whether a node must wait before serving. It must if the cluster has two nodes, it has not served yet,
+    /// and the two clocks are far apart, because it cannot know which clock is right.
     fn starts_far_off(&self, machine: usize, alive: &[usize]) -> bool {
         let is_new = self.machines[machine].life.as_ref().is_some_and(|life| life.compared.agreed.is_none());
         let is_far = |other: &usize| (self.wall_ns(machine) - self.wall_ns(*other)).abs() > FAR_MS * MS_NS;

@@ -11,8 +11,8 @@ const FOR_EVER_US: u64 = u64::MAX / 2;
 const REPEAT_MS: u64 = 500;
 
 impl World {
-    /// Sometimes kills a node that has been given replicas and has received none of them, and returns whether it did.
-    /// Such a node votes nowhere, so its death is safe whatever other faults are under way.
+    /// Sometimes kills a node that has been assigned replicas but has not received any yet, and returns whether it did.
+    /// Such a node is not a voter in any group, so its death is safe whatever other faults are active.
     pub(super) fn dies_while_joining(&mut self, machine: usize) -> bool {
         if !self.faulty || self.death_pm == 0 || !self.is_joining(machine) || !self.rng.chance(self.death_pm) {
             return false;

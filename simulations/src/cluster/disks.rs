@@ -1,5 +1,5 @@
-//! Injects wrong data and I/O errors into the log's disk. The production log decides whether that is damage or ends the
-//! process.
+//! Injects corrupt data and I/O errors into the log's disk. The production log code decides whether to report damage or
+//! to end the process.
 
 use super::mutants::Mutant;
 use super::process::log_options;
@@ -18,7 +18,8 @@ const SEGMENT: &str = "0";
 const RESTART_MS: u64 = 50;
 
 impl World {
-    /// Injects one of three disk faults. The two that lose the disk are injected only if every group can tolerate that.
+    /// Injects one of three disk faults. The two faults that destroy the disk's data are injected only if every group
+    /// can tolerate the loss.
     pub(super) fn break_disk(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
         if self.machines[machine].life.is_none() {
             return Ok(());

@@ -1,5 +1,5 @@
-//! A node's part in an eviction, as `cluster::member` plays it: it keeps its lease, refuses evicted nodes, and rebuilds
-//! groups (P29). The operator's steps are in the tests.
+//! Simulates what `cluster::member` does in an eviction: a node maintains its lease, rejects evicted nodes, and
+//! rebuilds groups (P29). The operator's steps are in the tests.
 
 use super::mutants::RecoveryMutant;
 use super::world::World;

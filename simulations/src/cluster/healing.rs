@@ -111,8 +111,9 @@ impl World {
         self.machines.iter().enumerate().filter(|(_, machine)| !machine.removed && !self.is_stranded(machine))
     }
 
-    /// The founder was removed without learning of it, and so were all nodes that it knows. Nobody dials it and it has no
-    /// `--join` address to ask, so it stays unregistered until an operator ends it.
+    /// Returns whether this machine is a founder that was removed without learning of it, and that knows only removed
+    /// nodes. No node connects to it and it has no `--join` address, so it stays unregistered until an operator stops
+    /// it.
     pub(super) fn is_stranded(&self, machine: &Machine) -> bool {
         let is_unaware = machine.meta.as_ref().is_some_and(|known| !known.removed.contains(&NodeId(1)));
         let is_removed = self.newest().is_some_and(|newest| newest.removed.contains(&NodeId(1)));

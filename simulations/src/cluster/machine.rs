@@ -26,8 +26,8 @@ pub struct Machine {
     pub engine: Arc<Memory>,
     /// The cluster metadata that this node last stored on disk.
     pub meta: Option<Arc<Meta>>,
-    /// The lowest replica id that this disk may open; lower ones were never on it or are lost. It is `None` if the disk
-    /// was lost and meta does not know that yet.
+    /// The lowest replica id that this disk may open. Replicas with lower ids were never on this disk or are lost. It
+    /// is `None` if the disk was lost and meta has not recorded that yet.
     pub floor: Option<ReplicaId>,
     /// The nodes whose eviction is recorded on its disk.
     pub evicted: BTreeSet<NodeId>,
@@ -36,7 +36,7 @@ pub struct Machine {
     pub lives: u64,
     /// The placement weight of the next incarnation.
     pub weight: u32,
-    /// Its node was removed, and its process ended.
+    /// Whether the machine's node was removed and its process has ended.
     pub removed: bool,
     pub wall: Wall,
     /// The disk's pressure level, and when it ends.

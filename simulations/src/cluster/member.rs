@@ -40,7 +40,7 @@ pub struct Membership {
     unanswered: bool,
     /// When a message last arrived from each machine.
     pub heard: BTreeMap<usize, u64>,
-    /// Nodes whose disks are full, as the placement controller last said.
+    /// The nodes whose disks are full, according to the placement controller's last directives.
     pub full: BTreeSet<NodeId>,
     pub was_slow: bool,
     /// When the graceful shutdown began.
@@ -157,9 +157,9 @@ impl World {
         }
     }
 
-    /// Returns the node at which a search through all live nodes would end if no node in `meta` can help: one that
-    /// joined later. Every node contacts all nodes in its registry, here through clock requests. The failed requests
-    /// before that are not simulated.
+    /// Returns a node that has a newer meta and recently contacted this machine, but only if no such node is listed in
+    /// `meta`. A production node would find it by trying all live nodes; the failed requests of that search are not
+    /// simulated. The contact happens because every node sends clock requests to all nodes in its registry.
     fn unknown_member(&self, machine: usize, meta: &Meta) -> Option<NodeId> {
         let heard = self.machines[machine].life.as_ref()?.member.heard.iter();
         let heard = heard.filter(|(_, at)| self.now < **at + HEARD_MS * MS).map(|(there, _)| &self.machines[*there]);
@@ -168,8 +168,8 @@ impl World {
         ahead.first().copied().filter(|_| ahead.iter().all(|node| meta.node(*node).is_none()))
     }
 
-    /// Returns the node at this one's `--join` address, which is taken to be a name that always leads to a member. Only
-    /// the requests of a node that has nobody else to ask are simulated. The founder has no such address.
+    /// Returns the node at this machine's `--join` address, which is assumed to always resolve to a member. The
+    /// simulation uses the address only if the machine knows no other node to ask. The founder has no such address.
     fn join_address(&self, machine: usize) -> Option<NodeId> {
         let at = &self.machines[machine];
         let member = self.newest()?.nodes.first()?.node;

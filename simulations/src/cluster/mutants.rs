@@ -22,7 +22,7 @@ pub enum Mutant {
     LeadDrained,
     /// A node whose clock is off goes on leading.
     ClockUnheeded,
-    /// A node that was removed may register.
+    /// A node that was removed is allowed to register again.
     LetInAgain,
     /// Two entries that are committed together are applied in reverse order.
     ApplyOutOfOrder,

@@ -89,7 +89,8 @@ impl World {
                 let (seed, at) = (self.rng.next(), &mut self.machines[machine]);
                 let (lives, disks, wall) = (at.lives, at.disks + 1, at.wall);
                 *at = Machine { lives, disks, wall, ..Machine::new(machine, seed) };
-                // Join only after all messages to the machine's previous node have arrived.
+                // Delay the join until all messages addressed to the node that previously ran on this machine have
+                // arrived.
                 self.at(1_500 * MS, Event::Join(machine));
             }
             _ => {}

@@ -3,11 +3,12 @@
 use super::mutants::Mutant;
 use crate::consensus::Rng;
 
-/// Tests depend on the plans of lower seeds, so those have no disk corruption or I/O errors, except in [`Plan::storm`].
+/// The first seed whose plan may include disk corruption and I/O errors. Tests depend on the plans of lower seeds, so
+/// those get such faults only in [`Plan::storm`].
 const BAD_DISKS_FROM: u64 = 1_000_000;
 
-/// The configuration of one run. The name of a time ends in its unit, and `_pm` is a probability per mille. An `every`
-/// interval of 0 means never.
+/// The configuration of one run. The name of each time field ends in its unit, and a `_pm` field is a probability per
+/// mille. An `every` interval of 0 means never.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub seed: u64,

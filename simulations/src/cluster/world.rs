@@ -94,7 +94,7 @@ pub struct Counts {
     pub removes: u64,
     /// Changes of a node's placement weight.
     pub weighs: u64,
-    /// Disks that were full.
+    /// The number of times that a disk became full.
     pub fulls: u64,
     /// Proposals that were limited to deletes, because the leader or a quorum of its group had no disk space.
     pub no_rooms: u64,
@@ -126,7 +126,7 @@ pub struct Counts {
     pub purges: u64,
     /// Calls from clients to services, including retries.
     pub calls: u64,
-    /// Streams of clients that went live, those that were resumed included.
+    /// The number of client streams that went live, including resumed streams.
     pub streams: u64,
     /// Changes of a group's leader to another replica, including transfers. This is set only in the report of a run.
     pub failovers: u64,

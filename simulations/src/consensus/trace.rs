@@ -43,7 +43,7 @@ impl Trace {
     }
 }
 
-/// Order-dependent mixing of two words.
+/// Mixes two 64-bit values into a hash that depends on their order.
 pub fn mix(a: u64, b: u64) -> u64 {
     let mut z = (a ^ b.rotate_left(32)).wrapping_add(0x9E37_79B9_7F4A_7C15);
     z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);

@@ -24,8 +24,9 @@ pub enum Fault {
 const FAULTS: [Fault; 6] =
     [Fault::Crash, Fault::StepDown, Fault::DropShard, Fault::WallJump, Fault::Disk, Fault::TurnAway];
 
-/// The largest offset of the wall clock, in either direction. A node trusts a clock that is a day ahead when it starts,
-/// which expires the request ids that are kept for a day. No rule forbids that yet.
+/// The largest offset of the wall clock, in either direction. It is limited because a starting node trusts its clock
+/// even if it is a day ahead, which would expire the request ids that are kept for a day. No protocol rule forbids that
+/// yet.
 const WALL_OFF_MAX_NS: i64 = 11 * 3_600 * 1_000_000_000;
 
 impl World {

@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 use storage::state::Engine;
 use wire::ids::{GroupId, Index};
 
-/// As in production, but small enough for small segments.
+/// The limit on requests in one turn. It works as in production, but is low enough for the simulation's small segments.
 const ASKS_A_TURN: usize = 64;
 const ASK_BYTES_A_TURN: usize = 64 << 10;
-/// A quiet log is sealed after this long.
+/// The log writes an idle marker after it has been idle for this long.
 const LOG_QUIET_MS: u64 = 200;
 
 impl World {

@@ -3,7 +3,8 @@
 use super::mutants::Mutant;
 use crate::consensus::Rng;
 
-/// The configuration of one run. The name of a time ends in its unit, and `_pm` is a probability per mille.
+/// The configuration of one run. The name of each time field ends in its unit, and a `_pm` field is a probability per
+/// mille.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub seed: u64,

@@ -26,7 +26,7 @@ impl EntityHistory {
         self.longest.get(len.checked_sub(1)? as usize).copied()
     }
 
-    /// Whether the call was seen as an item.
+    /// Returns whether any client has seen the item that this call added.
     pub fn has(&self, token: u64) -> bool {
         self.tokens.contains(&token)
     }

@@ -14,7 +14,7 @@ pub struct Placement {
     pub most: usize,
     /// The number of replicas that move when one more node joins.
     pub moved: usize,
-    /// The share of groups that the busiest node leads. They wait for an election if it dies.
+    /// The share of groups that the busiest node leads. These groups must wait for an election if that node dies.
     pub leaderless: f64,
     /// The size of the meta state, which every node receives after any change.
     pub meta_bytes: usize,

@@ -1,5 +1,5 @@
-//! Clients transfer money while groups lose their last writes. A reply may be lost with them, but afterwards all money
-//! is there or reported, no call waits for ever, and no wallet is blocked (P31).
+//! Clients transfer money while groups lose their last writes. A reply may be lost with those writes. Afterwards all
+//! money must be present or reported as lost, no call may wait forever, and no wallet may be blocked (P31).
 
 use super::bank::{ASTRAY, entries, name};
 use super::{broken, sure};
@@ -81,7 +81,7 @@ async fn work(run: &Run, account: &'static str, teller: usize) -> Result<Vec<Una
         let (amount, idempotency_key) = (run.between(1, 15) as i64, id.clone());
         let transfer = TransferRequest { from_id, to_id, amount, idempotency_key, ..Default::default() };
         let reply = client.try_once(&id, ATTEMPT, transfer.clone()).await;
-        // A rollback can take a transfer back into flight after its reply, so some answered ones are repeated too.
+        // A rollback can put an answered transfer back in flight, so some answered transfers are retried too.
         if reply.is_err_and(|error| !error.is_refusal()) || run.between(0, 9) == 0 {
             unanswered.push((account, id, transfer));
         }
@@ -102,7 +102,8 @@ async fn repeat(run: &Run, (account, id, transfer): Unanswered) -> Result<(), St
     }
 }
 
-/// Checks that the account's money is off by exactly the unrepaired losses, and that every wallet can be deleted.
+/// Checks that the account's total differs from the expected one by exactly the unrepaired losses, and that every
+/// wallet can be deleted.
 async fn check_account(client: &Client, losses: impl Iterator<Item = &Loss>) -> Result<(), String> {
     let wallets = sure("the wallets", client.call(ListRequest { limit: 1000, ..Default::default() }).await)?.accounts;
     let histories = try_join_all(wallets.iter().map(|wallet| entries(client, &wallet.id))).await?;

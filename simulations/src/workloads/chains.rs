@@ -1,5 +1,5 @@
-//! Clients send numbers along chains of messages that branch. Every number arrives once and in order, and before its
-//! sender gets the reply, whether the messages are delivered locally or through the outbox (P7, P9).
+//! Clients send numbers along branching chains of messages. Every number must arrive once, in order, and before its
+//! sender gets the reply. This holds whether the messages are delivered locally or through the outbox (P7, P9).
 
 use super::{broken, sure};
 use crate::cluster::{Plan, Report, Services, run_with};

@@ -1,6 +1,6 @@
-//! End users share a table under the rule `owner == $user`, and all use the same request ids. Each write takes effect
-//! once and is repeated with its first reply, and nobody reads or changes another user's record. The table is split
-//! after one record, so that the rules are also checked across groups.
+//! End users share a table under the rule `owner == $user`, and all use the same request ids. Each write must take
+//! effect once, a retry must return the first reply, and no user may read or change another user's record. The table is
+//! split after one record, so that the rules are also checked across groups.
 
 use super::{broken, sure};
 use crate::run::{Client, Run};
@@ -60,7 +60,8 @@ fn record(owner: &str, n: i64) -> JsonObject {
     [("owner".into(), Json(owner.into())), ("n".into(), Json(n.into()))].into()
 }
 
-/// Each round creates a record, updates the user's first one, tries to take over that of `other`, and deletes the new one.
+/// Each round creates a record, updates the user's first record, tries to take over the record of `other`, and deletes
+/// the new record.
 async fn work(run: &Run, me: User<'_>, other: &str) -> Result<(), String> {
     let (name, table) = (me.user.id.as_str(), || TABLE.to_string());
     for n in (1..i64::MAX).take_while(|n| *n == 1 || run.goes_on()) {

@@ -9,7 +9,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 const PATH: &str = "/a.txt";
 const PROJECT: &str = "p";
-/// The file size. It is far less than a blob piece, which fits only with [`crate::cluster::Plan::roomy`].
+/// The file size. It is far less than a blob piece, because a whole piece fits into the log only with
+/// [`crate::cluster::Plan::roomy`].
 const BYTES: u64 = 6_000;
 
 pub async fn run(run: Run) -> Result<(), String> {

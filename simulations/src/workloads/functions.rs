@@ -33,7 +33,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         if let Some(twice) = paid.windows(2).find(|pair| pair[0] == pair[1]) {
             return broken(format!("the order {} was paid twice", twice[0]));
         }
-        // Events may still wait for a retry. The workload's time limit catches one that is never paid.
+        // Events may still be waiting for a retry. If an order is never paid, the workload exceeds its time limit.
         if paid == orders || run.leapt() {
             return Ok(());
         }
@@ -50,7 +50,8 @@ fn order_request(order: &str) -> JsonObject {
     [("order".into(), Json(order.into()))].into()
 }
 
-/// Repeats an invocation until it succeeds. Returns `None` if it writes something else than an earlier attempt did.
+/// Retries an invocation until it succeeds. Returns `None` if a retry tries to write something different from an
+/// earlier attempt.
 async fn invoke(run: &Run, client: &Client, name: &str, order: &str) -> Result<Option<JsonObject>, String> {
     let request = CallRequest::default().name(name.into()).request(order_request(order)).context(context(order));
     loop {
@@ -91,7 +92,8 @@ async fn publish(run: &Run, client: &Client) -> Result<Vec<String>, String> {
     Ok(orders)
 }
 
-/// Every invocation adds one, also if it ends with the error that its retry wrote something else.
+/// Checks that every invocation increments the counter once, even if it fails because its retry tried to write a
+/// different value.
 async fn count(run: &Run, client: &Client) -> Result<(), String> {
     for n in (1..u64::MAX).take_while(|n| *n == 1 || run.goes_on()) {
         let order = format!("count {n}");

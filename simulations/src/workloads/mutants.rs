@@ -122,7 +122,8 @@ fn detects_an_audit_that_treats_reads_of_several_groups_as_one_snapshot() {
     });
 }
 
-/// The entities of names and of their claimants are partitioned for longer than a reservation may take.
+/// A network partition separates the name entities from the entities that claim them, for longer than a reservation may
+/// take.
 #[test]
 fn detects_a_reservation_that_is_released_only_because_it_is_overdue() {
     let plan = |seed| Plan {

@@ -63,7 +63,8 @@ async fn publish_and_check(run: &Run, client: &Client, seen: &Mutex<Seen>) -> Re
     Ok(())
 }
 
-/// Waits until the group has nothing left to do. A lost job would still count as lag, or be missed by [`wait_for`].
+/// Waits until the consumer group has nothing left to do. A lost job would either still count as lag, or make
+/// [`wait_for`] fail.
 async fn drained(run: &Run, client: &Client) -> Result<(), String> {
     loop {
         let state = sure("the groups", client.call(GroupsV2Request::default().topic(TOPIC.into())).await)?;

@@ -20,8 +20,8 @@ const EVENTS_MIN: u64 = 7;
 type Delivery = (u64, i32);
 
 #[test]
-fn an_offered_event_is_not_lost_with_its_node() {
-    // An event that is offered to a lost consumer waits for its deadline.
+fn an_event_offered_to_a_worker_survives_the_loss_of_its_node() {
+    // An event that was offered to a lost consumer is redelivered only after its deadline.
     let workloads = [Workload::new("relay", |run| async { relay(run).await.map(drop) }).within_ms(60_000)];
     for seed in 0..if cfg!(feature = "long-tests") { 40 } else { 5 } {
         run_with(Plan::of(seed), Trace::default(), &services(), &workloads)
@@ -60,7 +60,7 @@ async fn relay(run: Run) -> Result<Vec<Delivery>, String> {
     Ok(std::mem::take(&mut *lock(&deliveries)))
 }
 
-/// Publishes each event when the group has finished the previous one.
+/// Publishes each event once the consumer group has finished the previous one.
 async fn publish(run: &Run, client: &Client, deliveries: &Mutex<Vec<Delivery>>) -> Result<(), String> {
     let mut n = 0;
     while run.goes_on() || n < EVENTS_MIN {

@@ -46,7 +46,7 @@ fn no_row_is_seen_by_another_account() {
 /// The workload is not in `all`, because that would change what the recorded seeds below reproduce.
 #[test]
 fn a_work_queue_loses_no_job() {
-    // The jobs of a lost consumer wait for its lease.
+    // The jobs of a lost consumer are redelivered only after its lease expires.
     let workloads = [crate::workload::Workload::new("queue", super::queue::run).within_ms(60_000)];
     for seed in 0..if cfg!(feature = "long-tests") { 40 } else { 5 } {
         run_with(Plan::of(seed), Trace::default(), &services(), &workloads)
@@ -72,7 +72,7 @@ fn storm(seed: u64) {
 }
 
 #[test]
-fn a_group_whose_only_staying_replica_is_lost_does_not_wait_for_ever() {
+fn a_group_recovers_after_losing_its_only_replica_that_is_not_being_removed() {
     storm(38);
 }
 

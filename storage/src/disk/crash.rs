@@ -7,7 +7,8 @@ pub enum CrashMode {
     Kept,
     /// Nothing unsynced survives.
     Lost,
-    /// The seed decides separately for each 4 KiB page and each directory change, as on current file systems and disks.
+    /// The seed decides separately whether each 4 KiB page and each directory change survives. This models current file
+    /// systems and disks.
     Pages,
     /// The seed decides separately for each 512-byte sector, which may hold any version written since the last sync.
     /// This is the worst that a disk may do. The log errs on the safe side and reports a partly written page as damage,

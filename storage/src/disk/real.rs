@@ -139,7 +139,8 @@ impl File for RealFile {
 mod tests {
     use super::*;
 
-    /// Writes a block with the path `direct` in place of the `O_DIRECT` file, and returns the file's content.
+    /// Writes a block, using the file at the path `direct` as the `O_DIRECT` handle, and returns the content of the
+    /// regular file.
     fn written(direct: &str) -> io::Result<Vec<u8>> {
         let memory = rustix::fs::memfd_create("log", rustix::fs::MemfdFlags::empty())?;
         let file = RealFile { file: memory.into(), direct: Some(fs::OpenOptions::new().write(true).open(direct)?) };

@@ -8,11 +8,11 @@ use super::segment;
 use crate::disk::Disk;
 use std::io;
 
-/// Records that everything from the given position on is cut, then cuts it.
+/// Records in the manifest that the log is cut at the given position, and then cuts it.
 ///
-/// The order matters. Nothing else shows afterwards that there was a cut, so with the opposite order a node that
-/// crashed in between would find a clean log and vote as if nothing had been lost. `tests::cut` fails if the two steps
-/// are swapped.
+/// The order matters, because the record is the only evidence of the cut. With the opposite order, a node that crashed
+/// in between would find a clean log and vote as if nothing had been lost. `tests::cut` fails if the two steps are
+/// swapped.
 pub(super) fn cut(disk: &dyn Disk, manifest: &mut ManifestFile, mark: CutRecord) -> Result<(), OpenError> {
     manifest.now.mark(mark);
     manifest.now.pending = Some(mark.place);

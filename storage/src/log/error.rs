@@ -33,8 +33,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// Returns the damage, if this error reports any kind of it. After damage, the replicas of this log never vote
-    /// again.
+    /// Returns the damage, if this error reports any. Once the log is damaged, its replicas never vote again.
     pub fn damage(&self) -> Option<&Damage> {
         match self {
             OpenError::Damaged(damage) | OpenError::MissingFile(damage) | OpenError::ShortFile(damage) => Some(damage),

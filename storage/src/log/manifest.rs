@@ -60,7 +60,7 @@ pub(super) struct Manifest {
     pub log: u64,
     pub segment_pages: u32,
     pub first: u64,
-    /// Number of the first write group of segment `first`.
+    /// The number of the first write group in segment `first`.
     pub first_write_group: u64,
     pub last: u64,
     /// The position of a cut that was recorded but may be unfinished. Everything from there on is discarded before the

@@ -23,7 +23,7 @@ pub(super) struct SpareSegment {
     zeroed: u64,
 }
 
-/// The unchanged files of freed segments, and at most one file that is being prepared.
+/// The files of freed segments that have not been zeroed yet, and at most one file that is being prepared.
 #[derive(Debug, Default)]
 pub(super) struct SpareSegments {
     pub used: VecDeque<String>,
@@ -121,8 +121,8 @@ impl Log {
         }
     }
 
-    /// Keeps the file of a segment that the manifest no longer lists as a spare, or deletes it if there are enough
-    /// spares.
+    /// Keeps the file of a freed segment as a spare, or deletes it if there are enough spares. The manifest must no
+    /// longer list the segment.
     pub(super) fn retire(&mut self, number: u64) -> Result<(), LogError> {
         let (name, spare) = (segment::name(number), segment::spare_name(number));
         // A spare that was prepared for this number but not used still has this name. Renaming over it would count it

@@ -207,7 +207,7 @@ fn read_entries(cursor: &mut Cursor) -> Result<Vec<Entry>, Malformed> {
             2 => EntryKind::ChangeV2,
             _ => return Err(Malformed("an entry is of an unknown kind")),
         };
-        // Copied out, so that one live entry does not keep the memory of its whole write group.
+        // Copy the bytes, so that one live entry does not keep the buffer of its whole write group in memory.
         let len = cursor.number()?;
         let data = Bytes::copy_from_slice(cursor.bytes(len)?);
         let context = if byte & WITH_CONTEXT == 0 {

@@ -31,7 +31,8 @@ pub struct Repaired {
     pub kept: BTreeMap<ReplicaId, Index>,
 }
 
-/// The limit on cuts in one repair. Each cut shortens the log, and this is one more than an outdated manifest needs.
+/// The limit on cuts in one repair. Each cut shortens the log. The limit is one more than the number of cuts needed to
+/// repair a log with an outdated manifest.
 const CUTS_MAX: usize = 4;
 
 impl Log {

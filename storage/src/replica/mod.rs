@@ -45,7 +45,7 @@ use bytes::Bytes;
 use std::fmt;
 use wire::ids::{Index, Term};
 
-/// The number of a set of a replica's rows. It increases with every installed snapshot.
+/// Identifies one version of a replica's whole set of rows. It increases with every installed snapshot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Generation(pub u32);
 

@@ -22,7 +22,8 @@ struct Shared {
     replica: ReplicaId,
     /// A copy of the state row for the applier. Readers take the state from their own view.
     state: Mutex<ReplicaState>,
-    /// Held while a staging is written, installed or dropped, so that none writes into a superseded generation.
+    /// This lock is held while a staged snapshot is written, installed or dropped, so that nothing is written into a
+    /// superseded generation.
     stagings: Mutex<Stagings>,
 }
 

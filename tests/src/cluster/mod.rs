@@ -151,7 +151,7 @@ impl Cluster {
         Ok(builder.connect().await?)
     }
 
-    /// Returns the listeners for one client, starting with those of member number `first`.
+    /// Returns the node connections for one load client, starting with those to member number `first`.
     pub async fn listeners(&self, first: usize) -> Result<Listeners> {
         let mut https = self.https(first);
         let http = https.remove(0);

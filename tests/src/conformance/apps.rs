@@ -1,4 +1,5 @@
-//! Deploys the app that the examples of `app` assume. Its repository is in that service's recording.
+//! Deploys the app that the examples of `app` assume. The app's repository is among that service's recorded provider
+//! responses.
 
 use crate::http::Http;
 use anyhow::{Result, ensure};

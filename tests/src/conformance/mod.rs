@@ -37,7 +37,7 @@ pub enum Found {
     Same,
     /// The reply has the documented shape, and its value is random or depends on the time.
     SameShape,
-    /// The call is rejected, as it was by the original.
+    /// The call is rejected, as it was by the original service.
     Refused,
 }
 
@@ -148,7 +148,8 @@ pub async fn check(http: &Http, example: &Example) -> Result<Found> {
 async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<Found> {
     let id = example.id();
     let request = prepare::before(http, &id, example.request.clone()).await.context("what it takes for granted")?;
-    // The original announced this endpoint and refused every call too, although its example shows an empty reply.
+    // The original service also listed this endpoint but rejected every call to it, although its example shows an empty
+    // reply.
     if id == "nft.Create" {
         ensure!(http.call(&example.path, &request).await?.code == 501, "it is documented as not implemented");
         return Ok(Found::Refused);

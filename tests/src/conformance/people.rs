@@ -27,7 +27,7 @@ pub async fn before(http: &Http, id: &str, request: &mut Value) -> Result<()> {
     Ok(())
 }
 
-/// Returns a record for any of these services. Each uses only the fields that it knows.
+/// Returns a record that suits any of these services. Each service ignores the fields that it does not know.
 fn record() -> Value {
     let entries = json!([{"label": "home"}]);
     json!({"name": "joe", "text": "a", "items": ["a"],

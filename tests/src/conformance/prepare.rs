@@ -5,7 +5,8 @@ use crate::http::Http;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 
-/// Creates the data for an example. Returns its request with the values that only a call can supply, such as a code.
+/// Creates the data for an example. Returns the example's request, completed with values that only an earlier call can
+/// supply, such as a verification code.
 pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> {
     super::apps::before(http, id).await?;
     super::people::before(http, id, &mut request).await?;
@@ -48,7 +49,7 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             };
             crate::wait::until("the first fetch of the feed", std::time::Duration::from_secs(20), has_entries).await?;
         }
-        // The example leaves out the recipient, which the original required too.
+        // The example leaves out the recipient, although the original service also required one.
         "email.Send" => request["to"] = json!("joe@example.com"),
         "evchargers.Search" => add_chargers(http).await?,
         "location.Read" => {
@@ -77,7 +78,8 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             http.call("/v1/search/Index", &body).await?.done()?;
         }
         "event.Read" => publish(http, "event", &request["topic"]).await?,
-        // The example has a placeholder here. The examples of `Head` and `Read` use the object that it stores.
+        // The example has a placeholder instead of content. The examples of `Head` and `Read` use the object that this
+        // call stores.
         "space.Update" => request["object"] = json!("/9j/4AAQ"),
         "stream.ListChannels" => {
             let body = json!({"name": "general", "description": "The channel for all things"});

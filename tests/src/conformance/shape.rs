@@ -22,7 +22,7 @@ fn at(path: &str, ours: &Value, documented: &Value, free: &[String]) -> Result<(
             }
             Ok(())
         }
-        // The documented list is truncated. An item has the same path as its list.
+        // The documented list is truncated. List items are checked under the list's own path, without an index.
         (Value::Array(ours), Value::Array(theirs)) => {
             let Some(documented) = theirs.first() else { return Ok(()) };
             // A nationwide holiday has no regions, as in the original service.

@@ -1,7 +1,7 @@
-//! Lets days pass for running nodes, with a preloaded library that is compiled from `fast_forward.c`.
+//! Moves the clocks of running nodes forward by days, with a preloaded library that is compiled from `fast_forward.c`.
 //!
-//! A node slews a jump of its wall clock (P13), so this moves its monotonic clock too. To the nodes, a jump looks as if
-//! all of them had been paused for that long.
+//! A node follows a jump of its wall clock only gradually (P13), so the library moves the monotonic clock too. To the
+//! nodes, a jump looks as if all of them had been paused for that long.
 
 use super::failing::library;
 use crate::Setup;
@@ -16,7 +16,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 const ENTRY_BYTES: u64 = 16;
 const COUNT_AT: u64 = 255 * ENTRY_BYTES;
 
-/// The common clock of any number of nodes.
+/// A shifted clock that any number of nodes can share.
 #[derive(Debug)]
 pub struct FastForward {
     place: Place,

@@ -20,7 +20,8 @@ thread_local! {
 
 /// Searches for a linearization of one key's operations, which must be sorted by their call times.
 pub fn verdict(events: &[&Event], steps: u64) -> Verdict {
-    // Calls sort before replies at the same nanosecond, so operations that touch count as overlapping.
+    // Calls sort before replies with the same timestamp, so an operation that starts just as another ends counts as
+    // overlapping it.
     let mut moments = vec![];
     for (n, event) in events.iter().enumerate() {
         let step = Step { asked: event.asked, answer: event.answer };
@@ -36,7 +37,8 @@ pub fn verdict(events: &[&Event], steps: u64) -> Verdict {
         return Verdict::Linearizable;
     }
     moments.sort_by_key(|(at, kind, n, _)| (*at, *kind, *n));
-    // Each operation is a process of its own, because a client continues after an operation with an unknown outcome.
+    // The checker sees each operation as a separate process, because a client continues after an operation with an
+    // unknown outcome.
     let actions = moments.into_iter().map(|(_, _, n, action)| (n, action)).collect();
     STEPS_LEFT.set(steps);
     match (WGLChecker::<Key>::is_linearizable(History::from_actions(actions)), STEPS_LEFT.get()) {

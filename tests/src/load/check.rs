@@ -1,4 +1,4 @@
-//! Reads all the data of a load back from the node, and repeats its calls.
+//! Reads back from the node all data that a load wrote, and repeats the load's calls to check idempotency.
 
 use super::book::{check_counter, check_prefix, check_wallet};
 use super::ways::{counter_key, number, over_http, wallet_id};

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 /// The time limit for all clients to finish, whatever faults occur.
 const CLIENTS_WITHIN: Duration = Duration::from_secs(150);
 
-/// The condition on which a client stops.
+/// The condition that stops a client.
 #[derive(Clone, Debug)]
 pub enum Until {
     /// The client has completed this many operations.

@@ -1,8 +1,8 @@
-//! A load that records every reply, and the comparison of those replies with a node's data. `chaos` and the tests of
-//! failing disks use it.
+//! Generates load, records every reply, and compares those replies with a node's data. `chaos` and the tests of failing
+//! disks use this module.
 //!
-//! An [`Op`] is an operation, a [`Way`] is one of four ways to send it, and a [`Fate`] is its result. [`check::era`]
-//! reads all wallets and counters and compares them with all results.
+//! An [`Op`] is an operation, a [`Way`] is a method of sending it, and a [`Fate`] is its result. [`check::era`] reads
+//! all wallets and counters and compares them with all results.
 
 pub mod check;
 pub mod steady;

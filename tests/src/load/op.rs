@@ -3,7 +3,7 @@
 use rand::Rng;
 use rand::rngs::StdRng;
 
-/// The action of an operation. Wallets and counters are numbered within the era.
+/// The action of an operation. Wallets and counters are numbered within the era (a run of rounds that share them).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
     Credit { wallet: usize, amount: i64 },
@@ -14,14 +14,14 @@ pub enum What {
 /// The listener through which a call is made, and its kind of request id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {
-    /// The Rust client as programs use it, which retries by itself within its session.
+    /// The Rust client in normal use, where it retries automatically within its session.
     Session,
-    /// The Rust client with an explicit request id, under which the test retries.
+    /// The Rust client with an explicit request id, which the test reuses for its own retries.
     RustId,
     /// HTTP with an `Idempotency-Key`.
     HttpKey,
-    /// HTTP with an `Idempotency-Key`. After a lost reply, the outcome is looked up with a fence and the call is not
-    /// retried (P6).
+    /// HTTP with an `Idempotency-Key`. After a lost reply the call is not retried. Instead its outcome is looked up
+    /// with a fence, which prevents it from running later (P6).
     HttpOutcome,
     /// HTTP without a request id, sent only once.
     HttpBare,
@@ -43,7 +43,7 @@ pub enum Fate {
     Done(i64),
     /// The service rejected the operation with this reason.
     Refused(String),
-    /// It did not run and will not.
+    /// The operation did not run and never will.
     NotRun,
     /// There was no reply. The operation must have taken effect completely or not at all.
     Unknown,

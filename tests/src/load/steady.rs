@@ -55,8 +55,8 @@ pub struct Worked {
 }
 
 impl Steady {
-    /// Starts each client in `rust`, and one HTTP client for each of them. With `ids`, every write has a request id,
-    /// and otherwise most have none.
+    /// Starts a worker for each Rust client in `rust`, and as many HTTP workers. If `ids` is set, every write has a
+    /// request id. Otherwise most writes have none.
     pub fn start(rust: Vec<Client>, up: &Up, ids: bool) -> Steady {
         let (stop, mut clients) = (Arc::<AtomicBool>::default(), JoinSet::new());
         for (number, client) in rust.into_iter().enumerate() {

@@ -12,12 +12,12 @@ use services::{cache, wallet};
 use std::time::{Duration, Instant};
 use wire::Source;
 
-/// The time limit for a reply. A killed node is back long before it.
+/// The time limit for a reply. A killed node restarts well within this time.
 const ANSWER_WITHIN: Duration = Duration::from_secs(60);
 /// The pause between attempts while a node is down.
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// Both listeners of the node, for one of the clients.
+/// One load client's connections to a node's HTTP and RPC listeners.
 #[derive(Clone)]
 pub struct Listeners {
     pub client: Client,
@@ -153,7 +153,7 @@ impl Listeners {
         }
     }
 
-    /// Sends one request over HTTP, with the operation's label as its request id unless its way has none.
+    /// Sends one request over HTTP. The operation's label is the request id, unless its [`Way`] uses no id.
     pub async fn reply(&self, op: &Op, turn: usize) -> Result<Reply, Lost> {
         let ((path, body), listener) = (op.request(self.era), self.listener(turn));
         match op.way {
@@ -183,7 +183,7 @@ impl Op {
     }
 }
 
-/// Converts a fenced outcome into a [`Fate`].
+/// Converts the result of an outcome lookup with a fence into a [`Fate`].
 fn fate_of_outcome(outcome: &Value) -> Result<Fate> {
     let calls = outcome["calls"].as_array().map(Vec::as_slice).unwrap_or_default();
     match (outcome["state"].as_str(), outcome["definite"].as_bool(), calls) {

@@ -31,7 +31,8 @@ async fn call(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
     http.call(&format!("/v1/{endpoint}"), &body).await?.done()
 }
 
-/// Checks what `tests/released/backup-1/README.md` lists, which the first test below creates too.
+/// Checks that the node has the data listed in `tests/released/backup-1/README.md`. The restore test below creates the
+/// same data.
 async fn check_contents(node: &Node, token: &str) -> Result<()> {
     let shop = Http::new(node.http(), Some(token.into()));
     ensure!(call(&shop, "wallet/Balance", json!({})).await?["balance"] == "70");
@@ -40,9 +41,9 @@ async fn check_contents(node: &Node, token: &str) -> Result<()> {
     Ok(())
 }
 
-/// `BACKUP_ROUNDS=20` makes more backups. `cargo xtask test --full` makes 100.
+/// Set `BACKUP_ROUNDS=20` to take more backups. `cargo xtask test --full` takes 100.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn under_transfers_and_faults() -> Result<()> {
+async fn backups_stay_consistent_during_wallet_transfers_and_faults() -> Result<()> {
     tests::backups::under_faults(std::env::var("BACKUP_ROUNDS").map_or(Ok(2), |rounds| rounds.parse())?).await
 }
 
@@ -72,7 +73,7 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
     let status = restored.status().await?;
     ensure!(status["cluster_id"] != before["cluster_id"] && status["paused"] == true, "{status}");
     ensure!(restored.token() == original.token(), "the operator's token has changed");
-    // The idempotency record is there, so this retry credits nothing.
+    // The idempotency record was restored too, so this retry credits nothing.
     let shop = Http::new(restored.http(), Some(token.clone()));
     shop.call_once("/v1/wallet/Credit", &json!({"amount": 70, "reference": "gift"}), "gift-1").await?.done()?;
     check_contents(&restored, &token).await?;

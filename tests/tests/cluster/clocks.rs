@@ -31,7 +31,7 @@ async fn a_node_with_a_wrong_clock_is_reported_and_leads_no_group_until_it_is_co
     let third = cluster.http(2);
     let named = wait::until("the refusal", NAMED_WITHIN, || async {
         let reply = third.get("/readyz").await?;
-        // While leaderships move, the reason can briefly be a group without a leader.
+        // While leaderships move, the node may briefly report a leaderless group instead of its clock.
         Ok((reply.code == 503 && reply.text().contains("clock")).then(|| reply.text().to_string()))
     });
     let named = named.await?;

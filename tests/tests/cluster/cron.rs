@@ -1,5 +1,5 @@
-//! Schedules survive the loss of nodes: each run is due once, its call is made at least once, and its record is
-//! accurate.
+//! Tests that schedules survive the loss of nodes: each run is scheduled once, makes its call at least once, and is
+//! recorded accurately.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

@@ -82,7 +82,7 @@ async fn timers_due_in_the_same_second_each_fire_once_while_a_leader_is_killed()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pending_timers_cost_only_disk() -> Result<()> {
+async fn pending_timers_use_only_disk_space() -> Result<()> {
     let (mut cluster, entities) = (start(1).await?, entities("PENDING_TIMERS"));
     remind(&cluster, entities, Duration::from_secs(86_400)).await?;
     let node = &mut cluster.nodes[0];

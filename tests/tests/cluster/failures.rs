@@ -51,7 +51,7 @@ fn says(node: &Node, words: &[&str]) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn any_node_may_die_and_any_node_answers() -> Result<()> {
+async fn the_other_nodes_keep_serving_when_any_one_node_is_killed() -> Result<()> {
     let mut cluster = three().await?;
     let status = cluster.status(1).await?;
     ensure!(status["tolerates_failures"] == 1, "{status}");

@@ -1,5 +1,5 @@
-//! Topics keep working for followers and consumer groups while nodes are killed and replicas move, and with many
-//! listeners.
+//! Tests that topics keep delivering to subscribers and consumer groups while nodes are killed and replicas move, and
+//! when there are many subscribers.
 
 use anyhow::{Context, Result, ensure};
 use client::{Client, Items};

@@ -117,8 +117,8 @@ async fn a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data() -> Result<(
         println!("{name}, bit {bit}: {how}");
         cluster.settled(SOON).await.with_context(|| name.clone())?;
         all_there(&cluster, 0).await.with_context(|| name.clone())?;
-        // A node that starts may still have the damage. Either a read finds it now, or it is in data that is never
-        // read.
+        // A node that starts successfully may still have the damage. Either a read finds it now, or it is in data that
+        // is never read.
         let met = |cluster: &Cluster| cluster.nodes[VICTIM].said().contains("a read met damage");
         all_there(&cluster, VICTIM).await.or_else(|why| if met(&cluster) { Ok(()) } else { Err(why) })?;
         if met(&cluster) {
@@ -157,7 +157,8 @@ async fn a_running_node_reads_a_damaged(extension: &str) -> Result<()> {
     let data = cluster.nodes[VICTIM].data();
     let largest = kinds(&data)?.into_iter().find(|file| file.extension().is_some_and(|e| e == extension));
     let rows = data.join(largest.context("rows in files")?);
-    // The middle of the file lies between two of the four groups, where a block may be cached or hold no value.
+    // Avoid the middle of the file. It lies between the data of two of the four groups, where a block may be cached or
+    // hold no value.
     for eighths in [3, 5] {
         flip(&rows, fs::metadata(&rows)?.len() * eighths / 8 * 8 + 1)?;
     }
@@ -215,8 +216,8 @@ async fn an_old_copy_of_a_data_directory_is_detected_and_replaced() -> Result<()
     cluster.settled(SOON).await?;
     for n in 0..40 {
         cluster.http(0).call("/v1/cache/Set", &json!({"key": format!("later{n}"), "value": "v"})).await?.done()?;
-        // The other two nodes form a quorum, and only the loss of entries that the victim acknowledged can be detected.
-        // This read waits until the victim has the entry.
+        // The other two nodes form a quorum, so a write can succeed without the victim. An old copy is detected only if
+        // it lacks entries that the victim acknowledged, so this read waits until the victim has the entry.
         cluster.http(VICTIM).call("/v1/cache/Get", &json!({"key": format!("later{n}")})).await?.done()?;
     }
     cluster.nodes[VICTIM].stop().await?;

@@ -101,8 +101,8 @@ async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some
     let mut node = setup.start().await?;
     let done = fill_by_writes(&mut node).await?;
     ensure!(done > 500, "only {done} of 60 KiB were kept");
-    // Fill the disk completely, as another program might. The next start frees space by deleting the ballast. If a
-    // compaction has already used up the ballast, leave that much space free instead.
+    // Fill the disk completely, as another program might. The next start frees space by deleting the ballast file,
+    // which reserves disk space. If a compaction has already used up that reserve, leave that much space free instead.
     node.kill()?;
     let is_kept = small.disk.path(&small.data).join("ballast").exists();
     small.fill(if is_kept { 0 } else { DISK / 16 })?;

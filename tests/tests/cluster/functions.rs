@@ -10,7 +10,7 @@ const SOON: Duration = Duration::from_secs(120);
 
 #[tokio::test]
 async fn a_function_answers_on_every_node_and_after_its_node_is_killed() -> Result<()> {
-    // The last node only stores data, and passes calls of functions on.
+    // The last node only stores data, and forwards function calls to other nodes.
     let roles = |number, setup: tests::Setup| Ok(if number == 2 { setup.arg("--services").arg("none") } else { setup });
     let mut cluster = Cluster::start_with(Size { nodes: 3, groups: 2 }, None, roles).await?;
     cluster.settled(SOON).await?;

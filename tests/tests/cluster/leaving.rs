@@ -142,7 +142,7 @@ async fn an_account_is_moved_completely_and_erased_from_the_old_cluster() -> Res
 }
 
 #[tokio::test]
-async fn an_export_imports_only_where_its_format_is_active() -> Result<()> {
+async fn an_export_can_be_imported_only_into_a_cluster_that_has_its_format_active() -> Result<()> {
     let old = Setup::new(Verb::Start)?.env("COMMONS_FORMATS", "2-3").start().await?;
     let (new, place) = (Setup::new(Verb::Start)?.start().await?, Place::new()?);
     let (of_old, of_new) = (&place.path().join("old"), &place.path().join("new"));

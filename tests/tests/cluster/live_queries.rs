@@ -1,5 +1,5 @@
-//! An end user writes to a table of several parts and follows a live query, while the node that serves the stream and
-//! leads the table is killed.
+//! An end user writes to a partitioned table and follows a live query, while the node that serves the stream and leads
+//! the table's group is killed.
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Map, Value, json};
@@ -9,7 +9,7 @@ use tests::http::{Http, Lines};
 use tests::wait;
 
 const SOON: Duration = Duration::from_secs(60);
-/// With one group, its leader also leads the table.
+/// There is only one data group, so its leader owns the table.
 const THREE: Size = Size { nodes: 3, groups: 1 };
 
 /// Calls `db` under a request id, and repeats the call while the cluster is unavailable.
@@ -38,7 +38,7 @@ struct Titles {
 }
 
 impl Titles {
-    /// Applies items until the result is `wanted`, and returns their operations.
+    /// Applies stream items until the query result equals `wanted`, and returns the operations of those items.
     async fn reach(&mut self, stream: &mut Lines, wanted: Value) -> Result<Vec<String>> {
         let mut ops = vec![];
         while self.by_id != *wanted.as_object().context("an object")? || self.request["after"] == "0" {

@@ -18,9 +18,9 @@ fn operate(node: &Node, line: &str) -> Result<Ran> {
     commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
 }
 
-/// Returns `Some` if all nodes keep the same version of the cluster metadata for 3 s, which spans six of their reports
-/// to the meta group. The meta group takes two further versions to record the voters of moved groups. Until then it
-/// refuses to evict a node that could have been part of a smaller cluster.
+/// Returns `Some` if all nodes keep the same version of the cluster metadata for 3 s, in which each reports to the meta
+/// group six times. After groups move, the meta group needs two more metadata versions to record their voters. Until
+/// then it refuses to evict a node, because that node could belong to an earlier, smaller membership.
 async fn meta_is_stable(cluster: &Cluster) -> Result<Option<()>> {
     let mut versions = BTreeSet::new();
     for pause in [Duration::ZERO, Duration::from_secs(3)] {
@@ -32,7 +32,8 @@ async fn meta_is_stable(cluster: &Cluster) -> Result<Option<()>> {
     Ok((versions.len() == 1).then_some(()))
 }
 
-/// Each group has one replica, so the removed node and the rest each lack the other's wallets, whatever the timing.
+/// Each group has one replica, so whatever the timing, the removed node and the remaining cluster hold disjoint sets of
+/// wallets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn half_lost_transfers_are_reported_until_they_are_acknowledged() -> Result<()> {
     // Smaller clusters use no leases, so a node that has the only replica of a group could not be removed safely.
@@ -49,7 +50,7 @@ async fn half_lost_transfers_are_reported_until_they_are_acknowledged() -> Resul
         http.call_once("/v1/wallet/Transfer", &transfer, &format!("transfer-{n}")).await?.done()?;
     }
     wait::until("the nodes to agree on who votes", SOON, || meta_is_stable(&cluster)).await?;
-    // A forced removal needs the meta group.
+    // A forced removal needs the meta group, so lose a node that does not hold it.
     let lost = if cluster.led_by(1).await?.contains(&0) { 2 } else { 1 };
     cluster.nodes[lost].kill()?;
 
@@ -79,7 +80,7 @@ async fn half_lost_transfers_are_reported_until_they_are_acknowledged() -> Resul
     let doctor = operate(node, "doctor")?;
     ensure!(!doctor.out.contains("wallet"), "{doctor:?}");
 
-    // The removed node has the other halves of the same transfers.
+    // The removed node holds the other side (debit or credit) of the same transfers.
     [0, 3 - lost, 3].into_iter().try_for_each(|survivor| cluster.nodes[survivor].kill())?;
     let data = cluster.nodes[lost].data().display().to_string();
     let recovered = commons(["recover", "--lost-quorum", "--data", &data, "--yes"])?;

@@ -1,4 +1,4 @@
-//! Nodes and disks are lost for good, and the cluster returns to full redundancy with every key.
+//! Tests that after the permanent loss of nodes or disks, the cluster returns to full redundancy without losing a key.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
@@ -42,7 +42,8 @@ async fn has_every_key(http: &Http) -> Result<()> {
     Ok(())
 }
 
-/// Like [`has_every_key`], but repeats a read that gets 503. With no voter to spare, a short pause of one node causes that.
+/// Like [`has_every_key`], but retries a read that gets 503. When a quorum needs every remaining voter, a short pause
+/// of one node causes a 503.
 async fn keeps_every_key(http: &Http) -> Result<()> {
     for n in 0..KEYS {
         let read = || async {
@@ -103,7 +104,7 @@ async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_pair_of_five_is_lost() -> Result<()> {
+async fn a_cluster_of_five_recovers_from_losing_any_two_nodes() -> Result<()> {
     let mut of_meta = 0;
     for lost in (0..5).flat_map(|first| (first + 1..5).map(move |second| [first, second])) {
         of_meta += usize::from(lose(filled(5).await?, lost).await.with_context(|| format!("{lost:?}"))?);
@@ -112,7 +113,7 @@ async fn every_pair_of_five_is_lost() -> Result<()> {
     Ok(())
 }
 
-/// The only signal that the operator waits for is the new node's readiness.
+/// The operator waits only for each new node to become ready before replacing the next disk.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_three_disks_are_replaced_one_after_another() -> Result<()> {
     let mut cluster = filled(3).await?;

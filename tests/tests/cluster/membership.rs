@@ -22,7 +22,8 @@ async fn operate(node: &Node, line: &'static str) -> Result<()> {
     Ok(())
 }
 
-/// Pays from one wallet to the others until `is_done`, and returns how often. Each transfer is sent once, without an id.
+/// Makes transfers from one wallet to the others until `is_done`, and returns their number. Each transfer is sent once,
+/// without a request id.
 async fn pay(http: &Http, from: usize, is_done: &AtomicBool) -> Result<usize> {
     let mut paid = 0;
     while !is_done.load(Ordering::Relaxed) {
@@ -106,7 +107,8 @@ async fn the_other_groups_keep_serving_when_the_meta_group_has_lost_its_quorum()
             false => survivors.push(number),
         }
     }
-    // One survivor restarts, and cannot register. The others have noticed the loss by the time it is ready.
+    // One survivor restarts and cannot register with the meta group. By the time it is ready, the other survivors have
+    // noticed the lost nodes.
     cluster.nodes[survivors[0]].kill()?;
     cluster.nodes[survivors[0]].restart().await?;
     for http in survivors.into_iter().map(|number| cluster.http(number)) {

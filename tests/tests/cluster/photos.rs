@@ -1,4 +1,4 @@
-//! Tests what an application's page does, in headless Chromium: the client that a node serves, and `examples/photos`.
+//! Tests browser applications in headless Chromium: the JavaScript client that a node serves, and `examples/photos`.
 //! The steps and their assertions are in `tests/clients/browser/`.
 
 use super::browser::drive;
@@ -20,7 +20,7 @@ async fn two_users_share_only_their_public_photos_while_a_node_is_killed() -> Re
     cluster.settled(Duration::from_secs(120)).await?;
     let (nodes, victim) = (&cluster.nodes, &cluster.nodes[1]);
     let mut args = vec![binary::commons()?.display().to_string(), nodes[0].listen().to_string()];
-    // The pages try the victim first, so their streams are on it when it is killed.
+    // The pages connect to the victim node first, so it is serving their streams when it is killed.
     args.push(victim.pid().to_string());
     args.extend([victim, &nodes[2], &nodes[0]].map(|node| format!("http://{}", node.http())));
     drive("photos", &nodes[0], &args).await?;

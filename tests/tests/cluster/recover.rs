@@ -157,7 +157,8 @@ async fn grows(cluster: &mut Cluster, answers: &[(Value, Value)]) -> Result<()> 
     cluster.check_no_panic()
 }
 
-/// Succeeds when each node has the only replica of its share of the groups, and has deleted the replicas that left it.
+/// Succeeds when each node has the only replica of its share of the groups, and has deleted the replicas that were
+/// moved to other nodes.
 pub async fn is_spread(cluster: &Cluster) -> Result<Option<()>> {
     // The meta group counts too.
     let share = (usize::from(cluster.size.groups) + 1) / cluster.size.nodes;
@@ -237,8 +238,8 @@ async fn a_recovery_killed_at_any_point_is_rolled_back_or_completed() -> Result<
             ensure!(!was_killed || ran.code.is_none_or(|code| code > 100), "{call:?} {nth}: {ran:?}");
             if was_killed {
                 let then = recover(&data, &["--yes"])?;
-                // At the last sync the recovery is already complete. The number of that sync varies with RocksDB's
-                // files.
+                // A kill at the last sync comes after the recovery is complete. Which sync is the last depends on
+                // RocksDB's files.
                 let was_over = matches!(call, Call::Sync) && then.err.contains("is a cluster of one");
                 let is_done = then.code == Some(0) && then.out.contains("a cluster of one");
                 ensure!(was_over || is_done, "killed at {call:?} {nth}: {then:?}");

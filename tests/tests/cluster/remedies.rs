@@ -1,4 +1,4 @@
-//! Tests what the operator is told about a member's certificate, lost token and damaged files.
+//! Tests the advice that the operator gets when a node has an expired certificate, a lost token or damaged files.
 
 use anyhow::{Context, Result, ensure};
 use std::fs;
@@ -15,7 +15,7 @@ async fn pair() -> Result<Cluster> {
     Ok(cluster)
 }
 
-/// Starts the node without one of its files, and returns why it refused.
+/// Starts the node without one of its files, and returns the error with which it refused to start.
 async fn refusal_without(node: &mut Node, name: &str) -> Result<String> {
     let aside = node.setup.folder().join("aside");
     fs::rename(node.path(name), &aside)?;
@@ -27,7 +27,7 @@ async fn refusal_without(node: &mut Node, name: &str) -> Result<String> {
 }
 
 #[tokio::test]
-async fn a_member_is_never_advised_to_use_an_old_copy() -> Result<()> {
+async fn errors_never_advise_restoring_an_old_copy_of_a_members_files() -> Result<()> {
     let mut cluster = pair().await?;
     let node = &mut cluster.nodes[1];
     node.kill()?;
@@ -45,7 +45,7 @@ async fn a_member_is_never_advised_to_use_an_old_copy() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_member_does_not_replace_a_lost_token() -> Result<()> {
+async fn a_cluster_member_does_not_generate_a_new_token_if_its_token_is_lost() -> Result<()> {
     let mut cluster = pair().await?;
     cluster.nodes[1].kill()?;
     let said = refusal_without(&mut cluster.nodes[1], "token").await?;

@@ -9,7 +9,7 @@ use tests::http::Http;
 use tests::wait;
 
 const SOON: Duration = Duration::from_secs(60);
-/// With one group, its leader also leads the index.
+/// There is only one data group, so its leader owns the index.
 const THREE: Size = Size { nodes: 3, groups: 1 };
 
 /// Makes a call, and retries it only while the cluster is unavailable. A wrong answer is never retried.

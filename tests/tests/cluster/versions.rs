@@ -77,7 +77,7 @@ async fn nodes_of_two_releases_work_together_and_the_last_upgrade_raises_the_for
     let mut cluster = cluster(&old).await?;
     works_in(&cluster, now).await?;
     count(&cluster, 0, 1).await?;
-    // The second node is downgraded in between, which is allowed while the cluster still uses the older format.
+    // The second node is temporarily downgraded again, which is allowed while the cluster still uses the older format.
     for (n, (node, played)) in [(0, &new), (1, &new), (1, &old), (1, &new)].into_iter().enumerate() {
         upgrade(&mut cluster.nodes[node], played).await?;
         cluster.settled(SOON).await?;

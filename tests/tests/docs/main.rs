@@ -18,22 +18,22 @@ use std::path::{Path, PathBuf};
 const ABOUT_THE_SOURCE: [&str; 3] = ["performance.md", "reliability.md", "writing-a-service.md"];
 
 #[tokio::test]
-async fn readme() -> Result<()> {
+async fn readme_examples_print_the_documented_output() -> Result<()> {
     check(vec![root().join("README.md")]).await
 }
 
 #[tokio::test]
-async fn introduction() -> Result<()> {
+async fn introduction_examples_print_the_documented_output() -> Result<()> {
     check(pages_in("docs")?).await
 }
 
 #[tokio::test]
-async fn guides() -> Result<()> {
+async fn guide_examples_print_the_documented_output() -> Result<()> {
     check(pages_in("docs/guides")?).await
 }
 
 #[tokio::test]
-async fn operations() -> Result<()> {
+async fn operations_examples_print_the_documented_output() -> Result<()> {
     check(pages_in("docs/operations")?).await
 }
 

@@ -44,7 +44,7 @@ fn block<'a>(mut lines: impl Iterator<Item = (usize, &'a str)>) -> Result<Vec<Ex
                 let (_, next) = lines.next().with_context(|| format!("line {line}: the command is incomplete"))?;
                 command = format!("{command}\n{next}");
             }
-            // Only addresses that a command spells out can be moved to the test's ports.
+            // The test can replace an address with its own only if the command gives that address explicitly.
             let starts_node = command.contains("commons start") || command.contains("commons dev");
             let has_addresses = command.contains("--http") && command.contains("--listen");
             ensure!(!starts_node || has_addresses, "line {line}: a node in an example needs --http and --listen");

@@ -1,7 +1,8 @@
-//! The reader's terminal: one bash for a page, with an empty home directory and a loopback address of its own.
+//! Simulates the reader's terminal. Each page gets one bash, with an empty home directory and its own loopback address.
 //!
-//! `commons dev` needs consecutive ports, and the harness reserves single ones. So the shell derives a private
-//! address in 127.0.0.0/8 from one reserved port, and uses the ports from that one upwards on this address.
+//! `commons dev` needs consecutive ports, but the harness reserves only single ports. So the shell derives a private
+//! address in 127.0.0.0/8 from one reserved port, and on that address uses consecutive ports starting at the reserved
+//! one.
 
 use crate::page::{self, Example};
 use anyhow::{Context, Result, ensure};
@@ -39,7 +40,8 @@ impl Shell {
         let port = Port::take()?;
         let [high, low] = port.number.to_be_bytes();
         let ip = Ipv4Addr::new(127, high, low, 1);
-        // On a terminal curl shows no progress meter for these calls. Links that a node generates say `localhost`.
+        // Configure curl to hide its progress meter, as it does on a terminal, and to handle the `localhost` in links
+        // that a node generates.
         fs::write(home.path().join(".curlrc"), format!("no-progress-meter\nconnect-to localhost::{ip}:\n"))?;
         // With setpriv the kernel signals bash when the test is killed, and the trap below ends the nodes.
         let words: &[&str] =
@@ -85,13 +87,13 @@ impl Shell {
             return Ok(None);
         }
         let (output, status) = (self.read(&output), self.read(&status));
-        // A page may show a failure, but a command for which it shows nothing has to succeed.
+        // A page may show a failing command, but a command with no documented output must succeed.
         let failed_silently = example.output.is_empty() && status.trim() != "0";
         let differs = failed_silently || !page::matches(&example.output, &output);
         Ok(differs.then(|| format!("{output}\n(exit code {})", status.trim())))
     }
 
-    /// Types a command, with the page's addresses replaced by this shell's.
+    /// Sends a command to bash, with the page's addresses replaced by this shell's addresses.
     fn send(&mut self, command: &str) -> Result<()> {
         let mut command = command.to_string();
         for (shown, real) in self.addresses() {

@@ -1,4 +1,4 @@
-//! The rows of `docs/retention.md` that need real nodes. The catalogue's tests check the others.
+//! Tests the retention periods in `docs/retention.md` that need real nodes. The catalogue's tests check the others.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
@@ -8,8 +8,8 @@ use tests::faults::FastForward;
 use tests::http::Http;
 use tests::{Setup, Verb};
 
-/// How long before and after a time limit the tests check. Real time passes too, so this is longer than their calls
-/// take.
+/// The tests check this long before and after each time limit. Real time passes too, so the margin must be longer than
+/// their calls take.
 const MARGIN: Duration = Duration::from_secs(15);
 
 #[tokio::test]

@@ -30,7 +30,8 @@ async fn a_damaged_node_is_rebuilt_only_when_the_cluster_can_spare_it() -> Resul
     node.restart().await?;
     let is_found = || async { Ok((node.metric("scrub_failing").await? == 1.0).then_some(())) };
     wait::until("a report of the damage", SOON, is_found).await?;
-    // Each retry would stop the node if it did not consider the quorum.
+    // Wait for the scrubber to retry. The damaged node must keep running, because the quorum needs it while another
+    // node is down.
     wait::pass(Duration::from_secs(2)).await;
     ensure!(node.is_running(), "{}", node.said());
     cluster.nodes[1].restart().await?;

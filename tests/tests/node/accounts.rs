@@ -109,7 +109,7 @@ async fn a_tenant_cannot_access_other_accounts_or_cluster_operations() -> Result
 }
 
 #[tokio::test]
-async fn m3o_key_routes_work_and_tokens_expire() -> Result<()> {
+async fn m3o_api_key_routes_work_and_tokens_expire() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let root = node.caller();
     let made = root.call("/v1/api/keys/generate", &json!({"scopes": ["cache"], "description": "ci"})).await?.done()?;
@@ -176,7 +176,7 @@ async fn a_fence_for_an_overlong_request_id_is_rejected() -> Result<()> {
 }
 
 #[tokio::test]
-async fn secrets_are_not_cached_or_compressed_by_other_routes_either() -> Result<()> {
+async fn replies_with_secrets_are_not_cached_or_compressed_on_alternative_routes() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--mcp=password").start().await?;
     let tool = json!({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "password_Generate"}});
     for (path, body) in [("/v1/api/keys/generate", json!({"scopes": ["cache"]})), ("/mcp", tool)] {

@@ -76,15 +76,16 @@ async fn state(node: &Node) -> Result<Value> {
         .as_array()
         .context("groups")?
         .iter()
-        // Skip the meta group, in which no service writes and the node renews its lease.
+        // Skip the meta group. No service writes to it, and the node's lease renewals advance its log.
         .skip(1)
         .map(|group| group["applied"].clone())
         .collect();
     Ok(json!({"keys": keys, "accounts": accounts, "transactions": transactions, "applied": applied}))
 }
 
-/// Returns whether a call has written since `before`, and updates that. The log also grows when an earlier write expires,
-/// so growth without a visible change counts only if it happens again when the call is repeated.
+/// Returns whether a call has written anything since the state `before`, and updates `before`. The log also grows when
+/// an earlier write expires, so growth without a visible change counts only if it happens again when the call is
+/// repeated.
 async fn wrote<T, F: Future<Output = Result<T>>>(
     node: &Node,
     before: &mut Value,
@@ -164,7 +165,7 @@ fn wrong_values(kind: &str) -> Vec<(Value, &'static str)> {
 }
 
 #[tokio::test]
-async fn wrong_fields_over_http() -> Result<()> {
+async fn invalid_fields_are_rejected_over_http() -> Result<()> {
     let node = node_with_awake_shards().await?;
     let before = state(&node).await?;
     let http = node.caller();
@@ -186,7 +187,7 @@ async fn wrong_fields_over_http() -> Result<()> {
 }
 
 #[tokio::test]
-async fn wrong_bodies_over_http() -> Result<()> {
+async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
     let node = node_with_awake_shards().await?;
     let before = state(&node).await?;
     let http = node.caller();
@@ -268,7 +269,8 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
             ensure!(!wrote(&node, &mut before, follow).await?, "{path} wrote");
             continue;
         }
-        // The unknown field comes first, because a destructive call refuses it where an empty body may write.
+        // Send the unknown field first, while the data is unchanged. A destructive call rejects it, but may write when
+        // given an empty body.
         for body in [r#"{"no_such_field": [1, {"a": null}]}"#, "", "{}", " \n"] {
             let send = || async { anyhow::Ok(http.send("POST", &path, &[], body.as_bytes()).await?) };
             let reply = send().await?;
@@ -290,7 +292,8 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
             // The listener rejects a missing required field, and the service reports anything else that is missing.
             let known = matches!((reply.code, error["source"].as_str()), (400, Some("service" | "cluster")) | (501, _));
             let is_absent = reply.code == 404 && (error["reason"] == "no_table" || endpoint.service == "github");
-            // A request that needs no field gets as far as the provider, which this node lacks.
+            // A request with no required fields passes validation, and then fails because this node has no provider
+            // configured.
             let lacks_provider =
                 ["not_configured", "no_data_set", "outbound_off"].iter().any(|reason| error["reason"] == *reason);
             ensure!(known || is_absent || lacks_provider, "{path} {body:?}: {error}");
@@ -306,7 +309,7 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
 }
 
 #[tokio::test]
-async fn wrong_fields_over_rpc() -> Result<()> {
+async fn invalid_fields_are_rejected_over_rpc() -> Result<()> {
     let node = node_with_awake_shards().await?;
     let before = state(&node).await?;
     let client = node.client().await?;

@@ -1,4 +1,4 @@
-//! A single node that was started once with its clock ahead (P13).
+//! Tests a single node that was once started with its clock set ahead (P13).
 
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -15,7 +15,7 @@ fn run(node: &Node, args: &[&str]) -> Result<Ran> {
 }
 
 #[tokio::test]
-async fn time_moves_on_after_a_start_two_hours_ahead_and_doctor_names_a_remedy_that_works() -> Result<()> {
+async fn time_advances_after_a_start_with_the_clock_ahead_and_the_doctors_remedies_work() -> Result<()> {
     let (setup, clock) = Clock::on(Setup::new(Verb::Start)?, 2 * 3_600_000)?;
     let mut node = setup.start().await?;
     node.caller().call("/v1/wallet/Credit", &json!({"amount": 100, "reference": "pay"})).await?.done()?;
@@ -23,7 +23,8 @@ async fn time_moves_on_after_a_start_two_hours_ahead_and_doctor_names_a_remedy_t
     clock.set(0)?;
     node.restart().await?;
 
-    // The cache has recorded no time yet, and must not start from the wall clock and then jump.
+    // The cache has not recorded a time yet. Its time must not start at the corrected wall clock and then jump ahead,
+    // which would expire keys early.
     let http = node.caller();
     for (key, ttl) in [("long", 3600), ("short", 1)] {
         http.call("/v1/cache/Set", &json!({"key": key, "value": "v", "ttl": ttl})).await?.done()?;

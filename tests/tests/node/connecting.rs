@@ -6,7 +6,7 @@ use tests::cli::commons;
 use tests::{Setup, Verb};
 
 #[tokio::test]
-async fn files_saved_on_windows_work_and_the_token_file_leads_to_its_node() -> Result<()> {
+async fn files_saved_on_windows_are_read_and_the_node_is_found_from_its_token_file() -> Result<()> {
     let mut node = Setup::new(Verb::Start)?.start().await?;
     let [data, token, ca] = [node.data(), node.path("token"), node.setup.folder().join("ca.pem")];
     let [data, token, ca] = [&data, &token, &ca].map(|path| path.display().to_string());

@@ -171,7 +171,7 @@ async fn call_prints_compact_json_and_exits_0_1_or_2() -> Result<()> {
 }
 
 #[test]
-fn services_and_describe_answer_from_the_binary() -> Result<()> {
+fn the_services_and_describe_commands_use_the_built_in_catalogue() -> Result<()> {
     let services = commons(["services", "--output", "json"])?;
     let all = services.json()?;
     let names: Vec<&str> = all.as_array().expect("a list").iter().filter_map(|one| one["name"].as_str()).collect();
@@ -239,7 +239,7 @@ async fn a_node_that_cannot_start_reports_why_and_exits() -> Result<()> {
         "{}",
         used.err
     );
-    // The attempt above has given the directory a secret of its own.
+    // The failed start above has already created a cluster secret in this data directory.
     let join = commons(["start", "--data", data, "--join", &listen])?;
     assert_eq!(join.code, Some(1));
     assert!(join.err.contains("wrong secret") && join.err.contains("--secret-file"), "{}", join.err);

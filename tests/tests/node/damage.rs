@@ -206,7 +206,8 @@ async fn files_of_another_node_are_rejected() -> Result<()> {
     let (own, foreign) = (node.status().await?["cluster_id"].clone(), other.status().await?["cluster_id"].clone());
     let (own, foreign) = (own.as_str().context("an id")?, foreign.as_str().context("an id")?);
     node.kill()?;
-    // A clean stop flushes, so the other node's rows are in its files and are ahead of the start of this node's log.
+    // A clean stop flushes, so the other node's state files contain rows from log positions beyond the start of this
+    // node's log.
     other.stop().await?;
     let away = node.setup.folder().join("away");
 

@@ -73,7 +73,7 @@ type Row = (&'static str, &'static str, &'static [(&'static str, &'static str)],
 
 /// Tests the origin checks of dev mode (P21) over a real socket.
 #[tokio::test]
-async fn foreign_pages_cannot_call_the_node() -> Result<()> {
+async fn web_pages_from_other_origins_cannot_call_the_node() -> Result<()> {
     let node = dev().await?;
     let here = node.http().to_string();
     let credit = "/v1/wallet/Credit?amount=1&reference=x";

@@ -8,7 +8,7 @@ use tests::{Setup, Verb};
 use wire::error::reasons::UNKNOWN_FIELD;
 
 #[tokio::test]
-async fn a_misnamed_target_is_refused_and_changes_nothing() -> Result<()> {
+async fn a_request_with_a_misnamed_target_field_is_rejected_and_changes_nothing() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let http = node.caller();
     http.call("/v1/file/Save", &json!({"file": {"project": "p", "path": "a.txt", "content": "a"}})).await?.done()?;

@@ -47,7 +47,7 @@ async fn pipelined_requests_are_answered_in_order() -> Result<()> {
 }
 
 #[tokio::test]
-async fn head_has_no_body_and_calls_nothing() -> Result<()> {
+async fn a_head_request_gets_no_body_and_calls_no_endpoint() -> Result<()> {
     let node = node().await?;
     for (path, code) in [("/healthz", "200"), ("/v1/wallet/Credit?amount=5&reference=x", "405")] {
         let received =

@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-/// This is longer than the node's own timeouts, which are 20 s for a head and 30 s for a body.
+/// This is longer than the node's own timeouts, which are 20 s for request headers and 30 s for a body.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// This equals the listener's own limit.
 const CONNECTIONS_MAX: usize = 4_096;
@@ -55,7 +55,7 @@ async fn connect_and_send(node: &Node, text: &[u8]) -> Result<TcpStream> {
 }
 
 #[tokio::test]
-async fn hundreds_of_stalled_heads_block_nobody_and_are_disconnected() -> Result<()> {
+async fn hundreds_of_clients_with_stalled_headers_block_nobody_and_are_disconnected() -> Result<()> {
     let node = node().await?;
     let before = open_files(&node)?;
     let begun: [&[u8]; 5] = [
@@ -119,14 +119,14 @@ async fn stalled_bodies_block_nobody_and_are_released_when_their_clients_disconn
 }
 
 #[tokio::test]
-async fn heads_that_are_huge_are_refused() -> Result<()> {
+async fn oversized_request_headers_are_rejected() -> Result<()> {
     let node = node().await?;
     let many: String = (0..200).map(|n| format!("X-{n}: 1\r\n")).collect();
     let rows = [
         format!("GET /healthz HTTP/1.1\r\nHost: x\r\nX: {}\r\n\r\n", "x".repeat(64 << 10)),
         format!("GET /healthz HTTP/1.1\r\nHost: x\r\n{many}\r\n"),
         format!("GET /{} HTTP/1.1\r\nHost: x\r\n\r\n", "x".repeat(70_000)),
-        // These heads never end.
+        // The headers of these requests are never terminated.
         format!("GET /healthz HTTP/1.1\r\nHost: x\r\nX: {}", "x".repeat(8 << 20)),
         "x".repeat(8 << 20),
     ];
@@ -174,7 +174,8 @@ async fn gzip_bombs_are_rejected_within_bounded_memory() -> Result<()> {
     serves(&node).await
 }
 
-/// The node starts with a shell's usual soft limit, which allows fewer open files than it has connections.
+/// The node starts with a shell's usual soft limit on open files, which is lower than the number of connections in this
+/// test.
 #[tokio::test]
 async fn the_node_still_answers_after_five_thousand_connections() -> Result<()> {
     let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile);
@@ -205,8 +206,8 @@ async fn the_node_still_answers_after_five_thousand_connections() -> Result<()> 
     ensure!(answered + refused + hung_up == 5_000 && refused > 0, "{answered}, {refused}, {hung_up}");
     let grew = (memory_kb(&node, "VmRSS")?.saturating_sub(before)) >> 10;
     ensure!(grew < 400, "the node grew by {grew} MiB");
-    // The node is still full, unless it has closed the idle connections. Once they are dropped, other clients can
-    // connect.
+    // The node is still at its connection limit, unless it has closed the idle connections. Once they are dropped,
+    // other clients can connect.
     drop(held);
     wait::until("answer after the flood", DISCONNECT_TIMEOUT, || async {
         let reply = node.caller().get("/healthz").await;

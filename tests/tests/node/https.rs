@@ -55,7 +55,7 @@ async fn ready(node: &Node, trusted: &Pair) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_certificate_is_renewed_without_a_gap() -> Result<()> {
+async fn a_certificate_is_renewed_without_downtime() -> Result<()> {
     let (old, new) = (pair()?, pair()?);
     let node = spawn(&old, &old)?;
     ready(&node, &old).await?;

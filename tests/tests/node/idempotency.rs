@@ -66,7 +66,7 @@ async fn another_payload_under_the_id_is_refused_and_does_nothing() -> Result<()
 }
 
 #[tokio::test]
-async fn a_refusal_stays_refused() -> Result<()> {
+async fn a_retry_of_a_rejected_call_gets_the_same_rejection() -> Result<()> {
     let mut node = node().await?;
     let refused = node.caller().call_once(DEBIT, &amount(5), "early").await?;
     assert_eq!(refused.json()?["reason"], json!(INSUFFICIENT_CREDIT.word));

@@ -35,7 +35,8 @@ fn path(endpoint: &Endpoint) -> String {
     format!("/v1/{}/{}", endpoint.service, endpoint.public_name())
 }
 
-/// Clears the time of every object that names its source, because each cluster asks a provider at a time of its own.
+/// Clears the timestamp of every object that names its data source, because the two clusters query a provider at
+/// different times.
 fn clear_provider_times(value: &mut Value) {
     let has_source = value.get("source").is_some();
     match value {
@@ -58,8 +59,8 @@ async fn send(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) ->
     Ok(Observed { done: reply.code == 200, body })
 }
 
-/// A feed receives a change only after its command has been answered. So before resuming after the first change, wait
-/// until it has arrived.
+/// A feed receives a change only after the write has been acknowledged. So wait for the first change to arrive before
+/// sending a request that resumes after it.
 async fn send_as_owner(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) -> Result<Observed> {
     if endpoint.name == "Events" && request["after"] == "1" {
         http.follow(&path(endpoint), &json!({"after": "0"})).await?.next().await?.context("the first change")?;

@@ -18,7 +18,7 @@ async fn metrics_count_calls_and_include_all_that_the_alerts_and_dashboard_use()
     for endpoint in ["Debit", "Credit", "Credit", "MadeUp"] {
         http.call(&format!("/v1/wallet/{endpoint}"), &json!({"amount": 5, "reference": "tip"})).await?;
     }
-    // The age of the last backup is a metric only once there is one.
+    // The metric for the age of the last backup exists only after a backup has been made.
     let (listen, token, folder) = (node.listen().to_string(), node.token().context("a token")?, node.path("backups"));
     let to = folder.to_str().context("a path")?;
     let backup = tests::cli::commons(["--node", &listen, "--token", &token, "backup", "create", "--to", to])?;
@@ -97,7 +97,7 @@ async fn a_slow_call_is_logged_with_its_account_but_without_its_payload() -> Res
     node.check_no_panic()
 }
 
-/// Accepts one request and answers it with `status`. Returns its head and its first span.
+/// Accepts one request and answers it with `status`. Returns the request's headers and its first span.
 async fn collect(listener: &TcpListener, status: u16) -> Result<(String, Value)> {
     let (mut stream, mut head) = (timeout(SOON, listener.accept()).await??.0, String::new());
     while !head.ends_with("\r\n\r\n") {

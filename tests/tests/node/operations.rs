@@ -1,5 +1,5 @@
-//! Tests a node under the conditions of real deployments: few open files, little memory, proxies, `sudo`, a configuration
-//! file and a decaying disk.
+//! Tests a node under the conditions of real deployments: a low limit on open files, little memory, proxies, `sudo`, a
+//! configuration file and silent disk corruption.
 
 use anyhow::{Context, Result, ensure};
 use rand::distr::{Alphanumeric, SampleString};

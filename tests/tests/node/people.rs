@@ -39,7 +39,7 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
     )
     .await?;
     let session = twice(&http, "Login", &json!({"username": "joe", "password": new})).await?["session"]["id"].clone();
-    // Reusing a request id must not allow password guesses that are not counted.
+    // Reusing a request id must not let a caller guess passwords without the attempts being counted.
     for (password, code) in [("a guess", 401), ("another", 422), (new, 422)] {
         let guess = json!({"username": "joe", "password": password});
         assert_eq!(http.call_once("/v1/user/Login", &guess, "guess").await?.code, code);
@@ -54,7 +54,7 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
     let (browser, path) = (Http::new(node.http(), None), &link[link.find("/verify/").context("a link")?..]);
     let clicked = browser.get(path).await?;
     assert_eq!((clicked.code, clicked.header("location")), (302, Some("https://example.com/#/yes")));
-    // A mail scanner may have made the first visit, so the link still works.
+    // A mail scanner may open the link before the user does, so the link must work a second time.
     let again = browser.get(path).await?;
     assert_eq!((again.code, again.header("location")), (302, Some("https://example.com/#/yes")));
     let read = http.call("/v1/user/ReadSession", &json!({"sessionId": session})).await?.done()?;
@@ -108,7 +108,7 @@ async fn mail_is_sent_once_and_without_a_provider_the_error_names_the_flag() -> 
 }
 
 #[tokio::test]
-async fn the_largest_list_reaches_its_feed_and_the_largest_import_happens_once() -> Result<()> {
+async fn a_list_of_maximum_size_reaches_its_feed_and_an_import_of_maximum_size_runs_once() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let http = node.caller();
     let mut events = http.follow("/v1/lists/Events", &json!({})).await?;

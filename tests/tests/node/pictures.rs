@@ -1,5 +1,5 @@
-//! Follows a picture through a real node: a form upload, the CPU pool, its pieces on disk, a kill, and a public
-//! download.
+//! Tests a picture's whole path through a real node: a form upload, processing in the CPU pool, storage in chunks, a
+//! kill, and a public download.
 
 use anyhow::{Context, Result};
 use serde_json::json;

@@ -80,7 +80,7 @@ async fn random_bytes_instead_of_a_hello_are_rejected() -> Result<()> {
         let mut noise = vec![0; random.random_range(1..200)];
         random.fill(&mut noise[..]);
         if n % 2 == 0 {
-            // A plausible length makes the node wait for more bytes.
+            // Use a plausible length prefix, which makes the node wait for more bytes.
             noise.splice(..4.min(noise.len()), 60_u32.to_le_bytes());
         }
         let _ = raw.stream.write_all(&noise).await;

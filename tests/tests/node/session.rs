@@ -36,7 +36,7 @@ async fn ten_common_tasks_print_the_captured_output() -> Result<()> {
         };
         let ran = wait::until(line, Duration::from_secs(30), || async {
             let ran = run_cli(&node, &[], &typed.replace("$TRACE", &trace))?;
-            // That span is added a moment after the reply.
+            // The trace's `fsync` span is recorded shortly after the reply, so wait for it.
             Ok((!typed.contains("$TRACE") || ran.out.contains("fsync")).then_some(ran))
         });
         let Ran { code, out, err } = ran.await?;
@@ -151,7 +151,7 @@ async fn dev_can_require_a_token() -> Result<()> {
 }
 
 #[tokio::test]
-async fn start_allows_the_named_origins() -> Result<()> {
+async fn the_start_command_allows_the_configured_origins() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--cors-origin=https://app.example.com").start().await?;
     for (origin, is_allowed) in [("https://app.example.com", true), ("https://other.example.com", false)] {
         let headers = [("Origin", origin), ("Access-Control-Request-Method", "POST")];

@@ -45,7 +45,7 @@ async fn an_interrupted_upload_is_not_listed_and_resumes_after_a_kill() -> Resul
     };
     wait::until("first piece", SOON, arrived).await?;
     stream.shutdown().await?;
-    // However the node closes the connection, it has seen the end of the upload by then.
+    // Wait for the node to close the connection, cleanly or not. By then it has seen the end of the upload.
     let _ = stream.read_to_end(&mut vec![]).await;
     node.kill()?;
     node.restart().await?;
@@ -64,8 +64,8 @@ async fn an_interrupted_upload_is_not_listed_and_resumes_after_a_kill() -> Resul
     node.check_no_panic()
 }
 
-/// Returns variants of `link` in which each of its parts (route, account, etag, name, expiry, signature), and each run
-/// of them, is taken from `other`.
+/// Returns variants of `link` in which one part (route, account, etag, name, expiry or signature), or several
+/// consecutive parts, are taken from `other`.
 fn crossed(link: &str, other: &str) -> Vec<String> {
     let [ours, theirs] = [link, other].map(|link| link.split_inclusive(['/', '?', '&']).collect::<Vec<_>>());
     let runs = (1..ours.len()).flat_map(|from| (from + 1..=ours.len()).map(move |to| (from, to)));

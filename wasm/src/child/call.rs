@@ -12,11 +12,11 @@ use wasmtime::{Engine, Error, ResourceLimiter, Result, Store, Trap, UpdateDeadli
 
 /// How often a waiting guest checks whether it was cancelled.
 pub const CANCEL_CHECKED_EVERY: Duration = Duration::from_millis(100);
-/// The most bytes of a message's URL and headers.
+/// The maximum size in bytes of an HTTP message's URL and headers.
 const HEAD_BYTES_MAX: usize = 32 << 10;
-/// The longest text of a failure, in characters.
+/// The maximum length of a failure message, in characters.
 const FAILURE_CHARS_MAX: usize = 4000;
-/// The most instances, memories and tables of a component.
+/// The maximum number of instances, memories and tables in a component.
 const PARTS_MAX: usize = 64;
 
 /// Tracks the resources that one guest uses. It must stay on the thread that created it, because it counts that
@@ -110,7 +110,7 @@ impl ResourceLimiter for Call {
     }
 }
 
-/// Returns a new store in which the limits of its [`Call`] hold.
+/// Returns a new store that enforces the limits of its [`Call`].
 pub fn store<T: AsMut<Call> + 'static>(engine: &Engine, data: T) -> Store<T> {
     let mut store = Store::new(engine, data);
     store.limiter(|data| data.as_mut());

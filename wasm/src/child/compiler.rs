@@ -8,7 +8,7 @@ use wasmtime::{Result, bail};
 
 const CPU_SECS_MAX: u64 = 600;
 const MEMORY_BYTES_MAX: u64 = 4 << 30;
-/// The bytes after the magic number of a component. A module has a version there.
+/// The bytes after the magic number that distinguish a component from a core module.
 const COMPONENT_LAYER: [u8; 2] = [1, 0];
 
 pub fn main() -> Result<()> {

@@ -24,7 +24,8 @@ impl Link {
         Link { id, output, calls: AtomicU32::new(0), waiting: Mutex::default(), cancelled: AtomicBool::new(false) }
     }
 
-    /// Sends a message. If the node is gone, the worker's input ends too, and with it the process.
+    /// Sends a message. Errors can be ignored: if the node is gone, the worker's input closes too and the process
+    /// exits.
     pub fn send(&self, message: &FromWorker) {
         let bytes = frame(message);
         let _ = lock(&self.output).write_all(&bytes);

@@ -21,7 +21,7 @@ pub struct Scheduler {
 struct Usage {
     guests: usize,
     memory_bytes: u64,
-    /// The time at which the account's share of the cores will have paid off the CPU time that it has used.
+    /// The time at which the account's fair share of CPU time catches up with the CPU time that it has used.
     covered_at: Instant,
 }
 

@@ -16,7 +16,7 @@ const REALTIME_CLOCK: u32 = 0;
 /// The sizes of the structures of `poll_oneoff`.
 const SUBSCRIPTION_BYTES: usize = 48;
 const EVENT_BYTES: usize = 32;
-/// The most buffers or subscriptions in one call.
+/// The maximum number of buffers or subscriptions in one call.
 const LIST_MAX: u32 = 1024;
 
 /// The state of a core module's instance.

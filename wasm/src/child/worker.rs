@@ -22,7 +22,7 @@ use std::time::Duration;
 use wasmtime::component::Component;
 use wasmtime::{Engine, Module, Precompiled, Result, ensure};
 
-/// The limits of parsing a script and stripping its types.
+/// The resource limits for parsing a script and stripping its types.
 const LOAD_LIMITS: Limits = Limits {
     wall: Duration::from_secs(60),
     cpu: Duration::from_secs(20),
@@ -87,7 +87,8 @@ impl Worker {
             ToWorker::Load { id, account, source } => self.start(id, account, LOAD_LIMITS, move |worker, call| {
                 let link = call.link.clone();
                 let program = Arc::new(worker.load(source, call)?);
-                // If the node has given up on the load, its `Unload` may have come already.
+                // Do not store the program if the node has cancelled the load, because its `Unload` message may have
+                // arrived already.
                 let mut programs = lock(&worker.programs);
                 if !link.is_cancelled() {
                     programs.insert(id, program);
@@ -183,7 +184,8 @@ impl Program {
         let limits = call.limits;
         let response = match self {
             Program::Script(script) => script.run(call, invocation)?,
-            // Linking has checked their imports and exports.
+            // An invocation without a request only validates the program. For commands and components, linking has
+            // already checked the imports and exports.
             _ if invocation.request.is_none() => HttpResponse::default(),
             Program::Command(command) => command.run(call, invocation)?,
             Program::Component(component) => component.run(call, invocation)?,

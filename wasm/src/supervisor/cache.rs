@@ -19,7 +19,7 @@ use std::time::{Duration, SystemTime};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::Semaphore;
 
-/// The most compilers that run at once. Each account can use only one of them at a time.
+/// The maximum number of compilers that run at once. Each account can use only one of them at a time.
 const COMPILERS_MAX: usize = 2;
 const BYTES_MAX: u64 = 2 << 30;
 /// A file that was not loaded for this long is deleted when another is added.
@@ -46,8 +46,8 @@ impl Cache {
         self.directory.canonicalize()
     }
 
-    /// Returns the file of the code with this digest, and compiles `code` first if there is none. The compiler goes on
-    /// if this future is dropped, so that a later call finds the file.
+    /// Returns the compiled file for this digest, and compiles `code` first if the file is missing. Compilation
+    /// continues if this future is dropped, so that a later call finds the file.
     pub async fn compiled(
         self: &Arc<Cache>,
         account: &str,

@@ -18,9 +18,9 @@ use std::time::Duration;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 
-/// The most programs that the worker keeps loaded.
+/// The maximum number of programs that the worker keeps loaded.
 const PROGRAMS_MAX: usize = 1024;
-/// The most bytes of code that the worker keeps loaded.
+/// The maximum total size of the code that the worker keeps loaded.
 const LOADED_BYTES_MAX: usize = 256 << 20;
 const SCRIPT_BYTES_MAX: usize = 8 << 20;
 /// The longest time that the worker may take to load a program.
@@ -117,7 +117,8 @@ impl Supervisor {
             (Source::Compiled(file.clone()), file, bytes)
         } else {
             let text = script(code.await?)?;
-            // No account has the empty name, so compiling QuickJS does not queue behind any account's modules.
+            // QuickJS is compiled under the empty account name, which no account has, so that it does not wait for any
+            // account's modules.
             let quickjs =
                 self.cache.compiled("", include_str!("../../data/SHA256SUMS"), async { Ok(QUICKJS.to_vec()) });
             let (quickjs, bytes) = (quickjs.await?, text.len());

@@ -23,12 +23,13 @@ const OVERDUE_CHECKED_EVERY: Duration = Duration::from_secs(1);
 
 pub struct Worker {
     outbox: mpsc::UnboundedSender<Vec<u8>>,
-    /// The requests that the worker has not ended. It is `None` once the process is gone.
+    /// The requests that the worker has not finished. It is `None` once the process has exited.
     pending: Mutex<Option<BTreeMap<u64, Pending>>>,
     next_id: AtomicU64,
 }
 
-/// A request in the worker. It holds its slot until the worker ends it, even if its caller has gone.
+/// A request that the worker is running. It holds its slot until the worker finishes it, even if its caller has stopped
+/// waiting.
 struct Pending {
     messages: mpsc::Sender<FromWorker>,
     due: Instant,
@@ -66,7 +67,7 @@ impl Worker {
         self.next_id.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Queues a message. If the process is gone, the pending requests report that.
+    /// Queues a message. If the process has exited, the error is reported through the pending requests instead.
     pub fn send(&self, message: &ToWorker) {
         let _ = self.outbox.send(frame(message));
     }
@@ -118,7 +119,7 @@ impl Worker {
     }
 }
 
-/// Moves messages until the process ends or misbehaves, and then fails the requests that were in it.
+/// Relays messages until the process exits or violates the protocol, and then fails its pending requests.
 async fn supervise(worker: Weak<Worker>, mut process: Child, messages: mpsc::UnboundedReceiver<Vec<u8>>) {
     let (input, output) = (process.stdin.take(), process.stdout.take());
     let why = tokio::select! {

@@ -18,7 +18,7 @@ pub struct Slots {
     accounts: PerAccount,
 }
 
-/// The right to run one guest.
+/// A permit to run one guest.
 pub struct Slot {
     _permits: [OwnedSemaphorePermit; 2],
 }

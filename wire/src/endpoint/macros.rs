@@ -66,8 +66,9 @@ macro_rules! endpoints {
     ($service:ident $(since($format:expr))?: $($table:tt)*) => {
         $crate::endpoints!(@lines ($service [$($format)?] []) [] $($table)*);
     };
-    // The rules below take one line at a time. Their first argument holds the service, the format of the table or block,
-    // and the format of the current line. The second gathers what `endpoints()` lists.
+    // The rules below process the table one line at a time. Their first argument holds the service, the format version
+    // of the table or block, and that of the current line. The second accumulates the entries that `endpoints()`
+    // returns.
     (@lines $s:tt [$($done:expr,)*]) => {
         /// Every endpoint of this service, in the order of its table.
         pub fn endpoints() -> Vec<$crate::Endpoint> {
@@ -83,7 +84,7 @@ macro_rules! endpoints {
     (@lines ($service:ident $outer:tt $line:tt) $done:tt $($rest:tt)*) => {
         $crate::endpoints!(@modifiers ($service $outer $outer) $done {} $($rest)*);
     };
-    // The modifiers of a line become constants of its request.
+    // The modifiers on a line become associated constants of its request type.
     (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} internal $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const INTERNAL: bool = true;} $($rest)*);
     };

@@ -33,7 +33,7 @@ mod later {
     }
 
     #[test]
-    fn the_innermost_since_applies() {
+    fn the_innermost_since_declaration_sets_an_endpoints_format() {
         assert_eq!(endpoints().iter().map(|endpoint| endpoint.since.0).collect::<Vec<_>>(), [4, 5, 6, 5, 4]);
     }
 

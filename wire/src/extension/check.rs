@@ -5,7 +5,7 @@ use crate::coerce::shape::Shape;
 use crate::{Endpoint, Kind};
 use serde_json::Value;
 
-/// How deep types are compared. The bound is needed because a type may contain itself.
+/// The maximum depth to which types are compared. The bound is needed because a type may contain itself.
 const DEPTH_MAX: usize = 8;
 
 /// Checks `extension` against the `previous` version of its endpoint, and names the first rule that it breaks.
@@ -41,7 +41,7 @@ struct Schemas<'a> {
 }
 
 impl Schemas<'_> {
-    /// Returns the path of the first part of `old` that `new` cannot hold.
+    /// Returns the path of the first part of `old` whose values `new` cannot represent.
     fn difference(&self, old: &Shape, new: &Shape, depth: usize) -> Option<String> {
         if depth > DEPTH_MAX {
             return None;

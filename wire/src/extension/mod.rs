@@ -116,13 +116,14 @@ impl Versions {
         let newest = self.newest_version();
         match (newest.accept(request), refusal) {
             (Ok(body), _) => Ok((&newest.endpoint, body)),
-            // Until the extension can be called, errors state the limits that apply now.
+            // Until the extension's format is active, return the older version's error, because it states the limits
+            // that currently apply.
             (Err(_), Some(refusal)) if active < newest.endpoint.since => Err(refusal),
             (Err(error), _) => Err(error),
         }
     }
 
-    /// Returns whether the request means something else without the fields that `version` lacks.
+    /// Returns whether dropping the fields that `version` lacks would change the meaning of the request.
     fn would_drop_a_field(&self, version: &Version, request: &Value) -> bool {
         let Some(known) = unknown::without_unknown(&version.request, request) else { return false };
         let newest = self.newest_version();

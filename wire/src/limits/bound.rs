@@ -70,7 +70,7 @@ impl Bound {
         Bound::range(i64::MIN, i64::MAX)
     }
 
-    /// Also allows an empty or zero value. `what` says what it means, such as "the default".
+    /// Also allows an empty or zero value. `what` describes the meaning of that value, such as "the default".
     pub const fn or_zero(mut self, what: &'static str) -> Bound {
         self.zero = Some(what);
         self

@@ -27,9 +27,9 @@ use crate::{Endpoint, Error, names};
 use serde_json::{Map, Value};
 use targets::Targets;
 
-/// The most ignored fields that are reported for one request.
+/// The maximum number of ignored fields that are reported for one request.
 const REPORTED_MAX: usize = 32;
-/// The most bytes of a caller's field name that are repeated in a header or an error.
+/// The maximum number of bytes of a caller's field name that are repeated in a header or an error.
 const NAME_BYTES_MAX: usize = 64;
 
 /// Which unknown fields are refused.

@@ -1,4 +1,5 @@
-//! Finding the targets and filters that a request leaves out, and deciding whether an unknown field stands for one.
+//! Finds the targets (fields that select what a call acts on) and filters that a request leaves out, and decides
+//! whether an unknown field was meant as one of them.
 
 use super::Object;
 use crate::coerce::Coercer;
@@ -12,8 +13,8 @@ const TARGETS: &str = "id key path project table index query prefix topic channe
     collection folder filter parent purpose upload location region category date version match";
 /// On an endpoint that reads stored data, every field is a filter except those that only shape the reply.
 const PRESENTATION: &str = "limit cursor offset order orderby sort format field highlight facet explain expirein";
-/// On a destructive endpoint, every text field is a target except those that start with one of these words. Leaving
-/// them out does not widen what is destroyed beyond the other targets.
+/// On a destructive endpoint, every text field is a target except those that start with one of these words. Omitting
+/// such a field cannot destroy anything beyond what the other targets select.
 const QUALIFIERS: &str = "if version etag cursor reason note comment description idempotency upload";
 /// An unknown `…_id` that starts with one of these words identifies the request or its cause, and not a target.
 const TRACING: &str = "request req trace span correlation client idempotency transaction tx order invoice payment \
@@ -29,7 +30,8 @@ const ANNOTATIONS: &str = "metadata meta context extra trace debug client";
 pub struct Targets {
     service: String,
     missing: Vec<Target>,
-    /// The missing targets of nested objects, as joined words and path: `project` and `file.project`.
+    /// The missing targets of nested objects. Each has its name without separators and its path, such as `project` and
+    /// `file.project`.
     nested: Vec<(String, String)>,
     /// Whether the call is destructive and has no fields, so that it always acts on everything.
     destroys_all: bool,
@@ -41,10 +43,11 @@ struct Target {
     stem: String,
     /// Whether the field is an identifier, such as `id` or `group_id`.
     is_id: bool,
-    /// Whether the field names the main subject of the call, so that any identifier may be meant for it.
+    /// Whether the field names the main subject of the call, so that any unknown identifier field may have been meant
+    /// as this field.
     is_subject: bool,
-    /// Other stems that stand for the field if it is a filter: its first word, as `email` for `email_prefix`, and any
-    /// word for "query" if the endpoint has no such field.
+    /// If the field is a filter, the other stems that callers may use for it: its first word (`email` for
+    /// `email_prefix`), and any synonym of "query" if the endpoint has no query field.
     filter_words: String,
     /// Whether the call is destructive and falls back to a default or to "all" without this field.
     widens: bool,
@@ -106,7 +109,7 @@ impl Targets {
         let names_an_id = joined.ends_with("id") && words.len() > 1 && !has(TRACING, &words[0]);
         let names_the_thing = joined == self.service || has(THINGS, &stem) && joined != "message";
         let wrapped = value.as_object().filter(|_| !has(ANNOTATIONS, &joined));
-        // The tests are ordered from the most to the least certain, so that the best guess is named.
+        // The tests are ordered from the most to the least certain, so that the error names the most likely target.
         let tests: [&dyn Fn(&Target) -> bool; 6] = [
             &|target| names::is_near(&joined, &target.joined),
             &|target| names::is_near(&stem, &target.stem) || names::is_synonym(&stem, &target.stem),
@@ -120,7 +123,8 @@ impl Targets {
         target.map(|target| &target.name).or_else(nested).cloned()
     }
 
-    /// Returns advice for the caller if the call is destructive and leaves a target to its default or to "all".
+    /// Returns advice for the caller if the call is destructive and omits a target, which then falls back to its
+    /// default or to "all".
     pub fn destructive_default(&self) -> Option<String> {
         if self.destroys_all {
             return Some("this call takes no fields and deletes everything that it covers; remove the field".into());
@@ -140,8 +144,8 @@ impl Object<'_> {
         names.filter_map(|name| self.given.get(name)).find(|value| !value.is_null())
     }
 
-    /// Returns the target of this request that the unknown field `name` of a nested object tries to override, as the
-    /// `table` of one write in a batch does. Repeating the request's own value overrides nothing.
+    /// Returns the request's target that the unknown field `name` of a nested object tries to override. An example is a
+    /// `table` field on one write in a batch. Repeating the request's own value is not an override.
     ///
     /// Ids and versions are exempt, because nested objects that come from other systems often have their own.
     pub fn overridden_by(&self, schema: &Coercer, name: &str, value: &Value) -> Option<&str> {

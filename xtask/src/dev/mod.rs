@@ -95,7 +95,7 @@ fn stay(options: Options, node: PathBuf) -> Result<()> {
     eprintln!("data in {}", data.display());
     let mut dev = nodes::command(&node, options.nodes, &data, options.http, options.listen)?;
     let mut caller = std::process::Command::new("sh");
-    // The shell exits at once, so the caller is adopted by init and leaves no zombie.
+    // The shell exits at once, so init adopts the process that makes the calls, and no zombie is left.
     caller.arg("-c").arg("\"$0\" \"$@\" &").arg(std::env::current_exe()?).args(["dev", "--calls"]);
     caller.args((options.profile == Profile::Release).then_some("--release"));
     caller.arg("--nodes").arg(options.nodes.to_string());

@@ -122,7 +122,7 @@ impl Dist {
     }
 }
 
-/// The packages whose libraries the staged program needs, in the oldest versions that will do.
+/// Returns the Debian packages whose libraries the staged binary needs, with their minimum versions.
 fn libraries(stage: &Path) -> Result<String> {
     // dpkg-shlibdeps only runs inside a source package.
     fs::write(stage.join("debian/control"), "Source: commons\n\nPackage: commons\nArchitecture: any\n")?;

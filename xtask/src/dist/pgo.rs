@@ -13,8 +13,8 @@ use std::process::Command;
 
 /// The arguments of `cargo xtask bench` that make up the training load.
 const TRAINING: &str = "w1s w1 w3s w3 r1 r3 mix large h1r t1 e1 hot --busy --no-preload --rounds 2 --seconds 1";
-/// Functions that ran less often are left out of the profile. The compiler then treats image and password code as
-/// unknown; if it saw that code as cold, it would optimise it for size and make it slow.
+/// Functions that ran fewer times than this are left out of the profile. The compiler then treats image and password
+/// code as unprofiled. If it saw that code as cold, it would optimise it for size and make it slow.
 const COUNT_MIN: u64 = 1000;
 
 /// Returns the path of the optimised binary.
@@ -25,8 +25,8 @@ pub fn build() -> Result<PathBuf> {
     let (counts, text) = (work.path().join("counts"), work.path().join("counts.txt"));
 
     eprintln!("dist: building an instrumented node (1 of 3)");
-    // Counters are inserted before link-time optimisation, so this build can do without it. The flags turn it off,
-    // because another cargo profile would change the symbols that the counts belong to.
+    // Counters are inserted before link-time optimisation (LTO), so this build does not need LTO. It is turned off with
+    // flags, because using another cargo profile would change the symbol names that the counts refer to.
     let instrumented =
         build_with(&["-Cprofile-generate", "-Clto=off", "-Clinker-plugin-lto=no", "-Cembed-bitcode=no"])?;
 
@@ -43,7 +43,8 @@ pub fn build() -> Result<PathBuf> {
     build_with(&[&format!("-Cprofile-use={}", profile.display())])
 }
 
-/// Naming the target keeps the flags away from build scripts and macros, and leaves `release/commons` as it is.
+/// Builds with these compiler flags. An explicit `--target` keeps them from applying to build scripts and macros, and
+/// leaves `release/commons` unchanged.
 fn build_with(flags: &[&str]) -> Result<PathBuf> {
     let host = rustc_fact("host")?;
     let args = ["build", "--release", "--package", "node", "--bin", "commons", "--target", &host];

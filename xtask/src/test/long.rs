@@ -7,7 +7,7 @@ use crate::{apt, drill, programs};
 use anyhow::Result;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The module of the suite `full` that has a step of its own.
+/// The module of the `full` test suite that runs as a separate step.
 const FORTY_DAYS: &str = "forty_days::";
 
 /// Compiles packages one at a time, because a workspace build unifies features and so hides missing ones.

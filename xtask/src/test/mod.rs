@@ -30,7 +30,7 @@ enum Level {
 /// A step's name, the lowest level that includes it, and its function.
 type Step = (&'static str, Level, fn() -> Result<()>);
 
-/// Names something on the internet that a step needs and this machine cannot reach. It does not fail the run.
+/// An error that names an internet resource that a step needs but this machine cannot reach. It does not fail the run.
 #[derive(Debug)]
 struct Unreachable(&'static str);
 
@@ -119,7 +119,7 @@ fn measure(name: &'static str, step: impl FnOnce() -> Result<()>) -> Outcome {
     Outcome { name, line, failed }
 }
 
-/// Runs the step `tests`, and the steps `beside` it on another thread.
+/// Runs the `tests` step, while the steps in `beside` run on another thread.
 fn run_tests(tests: fn() -> Result<()>, beside: &[&Step]) -> Vec<Outcome> {
     std::thread::scope(|scope| {
         let in_turn = || beside.iter().map(|(name, ..)| measure(name, || run_quietly(name))).collect::<Vec<_>>();

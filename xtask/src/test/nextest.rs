@@ -1,4 +1,5 @@
-//! Runs tests with cargo-nextest, which schedules those of all packages together. `.config/nextest.toml` says how.
+//! Runs tests with cargo-nextest, which schedules the tests of all packages together. It is configured in
+//! `.config/nextest.toml`.
 
 use super::{requirements, run_within};
 use crate::cargo::{self, Profile};
@@ -9,7 +10,8 @@ use std::path::Path;
 /// The version to install on a machine that has none.
 const VERSION: &str = "0.9.132";
 
-/// Runs the tests of `targets`, or of all targets, that `filters` select. Black-box tests start the binary `node`.
+/// Runs the tests that match `filters`, in `targets` or else in all targets. `node` is the binary that black-box tests
+/// start.
 pub fn run(node: &Path, targets: &[&str], filters: &[&str]) -> Result<()> {
     apt::install(&[apt::CURL, apt::JQ, apt::STRACE, apt::NODE, apt::NPM, apt::CHROMIUM, apt::NGINX])?;
     let mut command = cargo::with_rocksdb(Profile::Dev, &["nextest", "run", "--workspace"])?;
@@ -20,7 +22,7 @@ pub fn run(node: &Path, targets: &[&str], filters: &[&str]) -> Result<()> {
     }
     command.env("COMMONS_BIN", node).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
     let threads = (2 * std::thread::available_parallelism()?.get() + 1).to_string();
-    // Under plain `cargo test`, property tests and tests of real nodes draw new seeds.
+    // Fix the seeds. Under plain `cargo test`, property tests and tests of real nodes use random seeds instead.
     for (name, default) in [("PROPTEST_RNG_SEED", "1"), ("COMMONS_TEST_SEED", "1"), ("NEXTEST_TEST_THREADS", &threads)]
     {
         command.env(name, std::env::var(name).unwrap_or_else(|_| default.into()));

@@ -28,9 +28,9 @@ pub fn stale() -> Result<()> {
 fn remove_stale(profile: &Path, current: &[PathBuf]) -> Result<()> {
     let current: BTreeSet<_> = current.iter().filter_map(|path| path.file_name()).collect();
     for (path, file) in [entries(&profile.join("deps")), entries(&profile.join("examples"))].concat() {
-        // A binary or an example that is in use has a second link, whose name has no hash.
+        // A binary or an example that is in use has a second hard link, whose name has no hash.
         let is_unlinked_program = file.is_file() && path.extension().is_none() && file.nlink() == 1;
-        // `cargo xtask` has a build of its own.
+        // Keep the xtask binaries, because `cargo xtask` builds them separately from the standard build.
         let is_stale = |name: &OsStr| !current.contains(name) && !name.as_encoded_bytes().starts_with(b"xtask-");
         if is_unlinked_program && path.file_name().is_some_and(is_stale) {
             remove(&path)?;

@@ -6,7 +6,7 @@ use crate::process::on_path;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// What some tests need, whether this machine has it, and the tests.
+/// A requirement's description, a function that checks whether this machine meets it, and the tests that need it.
 type Requirement = (&'static str, fn() -> bool, &'static [&'static str]);
 
 const REQUIREMENTS: &[Requirement] = &[

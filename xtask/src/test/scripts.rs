@@ -52,7 +52,7 @@ fn javascript(files: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// tsc also checks the files that a new one imports. Errors in exempt files are dropped.
+/// Returns tsc's errors, except those in exempt files. tsc checks exempt files too when a checked file imports them.
 fn type_errors(report: &str) -> Vec<&str> {
     let is_exempt = |line: &str| line.split_once('(').is_some_and(|(file, _)| EXEMPT.lines().any(|old| old == file));
     report.lines().filter(|line| !line.starts_with(' ') && !is_exempt(line)).collect()

@@ -14,11 +14,11 @@ const IMPLEMENTATION_ONLY: &[&str] = &["image", "argon2", "bcrypt", "places", "t
 
 /// Black-box tests that take over a minute with an unoptimised node. `--full` runs them against the release binary.
 const SLOW_TESTS: &[&str] = &[
-    "bad_input::wrong_fields_over_rpc",
-    "contract::services_and_describe_answer_from_the_binary",
+    "bad_input::invalid_fields_are_rejected_over_rpc",
+    "contract::the_services_and_describe_commands_use_the_built_in_catalogue",
     "flipped_bits::a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data",
     "full_disk::a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some_space",
-    "lost_nodes::every_pair_of_five_is_lost",
+    "lost_nodes::a_cluster_of_five_recovers_from_losing_any_two_nodes",
     "recover::a_recovery_killed_at_any_point_is_rolled_back_or_completed",
 ];
 

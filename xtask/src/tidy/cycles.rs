@@ -1,8 +1,7 @@
-//! The top-level modules of a crate form no cycle, so that each can be read without those above it.
+//! Checks that a crate's top-level modules have no dependency cycle, so that each can be read without the modules that
+//! use it.
 //!
-//! A module depends on another if it names it, or an item that the crate root imports from it, in a path that starts with
-//! `crate` or `super`. Test code does not count. `// tidy: cycle because …` excuses the paths of one line, or, in the crate
-//! root, the whole crate.
+//! A module depends on another if it has a path starting with `crate` or `super` that names the other module, or an item that the crate root imports from that module. Test code does not count. `// tidy: cycle because …` exempts the paths on one line or, in the crate root, the whole crate.
 
 use super::Finding;
 use super::paths::{self, Source};
@@ -55,7 +54,7 @@ fn crates(workspace: &Workspace) -> BTreeMap<&str, Vec<Source<'_>>> {
     crates
 }
 
-/// The directory of a file that is the root of a crate.
+/// Returns the file's directory if the file is the root of a crate.
 fn root_dir(file: &File) -> Option<&str> {
     ["lib.rs", "main.rs"].iter().find_map(|name| file.path.strip_suffix(name)).filter(|dir| dir.ends_with('/'))
 }
@@ -174,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn prose_tests_macros_and_other_modules_of_the_same_name_do_not_count() {
+    fn comments_tests_macros_and_same_named_modules_do_not_count_as_dependencies() {
         for (name, text) in [
             ("a.rs", "/// See [`crate::b`].\nconst A: &str = \"crate::b\";"),
             ("a.rs", "#[cfg(test)]\nmod tests {\n    use crate::b;\n}"),

@@ -52,7 +52,8 @@ pub fn direction(workspace: &Workspace) -> Vec<Finding> {
             let Some(used) = layer_of(&dependency.name) else { continue };
             let for_tests = dependency.kind == Kind::Dev;
             let allowed = used == layer || may.contains(&used) || for_tests && tests_may.contains(&used);
-            // The server would be recompiled after every edit to a service, or would wait for wasmtime.
+            // In the `node` layer, only the binary may link `services` and `wasm`. Otherwise the server crate would be
+            // recompiled after every edit to a service, or would wait for wasmtime to compile.
             let links_catalogue = ["services", "wasm"].contains(&dependency.name.as_str())
                 && layer == "node"
                 && manifest.path != "node/Cargo.toml";
@@ -103,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn tests_of_a_layer_may_use_more() {
+    fn tests_may_depend_on_additional_layers() {
         let text = "[package]\n[dev-dependencies]\nservices = { workspace = true }\n";
         clean(direction, "actors/Cargo.toml", text);
         assert_eq!(found(direction, "actors/Cargo.toml", &text.replace("dev-", "")), [3]);

@@ -1,4 +1,4 @@
-//! Finds the paths with which a Rust file names other parts of its crate. It reads tokens and does not expand macros.
+//! Finds the paths by which a Rust file refers to other parts of its crate. It reads tokens and does not expand macros.
 
 use super::scan::Line;
 use super::workspace::File;
@@ -91,7 +91,7 @@ impl<'w> Reader<'_, 'w> {
                 ["#", "[", "cfg", "(", "test", ..] | ["#", "[", "cfg", "(", "all", "(", "test", ..] => {
                     self.skip_test_item(within);
                 }
-                // The paths in an exported macro are used where it is called.
+                // Skip `$crate` paths, because an exported macro's paths are dependencies of the code that calls it.
                 ["$", "crate", ..] => self.at += 2,
                 ["use", "$", "crate", ..] => self.at += 3,
                 ["use", ..] => {

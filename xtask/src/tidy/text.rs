@@ -6,7 +6,7 @@ use super::workspace::{File, Workspace};
 
 const LINES_MAX: usize = 500;
 
-/// Layers whose behaviour must be the same in every run of a seed.
+/// The layers that must be deterministic for a given simulation seed.
 const ORDERED: &[&str] = &["cluster", "actors", "storage", "places", "services", "sdk"];
 
 /// Code that gets its clock, disk, network and randomness as arguments, so that simulations can replay it.
@@ -119,7 +119,7 @@ pub fn named_only_at_home(workspace: &Workspace) -> Vec<Finding> {
         let elsewhere = |file: &File| file.path.starts_with(layer) && !file.path.starts_with(home);
         let path = format!("{name}::");
         findings.extend(lines(workspace, "home", &what, elsewhere, |line| {
-            // `crate::raft::` is a module of ours that happens to have the name.
+            // `crate::raft::` is our own module, which only shares its name with the external crate.
             let ours = line.code.contains(&format!("::{path}"));
             line.says(&path) && !ours || line.says(&format!("use {name}"))
         }));

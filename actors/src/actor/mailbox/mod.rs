@@ -16,9 +16,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 /// The most commands that may wait for one shard.
 pub const COMMANDS_MAX: usize = 4096;
-/// The most commands for one entity of an account, so that a busy entity leaves capacity for the others.
+/// The most commands that may wait for one entity of an account, so that a busy entity leaves capacity for the others.
 pub const ENTITY_MAX: usize = COMMANDS_MAX / 2;
-/// The most bytes of all waiting commands.
+/// The maximum total size of all waiting commands, in bytes.
 pub const BYTES_MAX: usize = 16 << 20;
 /// Once this many bytes of commands are waiting, a larger batch would be no more efficient.
 const BATCH_BYTES: usize = 64 << 10;

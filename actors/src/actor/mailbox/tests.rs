@@ -142,7 +142,7 @@ async fn commands_outlive_their_actor() {
     assert!(mailbox.lost(first.get_id()), "work waits for another");
     let (second, _, _) = actor().await;
     mailbox.attach(second.clone());
-    // The end of the first actor is reported late, or twice. The second actor keeps serving.
+    // The first actor's termination is reported late, or twice. The second actor must keep serving the mailbox.
     assert!(!mailbox.lost(first.get_id()));
     assert_eq!(mailbox.actor().map(|actor| actor.get_id()), Some(second.get_id()));
     assert!(mailbox.detach(first.get_id()), "whoever was replaced may go");

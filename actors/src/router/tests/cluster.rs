@@ -32,15 +32,15 @@ use wire::rpc::RequestId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     Arrives,
-    /// It is never sent.
+    /// The request is never sent.
     NotSent,
-    /// It is sent, does not arrive, and the link breaks.
+    /// The request is sent but does not arrive, and the link breaks.
     Lost,
-    /// It arrives, and the response is lost.
+    /// The request arrives, but the response is lost.
     AnswerLost,
-    /// It arrives after its deadline.
+    /// The request arrives after its deadline.
     Late,
-    /// It does not arrive, and the sender times out.
+    /// The request does not arrive, and the sender times out.
     Swallowed,
 }
 
@@ -187,7 +187,8 @@ impl Cluster {
         Cluster::of(|_, _| true, |_| test_service::service()).await
     }
 
-    /// `holds` says whether a node has a replica of a group, and `service` gives each node's version of the service.
+    /// Starts a custom cluster. `holds` decides whether a node has a replica of a group, and `service` returns each
+    /// node's version of the service.
     pub async fn of(holds: impl Fn(u64, GroupId) -> bool, service: impl Fn(u64) -> Service) -> Cluster {
         Cluster::build(holds, service, None).await
     }

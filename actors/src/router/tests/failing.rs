@@ -145,7 +145,8 @@ async fn p15_expired_rows_are_deleted_without_any_call() {
 async fn commands_with_large_effects_neither_stop_the_node_nor_block_each_other() {
     let test_node = TestNode::start().await;
     let big = |rows| BigRequest { entity: "e".into(), rows, bytes: 60_000 };
-    // This command alone would not fit into a batch of the log, and the log writer would have to stop the node.
+    // This command alone would not fit into a log batch. If it were accepted, the log writer would have to stop the
+    // node.
     let error = test_node.call(big(300)).await.unwrap_err();
     assert!(error.is(&reasons::TOO_LARGE) && error.outcome == Outcome::NotRun, "{error:?}");
     // These commands would not fit together either, if they were written in one loop iteration: 24 entities in four
@@ -161,7 +162,7 @@ async fn commands_with_large_effects_neither_stop_the_node_nor_block_each_other(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_actor_that_is_killed_leaves_its_mailbox_to_the_next() {
+async fn a_killed_actors_mailbox_is_taken_over_by_its_replacement() {
     let test_node = TestNode::start().await;
     test_node.syncs.close();
     let waiting = test_node.call(bump("e", 1));

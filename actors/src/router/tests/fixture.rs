@@ -32,12 +32,12 @@ pub const GROUPS: u16 = 4;
 pub struct TestNode {
     pub router: Router,
     pub running: Option<Running>,
-    /// The next proposal of any shard makes its actor panic.
+    /// When this is set, the next proposal of any shard makes its actor panic.
     pub break_actor: Arc<AtomicBool>,
     pub syncs: Arc<SyncGate>,
 }
 
-/// Holds the log's fsyncs back while it is closed, and slows them down.
+/// A gate that blocks the log's fsyncs while it is closed. It can also slow them down.
 #[derive(Debug, Default)]
 pub struct SyncGate {
     pub slow_ms: AtomicU32,
@@ -263,7 +263,7 @@ impl TestNode {
         *self.running.as_ref().unwrap().log_counters.lock().unwrap()
     }
 
-    /// Waits until `what` holds.
+    /// Waits until the condition `what` is true.
     pub async fn until(&self, what: impl Fn(&TestNode) -> bool) {
         let give_up = Instant::now() + Duration::from_secs(20);
         while !what(self) {

@@ -13,7 +13,7 @@ use wire::ids::{Incarnation, NodeId};
 use wire::rpc::{Body, RequestId};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_command_takes_one_hop_to_its_leader_and_a_query_none() {
+async fn a_command_takes_one_hop_to_its_leader_and_a_query_is_answered_locally() {
     let cluster = Cluster::start().await;
     for count in 1..=5 {
         assert_eq!(cluster.at(2, bump("e", 1)).await.unwrap().count, count);
@@ -252,7 +252,7 @@ async fn worker_numbers_are_leased_by_the_meta_leader() {
     assert_eq!(lease(3, 1).await, third);
 }
 
-/// A node that once led gets an outdated hint that names itself.
+/// A former leader may receive an outdated leader hint that points to itself.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hint_that_names_this_node_is_ignored() {
     let cluster = Cluster::start().await;

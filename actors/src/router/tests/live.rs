@@ -59,7 +59,7 @@ async fn an_unchanged_reply_is_returned_at_the_timeout() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_without_a_replica_forwards_a_live_query_to_one_that_has_one() {
+async fn a_node_without_a_replica_forwards_a_live_query_to_a_node_with_a_replica() {
     let cluster = Cluster::of(|node, group| node != 3 || group == GroupId::META, |_| test_service::service()).await;
     let trusted = TrustedReplicas::default();
     let (seen, _) = tokio::join!(follow(&cluster.routers[&3], "e", 0, LONG, &trusted), async {

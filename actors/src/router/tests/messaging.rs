@@ -38,7 +38,7 @@ async fn p9_a_transfer_has_arrived_or_is_undone_when_its_caller_gets_the_reply()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p9_a_caller_that_times_out_learns_that_it_ran_and_gets_the_reply_later() {
+async fn p9_a_caller_that_times_out_learns_that_its_call_ran_and_gets_the_reply_later() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("a", 10)).await.unwrap();
     // The receiver is in another group than `a`, and that group has no leader for a while.
@@ -86,7 +86,7 @@ async fn p9_a_call_without_a_request_id_gets_its_reply_from_the_next_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p7_batches_that_are_lost_or_duplicated_between_nodes_are_taken_once() {
+async fn p7_batches_that_are_lost_or_duplicated_between_nodes_are_processed_once() {
     let cluster = Cluster::start().await;
     let names: Vec<String> = (0..12).map(|n| format!("e{n}")).collect();
     for name in &names {

@@ -47,7 +47,7 @@ async fn p22_a_group_without_a_quorum_is_named_in_the_error_and_blocks_no_other_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p22_stale_reads_are_answered_and_marked() {
+async fn p22_stale_reads_are_answered_and_marked_as_stale() {
     let cluster = Cluster::start().await;
     for n in 0..20 {
         cluster.at(1, bump(&format!("e{n}"), n)).await.unwrap();
@@ -96,7 +96,7 @@ async fn p13_a_node_whose_clock_is_off_answers_nothing_from_its_own_rows() {
     assert_eq!(cluster.at(1, bump("e", 1)).await.unwrap().count, 2);
 }
 
-/// Found by seed 104 of `storm`.
+/// Regression test for a bug that seed 104 of the `storm` simulation found.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p6_a_node_whose_clock_is_off_reports_no_outcome() {
     let cluster = Cluster::start().await;

@@ -17,7 +17,7 @@ async fn ask(test_node: &TestNode, account: &str, id: &str, fence: bool) -> Outc
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p6_an_account_gets_the_outcome_of_its_id() {
+async fn p6_an_account_can_look_up_the_outcome_of_its_request_id() {
     let test_node = TestNode::start().await;
     test_node.call_once(bump("e", 3), "k").await.unwrap();
     test_node.call_once(bump("f", 4), "k").await.unwrap();
@@ -51,7 +51,7 @@ async fn p6_an_outcome_includes_a_handlers_calls_and_sensitive_replies() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p6_only_a_fence_makes_not_seen_definite() {
+async fn p6_a_not_seen_outcome_is_final_only_after_a_fence() {
     let test_node = TestNode::start().await;
     test_node.call_once(bump("e", 3), "done").await.unwrap();
     let response = ask(&test_node, "alice", "late", true).await;

@@ -17,7 +17,7 @@ async fn listed(cluster: &Cluster, node: u64, requested: ParkedRequest) -> Parke
     cluster.at(node, requested).await.unwrap()
 }
 
-/// Waits until that many messages are parked, and returns them.
+/// Waits until `count` messages are parked, and returns them.
 async fn parked(cluster: &Cluster, count: usize) -> Vec<ParkedMessage> {
     let give_up = Instant::now() + Duration::from_secs(20);
     loop {

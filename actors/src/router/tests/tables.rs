@@ -18,7 +18,7 @@ async fn call_as<R: Request>(cluster: &Cluster, account: &str, request: R) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn timers_are_listed_soonest_first_each_once() {
+async fn timers_are_listed_in_order_of_due_time_without_duplicates() {
     let cluster = cluster().await;
     let owner = |n: u64| if n.is_multiple_of(7) { "bob" } else { "alice" };
     // Each timer is set twice, and the second replaces the first.

@@ -11,7 +11,7 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Format, Outcome};
 
-/// The reply of a call that changes nothing, once it is confirmed.
+/// Runs a call that changes nothing, confirms it, and returns its reply.
 fn repeat<R: wire::Request>(fixture: &mut TestShard, request: &R, id: RequestId) -> Result<R::Response, wire::Error> {
     let (command, answer) = fixture.command(request, id);
     match fixture.run([command]).pop() {
@@ -89,7 +89,8 @@ fn p5_a_retry_waits_and_is_never_reported_as_not_run() {
     let (copy, mut second) = fixture.command(&bump("e", 1), caller("k"));
     let Some(Step::Propose { entry, replies, .. }) = fixture.run([copy]).pop() else { panic!() };
     assert!(second.try_recv().is_err());
-    // The first is applied, and the empty entry after it is not. The call ran, whatever happened to its retry.
+    // The first attempt's entry is applied, but the retry's empty entry is not. The call ran, regardless of what
+    // happened to its retry.
     fixture.settle(first, Settled::Applied);
     fixture.settle(Proposed { entry, replies }, Settled::NotRun);
     assert_eq!(reply_of::<BumpRequest>(second).unwrap().unwrap_err().outcome, Outcome::Unknown);
@@ -116,7 +117,7 @@ fn p5_records_that_a_session_has_released_are_deleted_and_their_calls_do_not_rer
 }
 
 #[test]
-fn p5_a_callers_id_is_good_for_24_hours() {
+fn p5_a_callers_request_id_is_remembered_for_24_hours() {
     let mut fixture = TestShard::new();
     fixture.call(&bump("e", 1), caller("k")).unwrap();
     fixture.passes(HOUR * 24 - std::time::Duration::from_nanos(1));
@@ -131,7 +132,7 @@ fn p5_a_callers_id_is_good_for_24_hours() {
 }
 
 #[test]
-fn p5_accounts_share_no_ids() {
+fn p5_request_ids_are_scoped_to_their_account() {
     let mut fixture = TestShard::new();
     fixture.call(&bump("e", 1), caller("k")).unwrap();
     for id in [caller("k"), session(1, 1)] {

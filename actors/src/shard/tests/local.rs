@@ -6,7 +6,7 @@ use crate::test_service::{DENIED, GiveRequest, PassRequest};
 use cluster::group::Settled;
 use wire::rpc::RequestId;
 
-/// The seeds for a `World` in which local delivery is on, stops after one message, and is off, respectively.
+/// The seeds that select a `World`'s local delivery mode: enabled, limited to one message, and disabled, respectively.
 const ON: u64 = 0;
 const ONE_MESSAGE: u64 = 1;
 const OFF: u64 = 2;
@@ -36,7 +36,7 @@ fn round_trip(world: &mut World, to: &str) -> Answer {
     submit(world, "a", &request, session(1, 1))
 }
 
-/// The number of rows in each entry of a round trip, up to its reply.
+/// Returns the number of rows that each log entry of a round trip writes, until the caller gets its reply.
 fn rows_of_round_trip(seed: u64, is_local: bool) -> Vec<usize> {
     let mut world = world_with_funds(seed, "a");
     let mut answer = round_trip(&mut world, &other("a", is_local));

@@ -52,7 +52,7 @@ fn rolled_back(format: Format, sender: Option<usize>, receiver_kept: Option<usiz
     world
 }
 
-/// The messages that the receiver and the sender have lost, for each gap.
+/// Returns, for each gap, how many messages the receiver lost and how many the sender lost.
 fn gaps(world: &World) -> Vec<(u64, u64)> {
     let mut channels = Channels::default();
     (1..).zip(&world.shards).for_each(|(group, fixture)| channels.read(GroupId(group), &fixture.rows).unwrap());
@@ -81,7 +81,7 @@ fn a_gap_is_found_before_and_after_its_channel_is_used_again() {
 }
 
 #[test]
-fn format_4_gets_no_skip_rows() {
+fn no_skip_rows_are_written_in_format_4() {
     let mut world = rolled_back(Format::V4, Some(5), Some(2));
     send(&mut world, 1);
     assert!(world.shards.iter().flat_map(|fixture| fixture.rows.0.keys()).all(|key| key[0] <= 11));
@@ -100,7 +100,7 @@ fn an_abandoned_saga_answers_its_caller_and_every_retry() {
     (abandon.endpoint.name, abandon.body) = (ABANDON_SAGA, wire::endpoint::encode(&saga).unwrap().into());
     let (retry, repeated) = fixture.command(&request, caller("gift"));
     world.run(group_of(SENDER), vec![abandon, retry], vec![]);
-    // The saga's messages turn up after all, and must do no harm.
+    // The abandoned saga's messages arrive late, and must do no harm.
     world.heal(&mut []);
     for answer in [held, repeated] {
         let error = reply_of::<GiveRequest>(answer).expect("answered").unwrap_err();

@@ -73,7 +73,7 @@ impl World {
         }
     }
 
-    /// The oldest proposal of a shard is applied.
+    /// Applies the oldest proposal of the shard at index `at`.
     pub fn apply(&mut self, at: usize) {
         if let Some(proposed) = self.proposed[at].pop_front() {
             self.shards[at].settle(proposed, Settled::Applied);
@@ -223,8 +223,8 @@ pub fn fill(world: &mut World) {
     }
 }
 
-/// However often and in whatever order messages arrive, and across leader changes, each transfer happens once or is
-/// undone, and its caller learns which.
+/// Each transfer either happens once or is undone, and its caller learns the result. This must hold when messages are
+/// duplicated or reordered and when leaders change.
 #[test]
 fn every_transfer_arrives_once_or_is_undone_and_its_caller_learns_which() {
     let seeds = std::env::var("SEEDS").ok().and_then(|n| n.parse().ok()).unwrap_or(300);

@@ -121,7 +121,7 @@ fn a_parked_undo_can_be_resent_and_a_dropped_message_is_never_delivered() {
 }
 
 #[test]
-fn a_command_that_this_binary_lacks_stays_parked() {
+fn a_message_for_an_endpoint_that_this_binary_lacks_stays_parked() {
     let mut world = World::new(3);
     pass(&mut world, 5);
     world.heal(&mut []);
@@ -194,7 +194,7 @@ fn p7_a_parked_message_is_resent_once_or_dropped_despite_leader_changes() {
         }
         world.heal(&mut []);
         if world.count("shut") < 1 << 20 {
-            // The command that opens `shut` was lost because its leader was deposed, so repeat it.
+            // The command that makes the entity `shut` accept messages was lost in a leader change, so repeat it.
             call(&mut world, "shut", &bump("shut", 1 << 20), "open");
         }
         world.heal(&mut []);

@@ -18,7 +18,7 @@ fn p3_a_reply_waits_for_its_proposal() {
 }
 
 #[test]
-fn p3_without_effects_or_proposals_in_flight_a_read_index_confirms() {
+fn p3_a_read_index_confirms_a_reply_without_effects_if_no_proposal_is_in_flight() {
     let mut fixture = TestShard::new();
     for refuses in [true, false] {
         let (deny, denied) = fixture.command(&DenyRequest { entity: "e".into() }, RequestId::None);
@@ -38,7 +38,7 @@ fn p3_without_effects_or_proposals_in_flight_a_read_index_confirms() {
 }
 
 #[test]
-fn p3_an_error_computed_from_staged_rows_waits_for_them() {
+fn p3_an_error_computed_from_staged_rows_is_held_until_they_are_committed() {
     let mut fixture = TestShard::new();
     let (in_flight, _) = fixture.propose(&bump("e", 5), RequestId::None);
     let (deny, mut denied) = fixture.command(&DenyRequest { entity: "e".into() }, RequestId::None);

@@ -99,7 +99,7 @@ fn p15_a_backlog_shrinks_however_many_rows_are_written_during_one_commit() {
 }
 
 #[test]
-fn p15_a_sweep_of_a_backlog_waits_for_the_one_before() {
+fn p15_each_sweep_of_a_backlog_waits_for_the_previous_sweep() {
     let mut fixture = TestShard::new();
     let steps = write(&mut fixture, 0..300);
     apply(&mut fixture, steps);
@@ -134,7 +134,7 @@ fn add_entry(fixture: &mut TestShard, key: Bytes) {
 }
 
 #[test]
-fn p15_sweeps_and_timers_do_not_scan_what_they_deleted_but_find_entries_that_are_added_there() {
+fn p15_sweeps_and_timers_skip_deleted_index_ranges_but_find_new_entries_in_them() {
     for key in [keys::due, keys::timer] {
         let mut fixture = TestShard::new();
         let service = fixture.shard.shard_id.service;

@@ -186,7 +186,7 @@ fn every_timer_fires_once_or_is_replaced_even_if_entries_are_lost() {
     (0..seeds).for_each(storm);
 }
 
-/// Otherwise nothing would wake the shard's actor before the next tick.
+/// If the shard did not wait for the commit, nothing would wake its actor before the next tick.
 #[test]
 fn the_shard_awaits_the_commit_of_a_timer_that_is_already_due() {
     let mut fixture = TestShard::new();

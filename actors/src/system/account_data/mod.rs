@@ -47,7 +47,8 @@ enum Task {
     CountMessages(String),
     Export(String),
     Erase,
-    /// Imports rows once under this request id, because a timer that is written again would fire again.
+    /// Imports rows. The request id makes the import take effect only once, because a timer that is imported twice
+    /// would fire twice.
     Import(ImportRequest, String),
     CountIdempotencyRecords,
 }
@@ -155,7 +156,7 @@ impl<'a> AccountTasks<'a> {
                 rows_by_group.entry(cluster.group_of(space, &request.service, &row.entity)).or_default().push(row);
             }
         }
-        // The id has the same form as that of a handler's first call.
+        // The request id is derived in the same way as the id of a handler's first call.
         let id = CallId::inner(&self.call.request_id, 0);
         let id = id.unwrap_or_else(|| CallId::generated(cluster.env.random().random())).key().to_string();
         let task = |(group, rows)| (group, Task::Import(ImportRequest { rows, ..request.clone() }, id.clone()));

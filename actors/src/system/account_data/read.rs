@@ -1,4 +1,4 @@
-//! The steps that only read, which any replica can take.
+//! The read-only steps of account data tasks, which any replica can run.
 
 use super::walk::walk;
 use super::{account_call, holding, portable_service};
@@ -56,7 +56,7 @@ pub(super) async fn export(
 ) -> Result<AccountStep, Error> {
     let service = portable_service(system, name)?;
     let holding = holding(system, service, call);
-    // The read is made in the service's name, because rows expire by the clock of their own service.
+    // The read is made as a call to the service, because rows expire by the clock of their own service.
     let call = &account_call(service, call, "Export")?;
     let read_step = |rows: &dyn Rows, now: sdk::Time| {
         let key = AccountKey::read(rows, &system.local.key, &call.account, name)?;

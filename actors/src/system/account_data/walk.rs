@@ -4,16 +4,16 @@ use bytes::Bytes;
 use sdk::Error;
 use sdk::runtime::{Order, Rows, keys};
 
-/// A step ends once its rows have cost this many bytes, so that it fits into a frame and its deletions fit into a log
-/// entry.
+/// A step ends once its rows add up to this many bytes, so that its result fits into a frame and its deletions fit into
+/// a log entry.
 const STEP_BYTES: usize = 2 << 20;
-/// The fixed cost of a row, however small it is.
+/// The fixed number of bytes that each row counts towards a step's limit, however small the row is.
 const ROW_BYTES: usize = 1024;
 /// How many rows are read at a time. The smaller scan size is used while rows are large.
 const SMALL_SCAN: usize = 8;
 const LARGE_SCAN: usize = 32;
 
-/// Takes a row's key and value, and returns how many additional bytes it produced from them.
+/// A callback that takes a row's key and value, and returns how many additional bytes it produced from them.
 pub(crate) type Visit<'a> = &'a mut dyn FnMut(Bytes, Bytes) -> Result<usize, Error>;
 
 /// Visits the rows below `prefixes` in key order, beginning at `from`. Returns where the next step begins, if one is

@@ -32,7 +32,7 @@ const READINGS: u32 = 4;
 /// Calls any endpoint, even an internal one.
 pub(crate) type CallInternal<'a> = &'a (dyn Fn(Call) -> Pending + Sync);
 
-/// Audits the losses that `meta` and the stored state show, and records that it has done so.
+/// Audits the losses that `meta` and the stored state indicate, and then records them as audited.
 pub(crate) async fn run(system: &System, meta: &Meta, call: CallInternal<'_>) -> Result<(), Error> {
     let store = Store::new(system);
     let mut state = store.state().await?.unwrap_or_default();

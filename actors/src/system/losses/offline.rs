@@ -35,7 +35,7 @@ pub struct RecoveredGroups {
 }
 
 impl RecoveredGroups {
-    /// `emptied` are the groups of which no replica survived.
+    /// Creates the set of recovered groups. `emptied` lists the groups that have no surviving replica.
     pub fn new(
         stores: BTreeMap<GroupId, ReplicaStore>,
         meta: Meta,

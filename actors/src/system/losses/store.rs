@@ -46,9 +46,9 @@ const ACCOUNTS_PER_STEP: usize = 256;
 /// Which losses of writes have been audited.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct AuditState {
-    /// The first replica of each group's last audited rebuild.
+    /// For each group, the id of the first replica that was created by its last audited rebuild.
     pub audited: BTreeMap<GroupId, ReplicaId>,
-    /// The groups that have ever started again without any rows.
+    /// The groups that have ever been rebuilt empty, without any of their rows.
     pub emptied: BTreeSet<GroupId>,
     /// Whether the cluster was recovered from one node since the last audit.
     pub recovered: bool,
@@ -130,7 +130,7 @@ pub(super) enum Task {
     Scan(Vec<Vec<u8>>),
     /// Lists the accounts that have rows in this service.
     Accounts(String),
-    /// Ends this saga of this service.
+    /// Abandons a saga, which is identified by its service and its number.
     AbandonSaga(String, u64),
     Save(AuditState),
     Record(Vec<Loss>),
@@ -162,7 +162,7 @@ impl<'a> Store<'a> {
         self.write(HOME, Task::Save(state.clone())).await
     }
 
-    /// Returns a page of the open losses, and the cursor of the next page.
+    /// Returns a page of the unacknowledged losses, and the cursor of the next page.
     pub(super) async fn open_losses(&self, cursor: &str) -> Result<(Vec<Loss>, String), Error> {
         let from = Bytes([key(OPEN, cursor), vec![0]].concat());
         let AuditStep { rows, next } = self.step(HOME, &Task::Scan(vec![key(OPEN, "")]), from).await?;
@@ -188,7 +188,7 @@ impl<'a> Store<'a> {
         self.step(group, &task, Bytes::default()).await.map(drop)
     }
 
-    /// Runs a task that reads in every data group, and passes each row that it finds to `visit`.
+    /// Runs a read-only task in every data group, and passes each row that it finds to `visit`.
     pub(super) async fn read_all(
         &self,
         task: Task,

@@ -109,7 +109,7 @@ fn a_learner_far_behind_is_not_promoted() {
     assert_eq!(harness.answer(early).cloned(), refused(ChangeRejection::Behind));
 }
 
-/// Found by seeds 535 and 670 of `storm`.
+/// This is a regression test for a bug found by seeds 535 and 670 of the `storm` simulation.
 #[test]
 fn a_voter_is_not_removed_if_the_rest_need_a_just_crashed_replica_for_a_quorum() {
     let mut harness = Harness::of(3);

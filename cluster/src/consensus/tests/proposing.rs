@@ -6,7 +6,7 @@ use bytes::Bytes;
 use wire::ids::{ReplicaId, Term};
 
 #[test]
-fn only_a_leader_in_exactly_that_term_takes_proposals() {
+fn a_proposal_is_accepted_only_by_the_leader_of_the_term_it_names() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     let term = harness.view(1).term;
@@ -40,7 +40,7 @@ fn an_overwritten_proposal_is_definitely_not_run() {
 /// A quorum has the entry, but the leader is partitioned before it learns that. The log decides the outcome, so the
 /// proposal is committed.
 #[test]
-fn a_proposal_that_survived_its_leader_is_committed() {
+fn a_proposal_that_reached_a_quorum_commits_after_its_leader_is_partitioned() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     harness.at(1).holds_syncs = true;

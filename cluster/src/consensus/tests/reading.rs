@@ -39,7 +39,8 @@ fn a_follower_reads_through_its_leader() {
     assert_eq!(harness.answer(read), Some(&Outcome::ReadAt(commit)));
 }
 
-/// Only one round is in flight at a time. A read that arrives during a round began after it, so it waits for the next.
+/// Only one ReadIndex round is in flight at a time. A read that arrives during a round is newer than that round, so it
+/// waits for the next round.
 #[test]
 fn a_read_never_joins_a_round_that_began_before_it() {
     let mut harness = Harness::of(3);

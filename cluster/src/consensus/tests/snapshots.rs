@@ -210,8 +210,8 @@ fn a_lost_snapshot_is_retried_after_its_deadline() {
     assert!(again, "it is tried again");
 }
 
-/// A lost acknowledgement delays the peer by one heartbeat and not until the deadline, because its commit index carries
-/// the same information.
+/// A lost snapshot acknowledgement delays the peer only until the next heartbeat, not until the deadline. The commit
+/// index in the peer's heartbeat response also shows that it has the snapshot.
 #[test]
 fn a_heartbeat_replaces_a_lost_snapshot_acknowledgement() {
     let (mut harness, staged) = third_behind();

@@ -16,8 +16,8 @@ fn a_sole_voter_leads_at_once() {
     assert!(matches!(harness.answer(ticket), Some(Outcome::Committed(_))));
 }
 
-/// This guards a group that grows from one to two. The sole voter wins, and the same `Ready` holds both its messages
-/// and its unsynced vote. The messages must wait for the vote.
+/// This matters when a group grows from one replica to two. The sole voter wins its election, and the same `Ready`
+/// holds both its messages and its unsynced vote. The messages must not be sent until the vote is on disk.
 #[test]
 fn a_sole_voter_is_silent_until_its_vote_is_durable() {
     let mut harness = Harness::of(1);

@@ -30,7 +30,7 @@ fn update_liveness() -> FailureDetector {
     FailureDetector::new(id(1, 5, 0), TUNING)
 }
 
-/// Runs some ticks in which these instances send heartbeats, which rise from `from`.
+/// Runs some ticks in which these instances send heartbeats. Their heartbeat counters start at `from` and increase.
 fn beat(detector: &mut FailureDetector, ids: &[InstanceId], from: u64, ticks: u64) {
     for tick in 0..ticks {
         detector.poll(TICK, ids.iter().map(|id| heard(*id, from + tick)));
@@ -141,7 +141,7 @@ fn among_duplicates_a_live_one_represents_the_node() {
 }
 
 #[test]
-fn a_goodbye_is_final_for_that_incarnation() {
+fn an_incarnation_that_announced_its_shutdown_stays_dead() {
     let (mut detector, old, new) = (update_liveness(), id(2, 1, 0), id(2, 2, 0));
     beat(&mut detector, &[old], 1, 20);
     detector.left(NodeId(2), Incarnation(1));

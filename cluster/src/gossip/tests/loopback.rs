@@ -9,7 +9,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 use wire::ids::{ClusterId, GroupId, Incarnation, NodeId};
 
-/// A generous timeout for things that take only a moment.
+/// A generous timeout for events that normally happen almost at once.
 const SOON: Duration = Duration::from_secs(60);
 
 /// Timings ten times faster than in production, for tests of eventual behaviour.
@@ -136,7 +136,7 @@ fn a_killed_node_is_seen_dead_and_its_next_incarnation_alive() {
 }
 
 #[test]
-fn a_stop_is_seen_without_waiting_for_silence() {
+fn a_graceful_stop_is_detected_without_waiting_for_the_silence_timeout() {
     let one = start(options(1, 1, &[]), PATIENT);
     let two = start(options(2, 1, &[&one]), PATIENT);
     all_see(&[&one, &two], &[(1, 1), (2, 1)]);
@@ -232,7 +232,7 @@ fn a_hundred_restarts_of_a_peer_leave_only_two_gossip_entries() {
 }
 
 #[test]
-fn of_two_running_incarnations_the_newer_counts_and_the_older_is_notified() {
+fn the_newer_of_two_running_incarnations_is_used_and_the_older_is_notified() {
     let one = start(options(1, 1, &[]), QUICK);
     let earlier = start(options(2, 4, &[&one]), QUICK);
     all_see(&[&one, &earlier], &[(1, 1), (2, 4)]);
@@ -311,7 +311,7 @@ fn an_advertised_port_of_0_is_the_bound_one() {
     all_see(&[&one, &two], &[(1, 1), (2, 1)]);
 }
 
-/// The requirement names a duration of ten seconds. The test checks that no node is declared dead during it.
+/// The requirement is that no node is declared dead during ten seconds of CPU overload, so this test runs that long.
 #[test]
 fn no_node_is_declared_dead_in_ten_seconds_of_cpu_overload() {
     let one = start(options(1, 1, &[]), TUNING);

@@ -20,7 +20,7 @@ use std::time::Duration;
 use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
 use wire::{Format, Formats};
 
-/// An older report is ignored when deciding who may lead and which disks are full.
+/// Reports older than this are ignored when deciding which nodes may lead and which disks are full.
 const REPORT_MAX_AGE: Duration = Duration::from_secs(2);
 /// Leaders are rebalanced only after they have been stable this long, so that a restarted node can catch up first.
 const REBALANCE_DELAY: Duration = Duration::from_secs(3);
@@ -121,8 +121,8 @@ fn apply_plan(meta: &mut Meta, empty: Option<NodeId>) -> Result<(), String> {
         // one would wait for a replacement voter, so placing the new one there now would deadlock.
         let (waits, free): (Vec<&NodeId>, Vec<&NodeId>) =
             nodes.iter().filter(comes).partition(|node| leaving.contains(node) && Some(**node) != empty);
-        // Leaving replicas are removed only when a remaining one can lead. If the last of those was lost, its node gets
-        // a stand-in replica even if the plan does not want one there.
+        // Leaving replicas are removed only when a replica that stays can lead. If the last such replica was lost, its
+        // node gets a temporary replacement, even if the plan places no replica there.
         let stand_in = empty.as_ref().filter(|_| active.is_empty() && free.is_empty() && !waits.is_empty());
         free.into_iter().chain(stand_in).for_each(|node| _ = meta.topology.place(group, *node));
         if !waits.is_empty() {
@@ -303,8 +303,8 @@ impl PlacementController {
         gone
     }
 
-    /// Returns the nodes that have stopped reporting. A node is due to be replaced after `replace_after`, which starts
-    /// again with each new meta leader.
+    /// Returns the nodes that have stopped reporting. A node is due to be replaced after it has been absent for
+    /// `replace_after`. That timer restarts with each new meta leader.
     fn absent(&mut self, meta: &Meta, now: Duration, replace_after: Duration) -> BTreeMap<NodeId, Absence> {
         // If no node reports at all, the fault is more likely in this node than in the others.
         let Some(period) = self.reporting.filter(|period| is_fresh(period.last_at, now)) else {
@@ -328,7 +328,8 @@ impl PlacementController {
         absent
     }
 
-    /// Whether every node has reported recently, or has had the time to. A new meta leader starts without reports.
+    /// Whether every node has either reported recently or had enough time to report. A new meta leader starts without
+    /// reports.
     pub fn has_enough_reports(&self, meta: &Meta, now: Duration) -> bool {
         let Some(ReportingPeriod { first_at, last_at }) = self.reporting else { return false };
         let all = meta.nodes.iter().all(|row| self.reports.get(&row.node).is_some_and(|latest| latest.is_fresh(now)));

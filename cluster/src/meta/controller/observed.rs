@@ -72,7 +72,8 @@ fn cancel_moves(
     reports: &BTreeMap<NodeId, &Report>,
 ) -> Vec<(ReplicaId, ReplicaStage)> {
     let placed = || meta.topology.of(group);
-    // An older report could predate the loss of its node's disk, or the leader's knowledge of the move.
+    // Ignore reports for an older version of meta. They may have been sent before the node lost its disk, or before the
+    // leader learned of the move.
     let current_report = |node| reports.get(&node).filter(|report| report.version == meta.version());
     let is_known = |placed: &Placement| absent.contains_key(&placed.node) || current_report(placed.node).is_some();
     if !conf.voters_outgoing.is_empty() || !placed().all(is_known) {

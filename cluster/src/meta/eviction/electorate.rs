@@ -14,7 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::Format;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
-/// An electorate on no more nodes than this uses no leases. Its survivors are either a quorum or a single node.
+/// An electorate that spans at most this many nodes uses no leases, because the surviving nodes are always either a
+/// quorum or a single node.
 const SMALL_CLUSTER: usize = 3;
 
 /// Meta's record of the electorate. Without it, as before format 5, every placed replica counts.
@@ -62,7 +63,7 @@ pub fn record_voters(meta: &mut Meta, confs: &BTreeMap<GroupId, Conf>, running: 
         }
     };
     finish(&mut voters);
-    // A change is begun, or kept, only if the running nodes can finish it.
+    // A change of the electorate is started, or continued, only if the running nodes can finish it.
     let is_possible =
         |next: &NextVoters| can_replace(meta, &voters.current, &next.replicas, |node| running.contains_key(&node));
     let wanted = NextVoters { replicas: reported_voters(meta, &voters.current, confs), since: meta.version() + 1 };
@@ -153,8 +154,8 @@ impl Electorate {
         self.groups.values().all(|nodes| is_majority(nodes, is_in))
     }
 
-    /// A majority of the nodes is enough, unless the others hold a majority of every group. Those others must keep
-    /// running, as when the largest of three zones fails.
+    /// A set with a majority of the nodes can renew its leases, unless the remaining nodes hold a majority of every
+    /// group. In that case the remaining nodes must keep running, as when the largest of three zones fails.
     fn prevails(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
         !self.uses_leases
             || self.holds_all(is_in)

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::ids::NodeId;
 
-/// How long an answer counts, from when its request was sent.
+/// How long a peer's answer counts towards the lease, measured from when the request was sent.
 pub const LEASE: Duration = Duration::from_secs(10);
 /// A node can be evicted after this much silence. The excess over [`LEASE`] allows for clocks that run at other rates.
 pub const SILENCE: Duration = Duration::from_secs(12);

@@ -29,11 +29,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::Format;
 use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
 
-/// The evicted nodes may have used versions, replica ids and terms that no survivor has seen. This many are skipped.
+/// How many meta versions, replica ids and terms an eviction skips, because the evicted nodes may have used some that
+/// no survivor has seen.
 pub const SKIPPED: u64 = 1_000_000;
 
-/// The evicted nodes may also have allocated node ids until their leases ended. Operators read and type node ids, so
-/// fewer are skipped, but still more than the maximum size of a cluster.
+/// How many node ids an eviction skips, because the evicted nodes may have allocated some before their leases ended. It
+/// is lower than `SKIPPED` because operators read and type node ids, but it still exceeds the maximum size of a
+/// cluster.
 const SKIPPED_NODES: u64 = 1_000;
 
 /// The nodes to evict and the groups to rebuild.
@@ -41,7 +43,7 @@ const SKIPPED_NODES: u64 = 1_000;
 pub struct Eviction {
     pub lost: BTreeSet<NodeId>,
     pub rebuilt: BTreeMap<GroupId, Source>,
-    /// The rebuilds that meta had recorded when this was planned. Any later one makes the plan obsolete.
+    /// The rebuilds that meta had recorded when this eviction was planned. Any later rebuild makes the plan obsolete.
     earlier: BTreeMap<GroupId, Rebuild>,
 }
 

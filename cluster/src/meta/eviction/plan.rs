@@ -25,7 +25,7 @@ pub struct Survey {
     pub evicted: BTreeSet<NodeId>,
 }
 
-/// An intact replica.
+/// The state of an undamaged replica, as reported in a survey.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Holding {
     pub group: GroupId,
@@ -158,8 +158,8 @@ impl<'a> Remains<'a> {
         }
     }
 
-    /// Whether `nodes` are a quorum of any membership that a survivor knows, or may be one of a membership that no
-    /// survivor knows.
+    /// Whether `nodes` form a quorum of any membership that a survivor knows, or might form a quorum of a membership
+    /// that no survivor knows.
     fn may_have_quorum_on(&self, meta: &Meta, nodes: &BTreeSet<NodeId>) -> bool {
         let is_there = |replica| meta.topology.node_of(self.group, replica).is_some_and(|node| nodes.contains(&node));
         let placed = || meta.topology.of(self.group);

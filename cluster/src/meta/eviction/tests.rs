@@ -61,7 +61,7 @@ fn two_sides_of_a_partition_never_both_keep_their_leases() {
 }
 
 #[test]
-fn a_lease_runs_from_the_request_that_completed_a_majority() {
+fn a_lease_starts_when_the_request_that_completed_a_majority_was_sent() {
     let (meta, at, me) = (five(), Duration::from_secs, NodeId(1));
     let mut lease = NodeLease::new(BTreeSet::new(), at(100));
     lease.answered(NodeId(2), at(103));
@@ -107,7 +107,7 @@ fn the_newest_log_is_chosen_even_if_it_is_a_learners() {
 }
 
 #[test]
-fn an_eviction_needs_every_lost_node_named_and_unable_to_continue() {
+fn eviction_is_rejected_unless_all_down_nodes_are_named_and_cannot_keep_running() {
     let refusal = |meta: &Meta, named: &[u64], up: &[u64]| plan(meta, &nodes(named), &surveys(meta, up)).unwrap_err();
     assert!(refusal(&five(), &[4], &[1, 2, 3]).ends_with("commons remove n4 n5 --force"));
     assert!(refusal(&five(), &[3, 4, 5], &[1, 2, 3]).starts_with("n3 is running"));

@@ -307,7 +307,7 @@ fn abandon(partial: IncomingSnapshot) {
 }
 
 fn give_up(staging: Staging) {
-    // Any remains are swept at the next flip or start.
+    // Any leftover rows are deleted at the next snapshot installation or restart.
     if let Err(error) = staging.abandon() {
         tracing::debug!(%error, "could not delete the rows of a partial snapshot");
     }

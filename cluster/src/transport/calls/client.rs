@@ -22,7 +22,7 @@ use wire::codec;
 /// Calls are encoded only while fewer bytes than this are unsent. The rest stay queued while their deadlines run.
 const UNSENT_BYTES_MAX: usize = 256 << 10;
 
-/// Dials when there is a call, and keeps the connection.
+/// Dials the peer when a call needs to be sent, and keeps the connection open afterwards.
 pub async fn keep(shared: Arc<NetworkState>, peer: Arc<Peer>, mut inbox: UnboundedReceiver<CallCommand>) {
     let mut pause = RedialPause::default();
     tokio::select! {
@@ -50,7 +50,7 @@ pub async fn keep(shared: Arc<NetworkState>, peer: Arc<Peer>, mut inbox: Unbound
 struct RedialPause {
     backoff: Backoff,
     until: Option<Instant>,
-    /// How often the Raft connection had opened when the dial failed. If it opens again, the pause ends.
+    /// How many times the Raft connection had been opened when the dial failed. If it opens again, the pause ends.
     opened: u64,
     why: String,
 }
@@ -123,7 +123,8 @@ impl CallConnection {
         inbox: &mut UnboundedReceiver<CallCommand>,
     ) -> Result<&'static str, LinkError> {
         loop {
-            // After the secret is replaced, no new call is sent, and the connection ends with the last response.
+            // After the secret is replaced, no new call is sent, and the connection closes once the last response has
+            // arrived.
             let stale = guard.is_stale();
             if stale && self.sent.is_empty() && self.link.unsent() == 0 {
                 return Ok("the cluster's secrets were replaced");

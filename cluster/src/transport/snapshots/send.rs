@@ -66,7 +66,7 @@ pub async fn send(
     }
 }
 
-/// Waits for a permit among the snapshots to the same peer.
+/// Waits for a permit, which limits the number of concurrent snapshots to one peer.
 async fn wait_for_permit(
     peer: &Peer,
     urgent: bool,

@@ -82,7 +82,7 @@ async fn the_send_queue_is_bounded_and_drops_the_newest_frames() {
 }
 
 #[tokio::test]
-async fn the_longest_frame_goes_through() {
+async fn a_frame_of_the_maximum_size_is_delivered() {
     let (_town, one, mut two) = pair().await;
     meet(&one, &two).await;
     let frame = Bytes::from(vec![5; crate::transport::BODY_BYTES_MAX]);

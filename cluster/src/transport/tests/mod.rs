@@ -32,7 +32,7 @@ const ECHO: u8 = 1;
 const HANG: u8 = 2;
 const REFUSE: u8 = 3;
 const PANIC: u8 = 4;
-/// A call that is answered once the test adds a permit to the node's gate.
+/// A call that is answered only after the test adds a permit to the node's `gate` semaphore.
 const GATE: u8 = 5;
 /// A call that is answered with the requested number of bytes.
 const LONG: u8 = 6;

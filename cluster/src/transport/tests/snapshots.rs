@@ -196,7 +196,7 @@ async fn a_transfer_resumes_at_the_first_chunk_that_the_receiver_lacks() {
 }
 
 #[tokio::test]
-async fn a_receiver_that_is_slow_is_not_overrun_and_holds_up_no_other() {
+async fn a_slow_receiver_gets_backpressure_and_does_not_delay_other_receivers() {
     let (_town, one, mut two) = pair().await;
     let (slow, slow_verdict) = send(&one, &two, "slow", false);
     // Send until the buffers are full and no more chunks are accepted.

@@ -46,7 +46,8 @@ pub async fn export(target: &ConnectArgs, asked: &Export, format: Format) -> Res
     std::fs::DirBuilder::new().mode(0o700).create(&asked.dir).map_err(at(&asked.dir))?;
     let written = all(&client, asked, services.filter(|name| name != ACCOUNT_SERVICE).collect()).await;
     if written.is_err() {
-        // The directory was created above. If a part of it remains, it has no manifest and cannot be imported.
+        // The directory was created above, so it is safe to remove. If removal fails, the remains have no manifest and
+        // cannot be imported.
         let _ = std::fs::remove_dir_all(&asked.dir);
     }
     super::show(&asked.account, &written?, format)

@@ -84,7 +84,7 @@ pub fn sha256(bytes: &[u8]) -> String {
     sdk::hex(&Sha256::digest(bytes))
 }
 
-/// Names the file or folder in an error.
+/// Returns a function that adds the path to an I/O error.
 pub fn at(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |why| Failure::Run(format!("{}: {why}", path.display()))
 }
@@ -134,7 +134,7 @@ pub fn of_service(dir: &Path, service: &str) -> Result<PathBuf, Failure> {
     }
 }
 
-/// Writes one service's folder.
+/// Writes the export directory of one service.
 pub struct Writer {
     dir: PathBuf,
     lines: BufWriter<File>,
@@ -192,7 +192,8 @@ impl Writer {
     }
 }
 
-/// Reads the rows of the `wanted` tables from a service's directory. Each is returned only after its checksum matched.
+/// Reads the rows of the `wanted` tables from a service's directory. No row is returned before its checksum has been
+/// verified.
 pub fn read(
     dir: &Path,
     of: &Exported,
@@ -245,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn an_export_needs_its_format_to_be_active() {
+    fn importing_an_export_requires_its_format_to_be_active_in_the_cluster() {
         let dir = tempfile::tempdir().unwrap();
         Manifest::new("acme".into(), Format::V4, vec![]).write(dir.path()).unwrap();
         let manifest = Manifest::read(dir.path()).unwrap();

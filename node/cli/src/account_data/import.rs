@@ -35,7 +35,7 @@ pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Res
     let (manifest, client) = (&Manifest::read(&asked.dir)?, &super::connect(target).await?);
     manifest.check_format(super::active_format(client).await?)?;
     let account = asked.account.as_ref().unwrap_or(&manifest.account);
-    // Rows of an account that does not exist would go to whoever creates it next.
+    // The account must exist, or the imported rows would belong to whoever creates an account with that name later.
     match client.call(accounts::ReadRequest { account: account.clone() }).await {
         Ok(found) if !found.deleted => {}
         Err(error) if !error.is(&accounts::NOT_FOUND) => return Err(error.into()),

@@ -46,8 +46,8 @@ pub fn archive(source: &Path) -> Result<Vec<u8>, String> {
         let content = fs::read(&file).map_err(|why| format!("{}: {why}", file.display()))?;
         let mut header = tar::Header::new_gnu();
         header.set_size(content.len() as u64);
-        // The node strips a top-level directory that holds all files. Add one here, so that none of the user's is
-        // stripped.
+        // The node strips a top-level directory that holds all files. Add such a directory here, so that the node never
+        // strips one of the user's directories.
         builder.append_data(&mut header, Path::new("app").join(name), &*content).map_err(at_source)?;
     }
     builder.into_inner().and_then(GzEncoder::finish).map_err(at_source)

@@ -1,4 +1,5 @@
-//! This module defines the flags of `commons start` that fit a node to its machine and to the proxies in front of it.
+//! This module defines the flags of `commons start` that configure a node for its machine and for the proxies in front
+//! of it.
 
 use clap::Args;
 use node_server::ingress::http::{IpNet, parse_proxy};

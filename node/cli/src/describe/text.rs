@@ -83,7 +83,8 @@ fn add_rows(fields: &[Field], before: &str, rows: &mut Vec<Vec<String>>) {
     }
 }
 
-/// Returns a field's type and its description with limits. An enum's values go there too, to keep the type narrow.
+/// Returns a field's type and its description with limits. An enum's values are listed in the description, to keep the
+/// type column narrow.
 fn told(field: &Field) -> (String, String) {
     let (kind, choice) = match field.kind.split_once("one of ") {
         Some((before, words)) => (format!("{before}enum"), vec![format!("one of {words}")]),

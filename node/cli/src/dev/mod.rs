@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_are_on_successive_ports_in_folders_of_their_own() {
+    fn nodes_get_successive_ports_and_separate_data_directories() {
         let plan = Plan {
             nodes: 3,
             data: "d".into(),

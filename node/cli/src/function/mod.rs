@@ -61,7 +61,8 @@ pub enum Verb {
 }
 
 pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(), Failure> {
-    // A node's first script waits for the engine to be compiled, and a function may run for 30 seconds.
+    // Allow a long deadline. The first script on a node waits for the engine to be compiled, and a function may run for
+    // 30 seconds.
     let connect = async || Ok::<_, Failure>(target.connect().await?.with_deadline(DEADLINE_MAX));
     match verb {
         Verb::Deploy(asked) => {

@@ -1,6 +1,6 @@
-//! Catches the mistakes with which a new node would create a cluster of its own, or wait for ever.
+//! Detects configuration mistakes that would make a new node create a separate cluster or wait forever.
 //!
-//! A node that is already a member starts in spite of them, as it did in earlier releases.
+//! A node that is already a cluster member starts despite these mistakes, as it did in earlier releases.
 
 use crate::args::Start;
 use crate::connect::ConnectArgs;
@@ -12,7 +12,8 @@ pub fn check(start: &Start, connection: &ConnectArgs) -> Result<Option<String>, 
         return Err(format!("--join {address:?}: an address has a host and a port, such as 10.0.0.1:7070"));
     }
     let ConnectArgs { context, node, token, token_file, ca } = connection;
-    // Scripts pass the node's own token file to every command, and it does name the token that the node will use.
+    // Do not warn about the node's own token file. Scripts pass it to every command, and it holds the token that the
+    // node will actually use.
     let token_file = token_file.as_ref().filter(|file| **file != start.data.join("token"));
     let flags = [
         ("--context", context.is_some()),

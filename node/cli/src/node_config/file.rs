@@ -48,7 +48,8 @@ fn parse(path: &Path) -> Result<Table, String> {
     }
     let text = std::str::from_utf8(&bytes).map_err(|_| "a configuration file must be saved as UTF-8")?;
     let text = text.trim_start_matches('\u{feff}');
-    // The parser's own message quotes the line, which is a secret if the path names the wrong file.
+    // Do not show the parser's own message. It quotes the line, which may hold a secret if the path names the wrong
+    // file.
     text.parse().map_err(|error: toml::de::Error| {
         let before = text.bytes().take(error.span().map_or(0, |span| span.start));
         format!("line {}: {}", 1 + before.filter(|byte| *byte == b'\n').count(), error.message())

@@ -52,7 +52,7 @@ pub fn complete(
         return Ok((command, words));
     }
     let start = command.find_subcommand(START).expect("`start` is a command").clone();
-    // clap would read the declared variables too, and would take an empty one for a value.
+    // Stop clap from reading the declared variables itself, because it would treat an empty variable as a value.
     let command = command.mut_subcommand(START, |start| start.mut_args(|flag| flag.env(None::<&str>)));
     // Usage errors and `--help` are handled later, when the caller parses the arguments.
     let matches = command.clone().ignore_errors(true).try_get_matches_from(&words).ok();

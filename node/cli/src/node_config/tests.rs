@@ -111,7 +111,7 @@ fn hidden_flags_and_development_nodes_ignore_the_environment() {
 }
 
 #[test]
-fn a_new_node_refuses_flags_that_would_not_make_it_join() {
+fn a_new_node_refuses_flags_with_which_it_would_never_join_the_cluster() {
     let data = tempfile::tempdir().unwrap();
     let run =
         |flags: &str| parse(&format!("--data {} {flags}", data.path().display()), &[], "").map(|(_, warning)| warning);

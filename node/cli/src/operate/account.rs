@@ -161,7 +161,8 @@ async fn usage(client: &Client, account: String, days: i64, format: Format) -> R
 async fn audit(client: &Client, cursor: String, format: Format) -> Result<(), Failure> {
     let told = match ask(client, &AuditV2Request::default().cursor(cursor.clone())).await {
         Ok(told) => told,
-        // A cluster that still has older nodes knows only the released request, which returns no addresses.
+        // A cluster that still has older nodes supports only the original version of the request, which returns no
+        // addresses.
         Err(_) => {
             let AuditResponse { entries, cursor } = ask(client, &AuditRequest { limit: 0, cursor }).await?;
             let extend =

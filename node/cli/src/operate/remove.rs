@@ -62,7 +62,7 @@ pub async fn remove(target: &ConnectArgs, asked: &RemoveArgs, format: Format) ->
             _ => going_on(state),
         })?;
     }
-    // A repeated command finds nothing left to rebuild, and must still show the losses.
+    // If the command is repeated, nothing is left to rebuild, but the losses must still be shown.
     match (asked.force, asked.no_wait) {
         (true, false) => losses::after_removal(&client, format).await?,
         (true, true) if was_needed => {

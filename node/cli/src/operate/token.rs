@@ -75,7 +75,7 @@ pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Resul
         }
         Verb::List => {
             let head = ["id", "scopes", "created", "expires", "last used", "description"];
-            // As JSON, the call reaches the newest version of the endpoint that the cluster has.
+            // A JSON call is served by the newest version of the endpoint that the cluster supports.
             let listed = client.call_json("account", "ListTokens", &json!({ "account": account })).await?;
             let listed: ListTokensV2Response =
                 serde_json::from_value(listed).map_err(|why| Failure::Run(format!("cannot read the reply: {why}")))?;

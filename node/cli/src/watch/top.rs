@@ -74,7 +74,7 @@ fn rates(before: &TopResponse, now: &TopResponse) -> Rates {
     let mut rates = Rates { unreachable: now.unreachable.clone(), ..Rates::default() };
     let (mut endpoints, at_start) = (BTreeMap::<&str, EndpointRates>::new(), NodeLoad::default());
     for node in &now.nodes {
-        // A new or restarted node has counted from zero.
+        // The counters of a new or restarted node started at zero.
         let earlier = before.nodes.iter().find(|old| old.node == node.node && old.uptime_ms < node.uptime_ms);
         let earlier = earlier.unwrap_or(&at_start);
         let seconds = (node.uptime_ms - earlier.uptime_ms).max(1) as f64 / 1000.0;

@@ -11,7 +11,8 @@ use tokio::time::{Instant, timeout_at};
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
 /// A screenshot fails if the page navigates while it is taken.
 const CAPTURE_ATTEMPTS: usize = 3;
-/// The browser shows a page of its own for an HTTP error without a body. That is still the server's answer.
+/// The browser shows its own error page for an HTTP error without a body. That still counts as a response from the
+/// server.
 const ANSWERED: &[&str] = &["net::ERR_HTTP_RESPONSE_CODE_FAILURE", "net::ERR_INVALID_AUTH_CREDENTIALS"];
 
 pub(super) enum Failure {
@@ -44,7 +45,7 @@ struct Frame {
     document: Value,
     loaded: Value,
     idle: Value,
-    /// The id and URL of the latest request for a document, and its error.
+    /// The id and URL of the latest document request, and the error of that request.
     request: (Value, String),
     error: Option<String>,
 }
@@ -133,7 +134,7 @@ impl Session {
             "Network.loadingFailed" if params["requestId"] == frame.request.0 && params["canceled"] != true => {
                 frame.error = params["errorText"].as_str().map(String::from);
             }
-            // An open dialog stops the page.
+            // An open dialog blocks the page.
             "Page.javascriptDialogOpening" => {
                 _ = self.send("Page.handleJavaScriptDialog", json!({"accept": false})).await?
             }

@@ -120,7 +120,7 @@ impl Page {
     }
 }
 
-/// Reads the greeting and the request. Chromium sends every host as a name, also an IP address.
+/// Reads the SOCKS greeting and request. Chromium sends every host as a domain name, even an IP address.
 async fn handshake(browser: &mut TcpStream) -> io::Result<(Host, u16)> {
     let unsupported = || io::Error::other("not a SOCKS5 request for a TCP connection");
     if browser.read_u8().await? != VERSION || !sized(browser).await?.contains(&NO_AUTHENTICATION) {

@@ -28,7 +28,8 @@ const PAGE_TIME_MAX: Duration = Duration::from_secs(20);
 pub(crate) struct Chromium {
     client: Client,
     places: Semaphore,
-    /// An account has at most two pages at the front of the queue, so accounts take turns.
+    /// The permits to run a browser. At most two pages of an account compete for them at a time, and its other pages
+    /// queue behind those, so accounts take turns.
     turns: Permits,
 }
 

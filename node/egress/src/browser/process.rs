@@ -52,7 +52,7 @@ const OTHER_FLAGS: &[&str] = &[
     "--password-store=basic",
 ];
 
-/// Returns the path of the configured browser, or else of the first usual one in `PATH`.
+/// Returns the path of the configured browser, or else of the first well-known browser that is found in `PATH`.
 pub(super) fn find(configured: Option<&str>) -> Result<PathBuf> {
     let folders: Vec<PathBuf> = std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).collect();
     let is_program =
@@ -69,7 +69,7 @@ pub(super) fn find(configured: Option<&str>) -> Result<PathBuf> {
     }
 }
 
-/// A running browser with the folder that holds all of its files. Dropping it kills the browser.
+/// A running browser and the temporary directory that holds all of its files. Dropping it kills the browser.
 pub(super) struct Process(Option<(Child, TempDir)>);
 
 impl Process {

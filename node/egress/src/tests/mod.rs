@@ -107,7 +107,7 @@ async fn any_status_is_returned_and_a_head_response_has_no_body() {
 }
 
 #[tokio::test]
-async fn forbidden_addresses_are_refused_alike_and_never_dialled() {
+async fn forbidden_addresses_all_get_the_same_error_and_are_never_dialled() {
     let server = Server::start(|_| (ok(""), Behind::Waits)).await;
     let book = Book::default();
     book.says("half.test", &[&["127.0.0.1", "1.1.1.1"]]);

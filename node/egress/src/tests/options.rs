@@ -75,7 +75,7 @@ async fn a_body_is_read_as_it_arrives_and_dropping_it_disconnects() {
 }
 
 #[tokio::test]
-async fn gzip_is_decoded_under_the_limit_unless_the_caller_names_encodings() {
+async fn gzip_is_decoded_within_the_size_limit_unless_the_caller_sets_accept_encoding() {
     let plain: Vec<u8> = (0..40_000_u32).flat_map(|number| number.to_string().into_bytes()).collect();
     let members = [gzip(&plain), gzip(b"!")].concat();
     let server = gzip_server(members.clone()).await;
@@ -116,7 +116,7 @@ async fn an_operators_server_may_be_private_but_callers_cannot_reach_it() {
 }
 
 #[tokio::test]
-async fn only_the_operators_connections_are_reused() {
+async fn only_connections_to_the_operators_servers_are_reused() {
     for (options, connections) in [(operator(), 1), (FetchOptions::default(), 3)] {
         let (node, server) = (Node::new(Reach::Private), gzip_server(gzip(b"again")).await);
         for _ in 0..3 {

@@ -33,7 +33,7 @@ async fn tcp_and_udp_carry_bytes_and_failures_have_their_own_reasons() {
 }
 
 #[tokio::test]
-async fn every_protocol_follows_the_guard_and_the_switches() {
+async fn every_protocol_obeys_the_address_guard_and_the_outbound_switches() {
     let server = Server::start(|_| (ok(""), Behind::Closes)).await;
     let (paused, mut confined) = (Node::new(Reach::Private), Node::new(Reach::Private));
     paused.resources.get_or_default::<Pause>().set(true);

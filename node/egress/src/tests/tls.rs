@@ -82,7 +82,7 @@ async fn the_server_certificate_is_verified() {
 }
 
 #[tokio::test]
-async fn the_setting_adds_an_authority_without_a_restart() {
+async fn outbound_ca_adds_a_certificate_authority_without_a_restart() {
     let issuer = authority();
     let (port, _) = server(&issuer, "localhost", &TLS13).await;
     let node = super::options::Node::new(Reach::Private);

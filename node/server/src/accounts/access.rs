@@ -177,7 +177,8 @@ impl Access {
         Ok(Caller::new(Proof::EndUser { tenant, user: Arc::new(user) }))
     }
 
-    /// Anybody, on a public route of `account`, whose quotas count. 401 when there is no such account.
+    /// Returns an anonymous caller for a public route of `account`. Its calls count against that account's quotas.
+    /// Fails with 401 if there is no such account.
     pub async fn visitor(&self, account: &str) -> Result<Caller, Error> {
         Ok(Caller::new(Proof::Anonymous { tenant: self.tenant(account).await? }))
     }

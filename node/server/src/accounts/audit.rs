@@ -24,7 +24,7 @@ pub fn declare(service: Service) -> Service {
     service.command(announce).command(log).command(log_v2).query(list).query(list_v2)
 }
 
-/// Returns the key under which the address of an encoded request is announced.
+/// Returns the key under which the client address of an encoded request is stored in `ANNOUNCED`.
 pub fn digest(request: &[u8]) -> String {
     sdk::hex(&secret::digest(&sdk::hex(request)))
 }

@@ -109,7 +109,8 @@ impl Caller {
         }
     }
 
-    /// Returns how many functions are waiting for this caller's call.
+    /// Returns the nesting depth of this caller's calls, which is the number of function invocations that are waiting
+    /// for them.
     pub(super) fn depth(&self) -> u32 {
         if let Proof::Guest { guest, .. } = &self.0 { guest.depth } else { 0 }
     }

@@ -23,8 +23,8 @@ const WAIT_MAX: Duration = Duration::from_millis(20);
 /// How long an account counts as calling after a call, and as busy after it ran out of turns.
 const RECENT: Duration = Duration::from_millis(250);
 
-/// The two modest accounts that called this node last, the latest first. Two are enough to tell any account whether
-/// another one is calling.
+/// The two modest accounts that called this node most recently, the latest first. Two entries are enough for any
+/// account to find out whether a different account is calling.
 #[derive(Default)]
 pub(super) struct ModestCallers(Mutex<[Option<LastCall>; 2]>);
 
@@ -173,7 +173,7 @@ mod tests {
         advance(RECENT).await;
         assert!(!first.must_wait(Kind::Command) && !second.must_wait(Kind::Command));
         drop(slowing);
-        // A batch of its calls has just ended, which does not make it modest yet.
+        // A batch of the account's calls has just ended, but the account still counts as busy.
         second.call(Kind::Command).await;
         assert!(!first.must_wait(Kind::Command));
         advance(RECENT).await;

@@ -1,4 +1,4 @@
-//! Tells the services that run users' code which scopes, request id and deadline their caller has.
+//! Passes the caller's scopes, request id and deadline to the services that run users' code.
 
 use super::{Caller, secret};
 use actors::call::Call;
@@ -17,7 +17,8 @@ pub(super) struct Guest {
     pub depth: u32,
 }
 
-/// Returns whether the endpoint's requests need a [`Context`]. The public route builds that of `Serve` itself.
+/// Returns whether a [`Context`] must be added to the endpoint's requests. `Serve` is excluded, because the public
+/// route builds its context.
 pub(super) fn takes_context(endpoint: &Endpoint) -> bool {
     endpoint.kind == Kind::Handler
         && endpoint.name != "Serve"

@@ -24,9 +24,9 @@ use wire::{Endpoint, Error, Format, Key, Outcome, Request};
 
 const DETAIL_CHARS_MAX: usize = 1024;
 
-/// Returns the endpoint as which a call is charged to its account's quotas. Calls of `_` are exempt, but every tenant
-/// can call `_.Outcome` and it runs in all groups. It is therefore charged as a separate service, and as a write if it
-/// sets a fence.
+/// Returns the endpoint under which a call counts against its account's quotas. Calls of `_` are exempt, except for
+/// `_.Outcome`, which every tenant can call and which runs in all groups. It is charged as a separate service, and as a
+/// write if it sets a fence.
 pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
     if (call.endpoint.service, call.endpoint.name) != (actors::system::SERVICE, OutcomeRequest::ENDPOINT) {
         return Ok(Cow::Borrowed(&call.endpoint));
@@ -118,7 +118,8 @@ async fn to_registry(
     Ok(answer)
 }
 
-/// Gives `caller` a name space of request ids, because the registry runs the calls of all callers under one account.
+/// Gives `caller` a separate namespace of request ids, because the registry runs the calls of all callers under one
+/// account.
 pub(super) fn separate(caller: &str, id: &RequestId) -> RequestId {
     let id = match id {
         RequestId::None => return RequestId::None,
@@ -145,8 +146,8 @@ fn address(caller: &Caller, active: Format) -> Option<IpAddr> {
     caller.address().filter(|_| active >= Format::V4)
 }
 
-/// Adds an operator's call to the audit log. The call does not wait for its entry, because these calls repair a cluster
-/// that cannot write.
+/// Adds an operator's call to the audit log. The call does not wait for the entry to be written, because operators use
+/// these calls to repair a cluster that cannot write.
 pub fn record(inside: &Arc<dyn Dispatch>, caller: &Caller, active: Format, call: &Call, detail: &serde_json::Value) {
     let detail = detail.to_string().chars().take(DETAIL_CHARS_MAX).collect();
     let line = LogRequest::new(&caller.actor(), call.endpoint.service, call.endpoint.name, detail);

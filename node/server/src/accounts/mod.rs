@@ -89,8 +89,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Lets the node itself call an internal endpoint, which the router refuses to clients. No client can name the result,
-/// because the catalogue has no internal endpoints.
+/// Returns a copy of an internal endpoint that the router accepts, so that the node itself can call it. Clients cannot
+/// reach the copy, because the catalogue has no internal endpoints.
 pub(crate) fn callable(mut endpoint: Endpoint) -> Endpoint {
     endpoint.internal = false;
     endpoint

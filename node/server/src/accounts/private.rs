@@ -5,8 +5,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::{Rfc3339 as Time, endpoints};
 
-// `frees` lets a command run on a full disk, which must not stop an account from reading and deleting, or an action
-// from being logged.
+// `frees` lets a command run on a full disk. A full disk must not stop an account from reading and deleting data, or
+// stop an action from being logged.
 endpoints! { account:
     Query Snapshot(SnapshotRequest) -> SnapshotResponse, key account;
     since(wire::Format::V4) Query SnapshotV2(SnapshotV2Request) -> SnapshotV2Response, key account;

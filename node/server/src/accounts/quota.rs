@@ -33,7 +33,7 @@ pub struct Quotas {
     window: Window,
     /// A separate window for calls of `account`, so that slow calls of other services do not delay them.
     registry_window: Window,
-    /// The part of the window that remains while the account gives way to others.
+    /// The permits for the smaller window that applies while the account yields to other accounts (see `fairness`).
     turns: Arc<Semaphore>,
     /// The budget of each service. The empty name stands for all services together.
     budgets: Mutex<BTreeMap<&'static str, Arc<Budget>>>,
@@ -68,7 +68,7 @@ pub struct Share {
     window: Option<OwnedSemaphorePermit>,
     turn: Option<OwnedSemaphorePermit>,
     writes: bool,
-    /// The call's place among the open calls of its end user.
+    /// Counts the call against its end user's limit of open calls.
     pub(super) of_end_user: Option<Open>,
 }
 
@@ -167,8 +167,8 @@ impl Budget {
 }
 
 impl Leased {
-    /// Spends one leased call. An account at its limit spends a batch evenly until the next is due, because a burst
-    /// would delay all other accounts.
+    /// Uses up one leased call. An account at its rate limit spreads each batch of leased calls evenly until the next
+    /// batch is due, because a burst would delay all other accounts.
     fn spend(&mut self, now: Instant) -> Result<(), Error> {
         let wait_ms = self.next.map_or(0, |next| next.saturating_duration_since(now).as_millis() as u32);
         if self.calls == 0 || self.calls < self.rate.saturating_mul(wait_ms.into()) / 1000 {

@@ -14,8 +14,8 @@ pub fn is_commons_token(text: &str) -> bool {
     text.starts_with("cmn_")
 }
 
-/// Returns whether `text` has the form of an account's token, an access token or a cluster token, which is `cmn_` and
-/// 48 hex digits.
+/// Returns whether `text` has the form of an account's token, an access token or a cluster token. A cluster token is
+/// `cmn_` followed by 48 hex digits.
 pub fn is_well_formed(text: &str) -> bool {
     let is_cluster_token = |rest: &str| rest.len() == 48 && rest.bytes().all(|byte| byte.is_ascii_hexdigit());
     account_of(text).is_some()

@@ -4,7 +4,7 @@
 use sdk::Format;
 use sdk::prelude::*;
 
-// `frees` lets a command run on a full disk, because an operator may need to change a setting to deal with one.
+// `frees` lets a command run on a full disk, because an operator may need to change a setting to fix the full disk.
 endpoints! { account since(Format::V4):
     sensitive Query ReadSettings(ReadSettingsRequest) -> ReadSettingsResponse, key(entity, "the settings");
     sensitive frees Command WriteSetting(WriteSettingRequest) -> WriteSettingResponse, key(entity, "the settings");

@@ -61,7 +61,7 @@ async fn measure(inside: &dyn Dispatch, account: &Account) -> Result<(), Error> 
 
 /// Erases the data of an account that the registry has just marked as deleted.
 pub async fn erase(inside: &dyn Dispatch, account: &str, deadline: Instant) -> Result<Account, Error> {
-    // tidy: sleep because only time shows that no node trusts an older snapshot, and that admitted calls have ended
+    // tidy: sleep because no event signals that every node's cached account has expired and that admitted calls have ended
     tokio::time::sleep(2 * TRUSTED).await;
     ask(inside, &EraseRequest { account: account.into() }, deadline).await?;
     ask(inside, &ErasedRequest { account: account.into() }, deadline).await

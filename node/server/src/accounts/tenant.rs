@@ -47,7 +47,8 @@ impl Snapshot {
         let asked = Instant::now();
         let (inside, deadline) = (&*tenants.inside, asked + LOOKUP_TIMEOUT);
         let reads_strict = tenants.status.as_ref().is_some_and(|status| status.active_format() >= Format::V4);
-        // This node may learn of format 4 after another has created a strict token, so it then reads all tokens again.
+        // Another node may have created a strict token before this node learned that format 4 is active. This node
+        // therefore reads all tokens again when it learns that.
         let last = last.filter(|last| last.strict.is_some() == reads_strict);
         let (account, revision) = (account.to_string(), last.map_or(0, |last| last.revision));
         let (read, strict) = if reads_strict {
@@ -87,12 +88,14 @@ impl Snapshot {
 pub struct Tenant {
     pub name: Arc<str>,
     pub(super) inside: Arc<dyn Dispatch>,
-    /// Quotas apply separately to tokens and to public links, so that visitors cannot use up the account's own.
+    /// Calls with tokens and visits to public links have separate quotas, so that visitors cannot use up the quotas of
+    /// the account's tokens.
     pub own: Quotas,
     pub visitors: Quotas,
-    /// They also apply separately to functions, whose calls must not wait behind the calls that are waiting for them.
+    /// Functions have separate quotas too, so that their calls do not queue behind the calls that are waiting for those
+    /// functions.
     pub guests: Quotas,
-    /// And separately to end users, who must not use up what the account's own servers need.
+    /// End users have separate quotas too, so that they cannot use up the capacity that the account's own servers need.
     pub end_users: Quotas,
     pub(super) fairness: Fairness,
     /// Whether the account may have written since its storage was last measured.

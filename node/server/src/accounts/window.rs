@@ -22,8 +22,8 @@ impl Default for Window {
 }
 
 impl Window {
-    /// Adjusts the window to a quota of calls in flight, and returns its places. Only free places can be removed, so
-    /// the window may reach a lower size over several calls.
+    /// Resizes the window for a quota of calls in flight, and returns its semaphore. Only free slots can be removed, so
+    /// shrinking may take several calls.
     pub(super) fn sized_for(&self, in_flight: i64) -> Arc<Semaphore> {
         let wanted = usize::try_from(in_flight / IN_FLIGHT_PER_PLACE).unwrap_or(0).clamp(SIZE_MIN, SIZE_MAX);
         let mut size = lock(&self.size);

@@ -4,8 +4,8 @@ use super::api::Finding;
 use actors::clock::ClockLead;
 use std::time::Duration;
 
-/// The smallest clock lead that is reported as an error. A smaller lead ends within twenty minutes, and is only a
-/// warning.
+/// If the cluster's time is at least this far ahead of the system clock, the finding is an error. A smaller difference
+/// disappears within twenty minutes, and is only a warning.
 const ERROR_FROM: Duration = Duration::from_secs(60);
 
 pub fn finding(lead: ClockLead) -> Finding {

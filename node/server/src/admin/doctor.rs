@@ -87,7 +87,7 @@ fn dead(seen: &Overview) -> Vec<Finding> {
     found.collect()
 }
 
-/// Reports a cluster in which some group cannot lose another voter.
+/// Reports a cluster in which some group would lose its quorum if one more voter failed.
 fn no_spare_voter(seen: &Overview) -> Vec<Finding> {
     let spare = |group: GroupId| {
         let (_, report) = leader(seen, group)?;

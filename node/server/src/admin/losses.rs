@@ -1,4 +1,4 @@
-//! What `commons doctor` says about the losses of a forced removal or a recovery.
+//! The findings of `commons doctor` about data that was lost in a forced removal or a recovery.
 
 use super::api::Finding;
 use actors::call::{Answer, Call, Dispatch};

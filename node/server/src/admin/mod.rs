@@ -35,7 +35,7 @@ pub const NO_ANSWER: Reason = Reason::unavailable("no_meta_leader");
 /// The time within which a new meta leader learns the state of all nodes.
 const KNOWN_WITHIN: Duration = Duration::from_secs(5);
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
-/// The longest that a listing that needs no quorum waits for the meta leader.
+/// How long to wait for the meta leader when a listing can also be built without a quorum.
 const LEADER_WITHIN: Duration = Duration::from_secs(3);
 /// The longest that the doctor waits for the groups to list their parked messages.
 const PARKED_WITHIN: Duration = Duration::from_secs(1);

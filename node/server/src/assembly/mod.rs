@@ -55,7 +55,8 @@ pub struct NodeParts {
     pub cluster: ClusterId,
     pub node: NodeId,
     pub incarnation: Incarnation,
-    /// Whether to create the log, which is only allowed in a new directory. A recreated log has forgotten its votes.
+    /// Whether to create the log. That is allowed only in a new data directory, because recreating a log would lose the
+    /// node's Raft votes.
     pub is_new: bool,
     /// The cached cluster metadata, or `None` if this node creates the cluster.
     pub kept: Option<CachedMeta>,
@@ -344,7 +345,8 @@ impl NodeParts {
             incarnation: self.incarnation,
             formats: formats::known(),
         };
-        // Gossip learns a new address before meta can record it, which matters when all nodes have moved.
+        // Gossip learns a node's new address before meta can record it, which matters when the addresses of all nodes
+        // have changed.
         let known = Arc::downgrade(incoming);
         let book = Arc::new(move |node: NodeId| {
             let seen = gossip.get().and_then(|gossip| gossip.seen().into_iter().find(|s| s.member.node == node));

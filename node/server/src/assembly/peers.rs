@@ -35,8 +35,8 @@ pub struct Incoming {
 }
 
 impl Incoming {
-    /// Whether the node was removed by force, so that nothing that it sends may have any effect (P29). Every node is
-    /// refused until `member` is set.
+    /// Returns whether the node was removed by force, in which case its messages must have no effect (P29). Every node
+    /// is refused until `member` is set.
     fn refuses(&self, node: NodeId) -> bool {
         self.member.get().is_none_or(|member| member.has_evicted(node))
     }
@@ -72,8 +72,8 @@ impl Inbound for PeerHandler {
             kind::META => incoming.member.get().ok_or_else(starting)?.answer(from, &body).await,
             kind::BACKUP => incoming.backup.get().ok_or_else(starting)?.serve(&body).await,
             kind::OBSERVE => incoming.telemetry.get().ok_or_else(starting)?(&body),
-            // Answer as a member whatever the sender's list is, so that no second cluster is created while this one
-            // exists.
+            // Answer as a cluster member regardless of the sender's address list, so that no second cluster is created
+            // while this one exists.
             kind::FORM => formation::member(),
             other => Err(reasons::BAD_BODY.refuse(format!("no call of kind {other}: is this node older?"))),
         }

@@ -22,7 +22,7 @@ thread_local! {
     static IS_TOLERATED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Runs `read`. Damage that it finds is returned to it, and does not stop the node.
+/// Runs `read`. If it finds damaged rows, it gets an error and the node keeps running.
 pub fn without_stopping<T>(read: impl FnOnce() -> T) -> T {
     IS_TOLERATED.set(true);
     let result = read();

@@ -1,7 +1,8 @@
 //! Reads every stored row in the background, so that damage is found while other nodes still have intact copies.
 //!
-//! A node answers damage by stopping and replacing all of its replicas (P17). Damage that only the scrubber has found
-//! harms no call, so that step waits until every group can spare this node. Until then the damage is only reported.
+//! A node that finds damage stops and replaces all of its replicas (P17). Damage that only the scrubber has found
+//! affects no call, so the node does not stop until every group would keep its quorum without it. Until then the damage
+//! is only reported.
 
 use super::read_damage;
 use std::io;
@@ -16,10 +17,11 @@ use storage::state::{Engine, Error, Order};
 pub const INTERVAL: Duration = Duration::from_hours(24);
 /// The first pass starts within this time, because a node may never run for a whole interval.
 const FIRST_PASS_WITHIN: Duration = Duration::from_hours(1);
-/// One slice and one pause make at most 2.5 MiB a second, or 200 GiB a day.
+/// The bytes that are read between two pauses. This limits scrubbing to 2.5 MiB a second, or 200 GiB a day.
 const SLICE_BYTES: usize = 256 << 10;
 const PAUSE: Duration = Duration::from_millis(100);
-/// What a row costs besides its bytes, so that a slice of tiny rows takes no longer than others.
+/// The overhead that is counted for each row in addition to its size, so that a slice of tiny rows takes no longer than
+/// other slices.
 const ROW_COST_BYTES: usize = 64;
 /// The time between attempts to read a slice that has failed.
 const RETRY_WITHIN: Duration = Duration::from_secs(60);

@@ -1,4 +1,4 @@
-//! What `commons doctor` says about backups.
+//! The findings of `commons doctor` about backups.
 
 use super::{Backups, schedule};
 use crate::admin::api::Finding;

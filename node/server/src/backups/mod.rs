@@ -89,7 +89,7 @@ impl Backups {
             settings: settings.clone(),
         };
         let (mut meta, pause) = (member.meta(), resources.get_or_default::<node_egress::Pause>());
-        // The first value is set here, before any service can run.
+        // Set the initial pause state here, before any service can run.
         pause.set(meta.borrow_and_update().backups.paused);
         let follow_pause = async move {
             while meta.changed().await.is_ok() {

@@ -63,7 +63,8 @@ impl Schedule {
             tokio::time::sleep(wait).await;
             let state = self.meta.borrow().backups.clone();
             let is_due = interval(&self.settings).is_some_and(|every| since(state.scheduled_ns.max(taken_ns)) >= every);
-            // A restored cluster has the settings of the original, and a drill must not write to its store.
+            // A restored cluster has the original cluster's settings, and a test restore must not write to the
+            // original's backup store.
             if !is_due || state.paused || self.meta_group.leading().is_none() {
                 wait = TICK;
                 continue;

@@ -19,7 +19,7 @@ pub(crate) fn publish(data: &Path, mut listen: SocketAddr) {
 }
 
 pub(crate) fn withdraw(data: &Path) {
-    // Readers cope with a file that is left behind.
+    // Ignore a failure, because readers tolerate a stale file.
     let _ = fs::remove_file(data.join(FILE));
 }
 

@@ -1,8 +1,8 @@
 //! Joins an existing cluster. A node with an empty data directory asks the `--join` addresses until one of them assigns
 //! it a node id.
 //!
-//! It never creates a cluster, however long that takes (P20). While it waits, it logs for whom, since when, and what
-//! the operator can do.
+//! The node never creates a cluster, however long it has to wait (P20). While it waits, it logs which nodes it is
+//! waiting for, how long it has waited, and what the operator can do.
 
 use crate::bootstrap::formats;
 use cluster::member::kind;
@@ -17,7 +17,8 @@ use wire::ids::{ClusterId, NodeId};
 
 const EVERY: Duration = Duration::from_millis(200);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
-/// If every address has another secret or format for this long, this node's own must be the wrong one.
+/// If every address reports a different secret or format for this long, this node's own secret or format is assumed to
+/// be wrong.
 const REJECTED_FOR: Duration = Duration::from_secs(2);
 /// Nodes that are started together wait for each other, so a shorter wait is logged as information and not as a warning.
 const USUAL_WAIT: Duration = Duration::from_secs(20);
@@ -106,7 +107,8 @@ impl<'a> Joiner<'a> {
         Ok(Err(waits))
     }
 
-    /// Fails once all of the `asked` nodes have had another secret or format for a while.
+    /// Fails if all of the `asked` nodes report a different secret or format, and [`REJECTED_FOR`] has passed since the
+    /// start.
     pub fn check_rejections<'b>(&self, waits: impl Iterator<Item = &'b String>, asked: usize) -> Result<(), Refused> {
         let waits: Vec<&String> = waits.collect();
         let all = |mark: &str| waits.len() == asked && waits.iter().all(|wait| wait.contains(mark));
@@ -123,7 +125,7 @@ impl<'a> Joiner<'a> {
         Err(Refused { by: self.seeds.join(", "), why })
     }
 
-    /// Logs, at intervals, which nodes it waits for.
+    /// Periodically logs which nodes this node is waiting for.
     pub fn say(&mut self, waits: &[String], what: impl FnOnce() -> String) {
         if Instant::now() >= self.say_at {
             self.say_at = Instant::now() + SAY_EVERY;

@@ -21,9 +21,10 @@ pub fn load_or_create(dir: &Path) -> io::Result<String> {
     }
 }
 
-/// Returns the token for a node that starts, and whose cluster has `nodes` members, or 0 if it is being created.
+/// Returns the cluster token for a starting node. `nodes` is the number of cluster members, or 0 if the cluster is
+/// being created.
 ///
-/// All nodes must accept the same token, so only a single node may replace one that is lost.
+/// All nodes must accept the same token, so a lost token may be replaced only in a single-node cluster.
 pub(crate) fn load_for_start(dir: &Path, nodes: usize) -> io::Result<String> {
     let path = dir.join(FILE);
     let is_lost = nodes > 0 && matches!(path.try_exists(), Ok(false));

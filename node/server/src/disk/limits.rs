@@ -1,5 +1,5 @@
-//! The thresholds of free disk space, which depend on the size of the disk. A level is left at a higher threshold than
-//! it is entered, so that it does not flap.
+//! The thresholds of free disk space, which depend on the size of the disk. Leaving a level requires more free space
+//! than the threshold for entering it, so that the level does not flap.
 
 use cluster::runtime::DiskLevel;
 

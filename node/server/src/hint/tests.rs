@@ -25,7 +25,7 @@ fn each_kind_of_bad_token_has_its_own_hint() {
 }
 
 #[test]
-fn a_reason_is_explained_for_its_own_service() {
+fn a_service_hint_applies_only_to_errors_of_that_service() {
     Catalogue::new(&services::all());
     let not_found = |id| hint(&Reason::not_found("not_found").because("not found").at(id), None);
     assert!(not_found("url.resolve").unwrap().contains("url.List"));

@@ -94,7 +94,7 @@ impl Catalogue {
         Catalogue { services: by_name, user_entries, definitions: services.to_vec(), described: OnceLock::new() }
     }
 
-    /// Returns how an endpoint is open to end users, or `None` if it is closed.
+    /// Returns the entry through which end users can call an endpoint, or `None` if the endpoint is closed to them.
     pub(crate) fn user_entry(&self, endpoint: &Endpoint) -> Option<&Arc<UserEntry>> {
         self.user_entries.get(&(endpoint.service, endpoint.public_name()))
     }
@@ -116,7 +116,7 @@ impl Catalogue {
         self.exact(service, endpoint).or_else(extension).map_or_else(|| self.find(service, endpoint), Ok)
     }
 
-    /// Finds an endpoint by its exact names or as people write them. The error suggests the nearest name.
+    /// Finds an endpoint by its exact names or by a common alternative spelling. The error suggests the nearest name.
     pub fn find(&self, service: &str, endpoint: &str) -> Result<&Arc<ResolvedEndpoint>, Error> {
         if let Some(resolved) = self.exact(service, endpoint) {
             return Ok(resolved);

@@ -16,7 +16,7 @@ use wire::rpc::RequestId;
 use wire::unknown::Strictness;
 use wire::{Error, Format, Kind};
 
-/// The reference is weak, because the ingress holds the node's resources, and so this gateway.
+/// The reference is weak to avoid a cycle: the ingress holds the node's resources, which include this gateway.
 struct IngressGateway(Weak<IngressState>);
 
 pub(crate) fn of(ingress: &Arc<IngressState>) -> SharedGateway {
@@ -47,7 +47,8 @@ impl Gateway for IngressGateway {
                 return Err(BAD_SCOPE.refuse(format!("scopes: deployed code cannot have the scope {wanted}")));
             }
             scopes::check(wanted, &ingress.catalogue)?;
-            // The scope `secret:read` allows `secret:Get`, although the two do not look alike.
+            // Check a scope that names an endpoint against that endpoint, because `secret:read` allows `secret:Get`
+            // although the strings differ.
             let (service, verb) = scope::parts(wanted);
             match ingress.catalogue.exact(service, verb) {
                 Some(resolved) => scope::allow(held, &resolved.endpoint),

@@ -45,7 +45,7 @@ pub const DRAIN: Duration = Duration::from_secs(5);
 pub const METHOD: Reason = Reason { code: 405, word: "method_not_allowed" };
 /// The request did not arrive in time.
 pub const TOO_SLOW: Reason = Reason { code: 408, word: "request_too_slow" };
-/// A content type or encoding we do not read.
+/// The request has an unsupported content type or encoding.
 pub const MEDIA: Reason = Reason { code: 415, word: "unsupported_media" };
 /// No such path.
 pub const NO_SUCH_PATH: Reason = Reason::not_found("no_such_path");

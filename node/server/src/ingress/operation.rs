@@ -39,7 +39,8 @@ impl Operation {
         self.extensions.iter().find(|extension| extension.endpoint.name == name)
     }
 
-    /// Rounds the integers beyond 64 bits that a parsed request cannot keep. This comes before all other steps.
+    /// Rounds integers beyond 64 bits where the parsed request does not support them. Call it before any other
+    /// processing of the request.
     pub fn restrict_integers(&self, request: &mut Value, active: Format) {
         wire::exact::restrict(request, &self.newest().request, active);
     }

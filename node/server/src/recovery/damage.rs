@@ -20,8 +20,8 @@ const EVERY: Duration = Duration::from_millis(300);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 const SAY_EVERY: Duration = Duration::from_secs(5);
 
-/// If damage has stopped the node, logs the remedy and records the damage for the next start, which might not read the
-/// damaged part.
+/// If damage has stopped the node, logs the remedy and records the damage in a file. The next start needs that record,
+/// because it might not read the damaged data and so would not detect the damage itself.
 pub fn note(data: &Path, fatal: &Fatal) {
     let damaged = match fatal {
         Fatal::State(error) => error.is_damage(),

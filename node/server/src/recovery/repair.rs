@@ -1,5 +1,4 @@
-//! `commons repair`, with which the operator lets a single-node cluster continue without the entries that its damaged
-//! log has lost (P17).
+//! `commons repair`, which lets a single-node cluster with a damaged log continue without the lost log entries (P17).
 
 use crate::error::StartError;
 use std::fmt::Write;

@@ -42,7 +42,7 @@ pub enum RestoreError {
     Write(String),
 }
 
-/// The new cluster.
+/// A description of the cluster that the restore created.
 pub struct Restored {
     pub cluster: ClusterId,
     pub node: NodeId,
@@ -62,7 +62,7 @@ pub async fn restore(
     check_empty(data)?;
     let meta = read_meta(store, backup).await?;
     let draft = data.join(DRAFT);
-    // The lock keeps a node from starting here meanwhile.
+    // The lock keeps a node from starting in this directory during the restore.
     let _locked =
         DataDir::open(data, formats::known()).map_err(unwritable).and_then(|folder| match folder.identity() {
             None => Ok(folder),

@@ -39,7 +39,8 @@ fn node_settings() -> Vec<&'static Setting> {
     groups.concat()
 }
 
-/// Returns the part of a typed key that may be shown or logged. An operator may have typed `KEY=VALUE`.
+/// Returns the part of a user-entered key that is safe to show or log. An operator may have entered `KEY=VALUE`, and
+/// the value may be a secret.
 pub(crate) fn printable_key(typed: &str) -> String {
     let is_part = |c: &char| c.is_ascii_alphanumeric() || "._-".contains(*c);
     typed.trim().chars().take_while(is_part).take(64).collect()

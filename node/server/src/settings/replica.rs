@@ -28,7 +28,8 @@ pub(crate) struct Replica {
 }
 
 impl Replica {
-    /// Adds settings that have not been read yet to `resources`.
+    /// Creates the node's copy of the settings and registers it in `resources`. The copy is pending until the first
+    /// read.
     pub fn new(resources: &Resources) -> Arc<Replica> {
         let settings = Arc::new(Settings::pending());
         resources.insert(settings.clone());
@@ -38,7 +39,7 @@ impl Replica {
     /// Reads the settings periodically, for ever.
     pub async fn run(self: Arc<Replica>, router: impl Dispatch, meta: watch::Receiver<Arc<Meta>>) {
         loop {
-            // Nothing can be set in an older format, and nodes of that format do not know the query.
+            // An older cluster format cannot store settings, and nodes that run it do not support the query.
             let is_supported = meta.borrow().active >= Format::V4;
             let read = if is_supported { self.refresh(&router).await } else { Ok(()) };
             match read {

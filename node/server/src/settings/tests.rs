@@ -36,7 +36,7 @@ fn settings_that_look_like_credentials_are_secret() {
 }
 
 #[test]
-fn the_derived_reference_lists_every_setting() {
+fn the_derived_reference_page_lists_every_setting() {
     const MARKER: &str = "<!-- settings:begin -->\n";
     let mut table = String::from("| Key | Type | Default | Description |\n|---|---|---|---|\n");
     for declared in declared(&services::all()).values() {

@@ -25,7 +25,7 @@ pub struct Budget {
 }
 
 impl Budget {
-    /// Raises the limit of open files, reads the limit of memory, and logs the result.
+    /// Raises the process's open-file limit, reads its memory limit, and logs the resulting budget.
     pub fn of(options: &Options) -> Budget {
         let (open_files, available) = (open_files::raise(), memory::limit());
         let budget = Budget { memory_bytes: options.memory_bytes.unwrap_or(available), files: Shares::of(open_files) };

@@ -61,7 +61,7 @@ pub struct Options {
     pub cors_origins: Vec<String>,
     /// The memory that the node may use. By default it is the limit of its control group, or the machine's memory.
     pub memory_bytes: Option<u64>,
-    /// The proxies whose `X-Forwarded-For` header is believed, each as [`http::parse_proxy`] returns it.
+    /// The proxies whose `X-Forwarded-For` header is trusted, each as [`http::parse_proxy`] returns it.
     pub trusted_proxies: Vec<http::IpNet>,
     /// How long an idle HTTP connection stays open, by default 75 seconds.
     pub keep_alive: Option<Duration>,

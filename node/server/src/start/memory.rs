@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-/// The budget on a system that reports nothing.
+/// The memory limit that is assumed if the system does not report one.
 const UNKNOWN: u64 = 4 << 30;
 
 /// Returns the limit in bytes.
@@ -25,7 +25,7 @@ fn limit_from(read: &dyn Fn(&Path) -> Option<String>) -> Option<u64> {
         // The limits of all ancestors apply. A container may see only its own group, mounted at the root.
         for ancestor in Path::new(group.trim_start_matches('/')).ancestors() {
             let texts = files.iter().filter_map(|file| read(&Path::new(root).join(ancestor).join(file)));
-            // A group without a limit says `max`, or a huge number.
+            // A control group without a limit contains `max` or a huge number.
             limits.extend(texts.filter_map(|text| text.trim().parse::<u64>().ok()));
         }
     }

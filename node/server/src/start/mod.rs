@@ -62,7 +62,7 @@ struct Listeners {
     rpc_limits: rpc::Limits,
 }
 
-/// The result of the first stage. No engine is open yet.
+/// The result of the first stage of startup, before any storage engine is opened.
 struct Prepared {
     folder: DataDir,
     /// The nodes that `--expect` waits for, if the data directory is empty.
@@ -129,7 +129,8 @@ pub async fn run_with(
     served.map_err(|e| StartError::File("a listener", e))
 }
 
-/// Does everything that can fail without the engines. Sets `config.listen` to the address that was actually bound.
+/// Performs the fallible startup steps that do not need the storage engines. Sets `config.listen` to the address that
+/// was actually bound.
 async fn prepare(config: &mut Config, options: &Options, budget: Budget) -> Result<Prepared, StartError> {
     config.validate()?;
     let tls = config.tls.clone().map(http::tls::Tls::load).transpose().map_err(StartError::Tls)?;
@@ -195,7 +196,7 @@ async fn launch(
     Ok(node)
 }
 
-/// Stops the actors and the engines, and then gossip unless a task still holds it.
+/// Stops the actors and the engines. It then stops gossip, unless a task still holds a reference to it.
 async fn close(node: Assembled) {
     tracing::info!("all calls have finished; closing the storage engines");
     let gossip = node.status.gossip.clone();

@@ -19,8 +19,8 @@ pub struct Shares {
     pub outbound: usize,
     pub http: usize,
     pub rpc: usize,
-    /// The size of each of three allowances for excess connections: HTTP ones that are being refused, RPC ones that may
-    /// be nodes, and RPC ones that are being refused.
+    /// The size of each of three pools for connections above the limit: HTTP connections that are being refused, RPC
+    /// connections that may come from other nodes, and RPC connections that are being refused.
     pub excess: usize,
 }
 
@@ -43,7 +43,7 @@ impl Shares {
 /// Raises the limit of open files as far as the system allows, and returns it. Shells usually set it to only 1,024.
 pub fn raise() -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    // `None` is no limit at all.
+    // `None` means that there is no limit.
     if current.is_some()
         && current != maximum
         && let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })

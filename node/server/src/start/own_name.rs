@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout};
 
 const RETRY_EVERY: Duration = Duration::from_millis(500);
 const LOG_EVERY: Duration = Duration::from_secs(10);
-/// A shorter wait is logged as information and not as a warning.
+/// A wait shorter than this is logged at info level instead of as a warning.
 const USUAL_WAIT: Duration = Duration::from_secs(60);
 
 /// Returns `true` once `advertise` has an address, or `false` if the node is stopped first.

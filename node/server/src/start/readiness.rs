@@ -16,7 +16,8 @@ use wire::Format;
 /// timeout of ten seconds.
 pub const SHUTDOWN_DELAY: Duration = Duration::from_secs(8);
 
-/// A node counts as polled after this many successful checks, which are at least `SPACING` apart and within `WINDOW`.
+/// A node counts as being polled after this many successful `/readyz` checks that are at least `SPACING` apart and all
+/// within `WINDOW`.
 const CHECKS: usize = 3;
 const SPACING: Duration = Duration::from_secs(1);
 const WINDOW: Duration = Duration::from_secs(120);
@@ -101,7 +102,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn by_default_only_a_polled_node_waits() {
+    async fn by_default_shutdown_is_delayed_only_if_readyz_is_being_polled() {
         // Each check is followed by the given pause.
         for (configured_s, pauses_ms, expected_s) in [
             (None, &[][..], 0),

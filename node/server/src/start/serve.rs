@@ -34,7 +34,7 @@ pub fn scrubber(node: &Assembled, options: &Options) -> Option<Scrubber> {
     started.inspect_err(|error| tracing::error!(%error, "cannot start the scrubber")).ok()
 }
 
-/// Returns the metrics of the parts that telemetry cannot reach by itself.
+/// Returns gauges for the parts of the node that the telemetry module has no access to.
 pub fn gauges(budget: Budget, listeners: &Listeners, scrubber: Option<&Scrubber>) -> Vec<NodeGauge> {
     let mut gauges =
         vec![NodeGauge::new("memory_budget_bytes", "The memory that this node may use", move || budget.memory_bytes)];
@@ -100,7 +100,7 @@ pub async fn until_stopped(
 ) -> io::Result<()> {
     let reporting = tokio::spawn(report_readiness(ingress.clone(), node.status.clone(), ready));
     let trust = trust(keyring, &node.network);
-    // The listeners have a signal of their own, because they stay open while leaderships are handed over.
+    // The listeners have their own shutdown signal, because they stay open while Raft leaderships are transferred.
     let (closer, closing) = shutdown::channel();
     let routes =
         http::public_routes::Routes::new(services, node.router.site().clone(), node.resources.get_or_default());
@@ -162,7 +162,7 @@ pub fn trust(keyring: Keyring, network: &Network) -> rpc::Trust {
 /// Reports when the node is ready and, until then, what it is waiting for. Afterwards it keeps the node's gossip
 /// current.
 async fn report_readiness(ingress: Arc<IngressState>, status: Arc<NodeStatus>, ready: OnReady) {
-    /// One round of gossip.
+    /// The duration of one round of gossip.
     const ANNOUNCE: Duration = Duration::from_millis(200);
     const LOOK: Duration = Duration::from_millis(20);
     const SAY: Duration = Duration::from_secs(5);

@@ -32,7 +32,7 @@ const SLOW_CALLS_KEPT: usize = 1000;
 /// The status that is counted for a caller that disconnected. nginx uses the same one.
 const ABANDONED_CODE: u16 = 499;
 
-/// Service and endpoint.
+/// A service name and an endpoint name.
 type Name = (&'static str, &'static str);
 
 /// The call statistics that all listeners of a node share.
@@ -60,7 +60,7 @@ struct Tally {
     failed: Counter,
 }
 
-/// A call in flight. It is counted when it is dropped, so also if its caller disconnects.
+/// A call in flight. It is counted when this value is dropped, so it is counted even if its caller disconnects.
 pub struct Observed {
     calls: Arc<Calls>,
     name: Name,

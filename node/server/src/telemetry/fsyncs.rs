@@ -96,7 +96,7 @@ impl Fsyncs {
         registry.register("fsync_bytes", "Bytes of entries that one fsync made durable", self.bytes.clone());
     }
 
-    /// Records a span for each of these entries, now or once it is on disk here.
+    /// Records an fsync span for each of these entries, either now or once the entry is on this node's disk.
     pub fn expect(&self, entries: Vec<Traced>) {
         let mut expected = self.expected.lock().unwrap_or_else(PoisonError::into_inner);
         for entry in entries.into_iter().take(EXPECTED_MAX.saturating_sub(expected.len())) {

@@ -1,7 +1,7 @@
 //! Telemetry: metrics, traces, slow calls and log lines.
 //!
-//! Each node keeps its own in bounded memory, and loses them when it stops. The node that receives a query collects the
-//! other nodes' parts. That needs no quorum, so a failing cluster can still be inspected.
+//! Each node keeps its own telemetry in bounded memory, and loses it when it stops. The node that receives a query
+//! collects the data from the other nodes. That needs no quorum, so a failing cluster can still be inspected.
 
 pub mod api;
 mod calls;

@@ -29,7 +29,7 @@ const MESSAGE_CHARS_MAX: usize = 500;
 const SPANS_AT_ONCE: usize = 512;
 /// The statuses that the OTLP specification says to retry. Any other error status is final.
 const RETRYABLE: [u16; 4] = [429, 502, 503, 504];
-/// The reasons for which a step inside the cluster is marked as an error.
+/// The error reasons that cause the span of a step inside the cluster to be marked as an error.
 const FAILURES: [Reason; 12] = [
     reasons::BACKLOG,
     reasons::CANNOT_DECRYPT,
@@ -138,7 +138,8 @@ impl Collector {
     }
 }
 
-/// Returns how many spans a successful response rejects, and the collector's message. They must not be sent again.
+/// Returns how many spans the collector rejected in an otherwise successful response, and its message. Rejected spans
+/// must not be sent again.
 fn partial_success(body: &[u8]) -> (u64, String) {
     let response: Value = serde_json::from_slice(body).unwrap_or_default();
     let (rejected, message) =
@@ -159,7 +160,7 @@ fn is_failure(span: &SpanInfo) -> bool {
     let code = span.attributes.iter().find(|(name, _)| name.as_str() == "code");
     match code.and_then(|(_, code)| code.parse::<u16>().ok()) {
         Some(code) => code >= 500,
-        // Only the ingress span has the status code. The steps below it have the reason alone.
+        // Only the ingress span has a status code. Its child spans have only the error reason.
         None => FAILURES.iter().any(|reason| reason.word == span.error),
     }
 }
@@ -203,7 +204,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rejected_spans_are_read_from_a_string_or_a_number() {
+    fn the_count_of_rejected_spans_is_parsed_from_a_string_or_a_number() {
         let of = |body: &str| partial_success(body.as_bytes());
         assert_eq!(of(r#"{"partialSuccess":{"rejectedSpans":"3","errorMessage":"too old"}}"#), (3, "too old".into()));
         assert_eq!(of(r#"{"partialSuccess":{"rejectedSpans":2}}"#), (2, String::new()));

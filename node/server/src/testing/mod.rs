@@ -22,7 +22,7 @@ use wire::rpc::RequestId;
 pub enum Reaction {
     Reply(Value),
     Fail(Error),
-    /// Items and how the stream ends; with `None` it stays open.
+    /// Streams these items and then ends with the given result. With `None` the stream stays open.
     Items(Vec<Value>, Option<Result<(), Error>>),
     /// Replies with the value that the test sends on this channel, and waits until then.
     Later(tokio::sync::oneshot::Receiver<Value>),
@@ -50,7 +50,7 @@ impl Fake {
         Arc::new(Fake { react: Box::new(react), seen: Mutex::default() })
     }
 
-    /// Replies with the request's amount as balance.
+    /// Returns a fake runtime that replies with the request's amount as the balance.
     pub fn echo() -> Arc<Fake> {
         Fake::new(|seen| Reaction::Reply(credited(seen.body["amount"].as_i64().unwrap_or_default())))
     }

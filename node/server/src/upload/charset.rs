@@ -43,11 +43,12 @@ fn utf_16(encoding: &'static Encoding, file: &[u8]) -> Option<String> {
 fn unmarked_utf_16(file: &[u8]) -> Option<String> {
     let ascii = |text: &String| text.bytes().filter(u8::is_ascii).count();
     let text = [UTF_16BE, UTF_16LE].into_iter().filter_map(|encoding| utf_16(encoding, file)).max_by_key(ascii)?;
-    // Small binary files can be valid UTF-16 by chance, so one character in fifty must be ASCII.
+    // Small binary files can be valid UTF-16 by chance, so at least one character in fifty must be ASCII.
     (ascii(&text) * 100 >= file.len()).then_some(text)
 }
 
-/// Reads UTF-8 that has a few invalid sequences. Read in a legacy charset, every other accent would be garbled.
+/// Decodes UTF-8 that has a few invalid sequences. Decoding it as a legacy charset would garble all the valid accented
+/// characters.
 fn damaged_utf_8(file: &[u8]) -> Option<String> {
     let file = join_folded_characters(file);
     let (mut valid, mut invalid) = (0, 0);

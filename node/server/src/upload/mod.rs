@@ -30,7 +30,8 @@ fn takes_base64(root: &Value, path: &str) -> bool {
         field = property(parent, name).unwrap_or(&parent["additionalProperties"]);
     }
     let description = field["description"].as_str().unwrap_or_default().to_lowercase();
-    // Next to an `encoding` field, base64 is one of the caller's choices and not the default.
+    // If the object also has an `encoding` field, base64 is only one of the encodings that the caller can choose, so it
+    // is not assumed.
     let is_documented = description.contains("base64") && property(parent, "encoding").is_none();
     value_type(root, field)["format"] == "byte" || path.ends_with("base64") || is_documented
 }

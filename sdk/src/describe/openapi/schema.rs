@@ -76,7 +76,7 @@ pub fn field(names: &Names, schema: &Value, name: &str) -> Value {
     Seen { names, side: Side::Request, root: &title(schema) }.schema(&standard(schema["properties"][name].clone()))
 }
 
-/// Returns the required fields, which are those whose default value breaks their own limits.
+/// Returns the required fields. A field is required if its default value violates its limits.
 pub fn required(schema: &Value) -> Vec<String> {
     let fields = schema["properties"].as_object().into_iter().flatten();
     fields.filter(|(_, part)| limits::is_required(part)).map(|(name, _)| name.clone()).collect()

@@ -1,6 +1,6 @@
 //! Imports addresses from HM Land Registry's Price Paid Data, or from a CSV file with the columns of [`Record`].
 //!
-//! A key is the postcode, a slash and a text that orders the addresses and makes repeated ones equal.
+//! Each key consists of the postcode, a slash and a sort string. Duplicate addresses get the same key.
 
 use crate::Record;
 use service_postcode::normalize;
@@ -92,7 +92,7 @@ fn named(rows: &Rows, header: &[String]) -> Record {
     }
 }
 
-/// Derives the lines and the summary if the file has none.
+/// Derives the address lines and the summary if the file does not provide them.
 fn complete(mut record: Record) -> Record {
     if record.line_one.is_empty() && record.line_two.is_empty() {
         let house = if record.premise.is_empty() { &record.building_name } else { &record.premise };

@@ -1,4 +1,4 @@
-//! The settings of the model server, the reading of its errors, and the count of an account's tokens.
+//! The model server's settings, the mapping of its errors, and the counting of each account's tokens.
 
 use crate::api::*;
 use sdk::Fetched;
@@ -52,7 +52,8 @@ pub static EMBEDDING_SERVER: Provider =
 pub static TOKENS: Allowance = Allowance::daily("ai", &TOKENS_PER_DAY);
 pub static IMAGES: Allowance = Allowance::daily("ai", &IMAGES_PER_DAY);
 
-/// Returns the server, unless it is OpenAI's and there is no key. A prompt must not leave the cluster by default.
+/// Returns the model server, or an error if the server is OpenAI's and no API key is set. A prompt must not leave the
+/// cluster by default.
 pub fn server(cx: &Cx) -> Result<&'static Provider> {
     if is_openai(cx)? && cx.settings().get(&KEY)?.is_none() {
         return Err(NOT_CONFIGURED.refuse(
@@ -81,7 +82,8 @@ pub fn model(cx: &Cx, named: &str, default: &Setting) -> Result<String> {
     }
 }
 
-/// Fails for the statuses in [`EXPLAINED`]. `feature` names what was asked for. The server's text is never repeated.
+/// Returns an error for the statuses in [`EXPLAINED`]. `feature` names the requested feature. The error never quotes
+/// the server's response.
 pub fn fault(feature: &str, response: &Fetched) -> Result<()> {
     if response.is_success() {
         return Ok(());
@@ -117,7 +119,8 @@ pub fn estimate(bytes: usize) -> u64 {
     bytes.div_ceil(BYTES_PER_TOKEN) as u64
 }
 
-/// Counts the tokens beyond `estimated`. `reply_tokens` applies if the server has reported no usage.
+/// Charges the account for the tokens used beyond `estimated`. If the server reported no usage, `reply_tokens` are
+/// charged instead.
 pub async fn settle(cx: &Cx, estimated: u64, usage: Option<&Usage>, reply_tokens: u64) {
     let used = usage.map(|usage| u64::from(usage.prompt_tokens) + u64::from(usage.completion_tokens));
     let rest = used.map_or(reply_tokens, |used| used.saturating_sub(estimated));

@@ -48,7 +48,7 @@ pub async fn stream(cx: Cx, req: StreamRequest, mut out: Sink<StreamResponse>) -
     // token in each piece.
     provider::settle(&cx, prompt.tokens, whole.usage.as_ref(), whole.words.len() as u64).await;
     relayed.map_err(|error| error.with_outcome(Outcome::Unknown))?;
-    // The reader may be gone.
+    // Ignore a failure to send, because the reader may have disconnected.
     let _ = out.send(whole).await;
     Ok(())
 }

@@ -30,7 +30,7 @@ fn last_request(on: &Sandbox) -> Value {
 }
 
 #[test]
-fn examples() {
+fn examples_match_the_actual_replies() {
     recorded().run_examples();
 }
 
@@ -98,7 +98,7 @@ fn the_daily_cap_counts_reported_tokens_for_each_account_and_not_cached_replies(
 }
 
 #[test]
-fn the_servers_errors_are_explained_and_not_repeated() {
+fn model_server_errors_are_explained_without_quoting_the_response() {
     for (status, body, reason) in [
         (200, r#"{"choices":[],"note":"sk-key"}"#, PROVIDER_FAILED),
         (400, r#"{"error":{"code":"context_length_exceeded","message":"sk-key"}}"#, TOO_LONG),
@@ -120,7 +120,7 @@ fn vectors_follow_the_order_of_the_texts() {
 }
 
 #[test]
-fn pictures_have_their_own_cap_and_odd_options_get_defaults() {
+fn pictures_have_their_own_daily_limit_and_invalid_options_get_defaults() {
     let on = recorded();
     on.configure("ai.images_per_day", "3");
     let generate = |limit| on.call(GenerateRequest { text: "a".into(), limit, size: "huge".into() });

@@ -52,7 +52,7 @@ pub async fn moderate(cx: Cx, req: ModerateRequest) -> Result<ModerateResponse> 
     struct Moderation {
         results: (Verdict,),
     }
-    /// A category that the model does not judge is null.
+    /// A moderation result. A category that the model does not evaluate is null.
     #[derive(Deserialize)]
     struct Verdict {
         flagged: bool,

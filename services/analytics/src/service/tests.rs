@@ -130,7 +130,7 @@ fn a_frequent_value_is_found_even_if_it_first_appears_late() {
 }
 
 #[test]
-fn uniques_are_within_three_standard_errors() {
+fn distinct_id_estimates_are_within_three_standard_errors() {
     let sandbox = Sandbox::new(service());
     sandbox.call(track("a")).unwrap();
     for ids in [0, 10, 1000, 20_000] {

@@ -28,7 +28,8 @@ pub fn add(tx: &mut Tx, property: String, value: String, by: u64) -> Result<()> 
     tx.put_at(&COUNTERS, &key, &Counter { count: counter.count.saturating_add(by), ..counter })
 }
 
-/// Returns a new counter. If the property has its maximum of counters, the rarest value's counter is taken over.
+/// Returns a new counter. If the property already has the maximum number of counters, the counter of the least frequent
+/// value is reused.
 fn make_room(tx: &mut Tx, property: &String) -> Result<Counter> {
     let counters = tx.get_at(&PROPERTIES, property)?.unwrap_or(0);
     if counters == 0 && tx.scan(&PROPERTIES).take(PROPERTIES_MAX)?.len() == PROPERTIES_MAX {

@@ -4,14 +4,14 @@ use rust_decimal::Decimal;
 
 const DEPTH_MAX: u32 = 32;
 
-/// Returns the value of `text`, if it is a calculation that has one.
+/// Evaluates `text`. Returns `None` if it is not a calculation or has no result.
 pub fn answer(text: &str) -> Option<String> {
     let expression = text.trim_end_matches(['=', ' ']).replace(['×', 'x'], "*").replace('÷', "/").replace('−', "-");
     // Text such as `1984`, `9/11` and `1914-1918` names a topic, unless it ends with `=`.
     let is_name = ['/', '-'].iter().any(|sign| text.chars().all(|c| c.is_ascii_digit() || c == '.' || c == *sign));
     let mut parser = Parser { rest: &expression };
     let value = parser.sum(0).filter(|_| parser.rest.trim().is_empty() && !is_name)?;
-    // The last of the 28 digits hold the rounding errors of divisions.
+    // The last few of the 28 significant digits contain rounding errors from divisions.
     let value = if value.is_integer() { value } else { value.round_dp(20) };
     Some(value.normalize().to_string())
 }

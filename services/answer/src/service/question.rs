@@ -1,4 +1,4 @@
-//! Answers a question by computing, then from Wikipedia, and then from DuckDuckGo.
+//! Answers a question by trying a calculation first, then Wikipedia, and then DuckDuckGo.
 
 use super::{calculate, duckduckgo, units};
 use crate::api::*;
@@ -50,7 +50,7 @@ struct Page {
     extract: Option<String>,
     fullurl: Option<String>,
     thumbnail: Option<Thumbnail>,
-    /// Only a disambiguation page has the one property that we ask for.
+    /// We request only the disambiguation property, so this field is present only for disambiguation pages.
     pageprops: Option<serde::de::IgnoredAny>,
 }
 

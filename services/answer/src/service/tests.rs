@@ -51,7 +51,7 @@ fn calculations_and_conversions_need_no_provider() {
 }
 
 #[test]
-fn the_best_page_that_is_not_a_disambiguation_answers_and_operators_are_removed() {
+fn disambiguation_pages_are_skipped_and_search_operators_are_removed_from_the_query() {
     let pages = json!([
         {"index": 3, "extract": "Third"},
         {"index": 1, "extract": "May refer to", "pageprops": {"disambiguation": ""}},
@@ -65,7 +65,7 @@ fn the_best_page_that_is_not_a_disambiguation_answers_and_operators_are_removed(
 }
 
 #[test]
-fn a_wikis_errors_under_status_200_are_not_taken_for_an_empty_result() {
+fn a_wiki_error_with_status_200_is_not_treated_as_an_empty_result() {
     let error = |code: &str| json!({"error": {"code": code}});
     for (body, code) in [
         (error("ratelimited"), 429),

@@ -14,7 +14,7 @@ use service_support_source::archive::{self, Files};
 use service_support_source::repo::Repo;
 
 pub async fn build(job: Job, req: BuildRequest) -> Result<()> {
-    // A branch can change between attempts, so each one has its own request ids and starts from nothing.
+    // A branch can change between attempts, so each attempt uses its own request ids and starts from scratch.
     let cx = job.under(&format!(" build {} {}", job.id(), job.attempt()));
     let loaded = cx.call(LoadRequest { name: req.name.clone(), version: req.version }).await?;
     let mut finish = FinishRequest::default().name(req.name).deployment(req.deployment).attempt(job.attempt());

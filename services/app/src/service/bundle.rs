@@ -43,7 +43,7 @@ pub struct Bundle {
     pub layout: Layout,
     pub content: Vec<u8>,
     pub files: Vec<File>,
-    /// What was chosen, for the build log.
+    /// Notes for the build log that describe which files were chosen.
     pub notes: Vec<String>,
 }
 
@@ -106,8 +106,8 @@ impl Bundle {
     }
 }
 
-/// Returns the module or the static folder of an app without a manifest. A page comes first, because the scripts and
-/// WebAssembly beside it are meant for browsers.
+/// Detects the module or the static folder of an app without a manifest. An HTML page takes precedence, because the
+/// scripts and WebAssembly next to it are meant for browsers.
 fn detect(files: &Files) -> Result<(Option<String>, Option<String>)> {
     let site = |folder: &str| Ok((None, Some(folder.into())));
     if files.contains_key("index.html") {

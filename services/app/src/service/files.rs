@@ -28,7 +28,8 @@ pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<
         path => vec![path.into(), format!("{path}.html"), in_folder.clone()],
     };
     let mut paths: Vec<String> = own.iter().filter(|path| path.len() <= PATH_BYTES_MAX).cloned().collect();
-    // Only a navigation gets the fallback, so that a missing script is an error and a module still gets its API calls.
+    // Only browser navigations get the single-page app fallback. A missing script therefore stays an error, and API
+    // calls still reach the module.
     if layout.is_spa && header(request, "accept").is_some_and(|accept| accept.contains("text/html")) {
         paths.push(INDEX.into());
     }

@@ -1,4 +1,4 @@
-//! The endpoints of public ids.
+//! The endpoints that manage the public ids of apps.
 
 use crate::api::*;
 use sdk::prelude::*;
@@ -9,10 +9,10 @@ use service_support_guest::directory::{self, Claimed, check_name, normal};
 use service_support_guest::http::Owned;
 use service_support_guest::site;
 
-/// The server answers this path itself, because an app takes any method and sets its own headers.
+/// The node's HTTP server handles this route itself, because an app accepts any method and sets its own headers.
 const PUBLIC: Route = Route::shared("apps");
 
-/// Fills in an app's addresses. They are not stored, because they follow the cluster's settings.
+/// Fills in an app's URLs. They are not stored, because they depend on the cluster's settings.
 pub fn addressed(cx: &Cx, app: App) -> Result<App> {
     let backend = cx.links().to(&PUBLIC, &app.id) + "/";
     let url = site::url(&cx.settings(), cx.node_context().public_url(), &app.id)?;

@@ -14,7 +14,7 @@ pub static FILES: Table<(u32, String), File> = Table::new("files");
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Record {
-    /// What `List` shows, without the addresses.
+    /// The app as `List` returns it, without its URLs.
     pub shown: App,
     pub revision: String,
     pub request_id: String,
@@ -22,7 +22,7 @@ pub struct Record {
     pub newest: i32,
     /// The id of that version's deployment, while it is in progress.
     pub deployment: Option<String>,
-    /// The last attempt of the deployment's job that has written anything.
+    /// The number of the latest attempt of the deployment job that wrote any data.
     pub attempt: u32,
 }
 

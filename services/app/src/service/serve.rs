@@ -12,7 +12,7 @@ use service_support_guest::replies::{GuestService, Retriable};
 use service_support_guest::run::{Guest, hide_details};
 use std::sync::Arc;
 
-/// Names this service in the internal endpoints of stored replies.
+/// A marker type that supplies this service's name to the shared internal endpoints for stored replies.
 #[derive(Clone, Default)]
 pub struct Apps;
 

@@ -12,7 +12,8 @@ use std::time::Duration;
 
 const NAME: &str = "blog";
 
-/// The fake engine throws for the code `throws`, fails its health request for `sick`, and otherwise returns the code.
+/// Returns a sandbox with a fake engine. The engine throws an error if the app's code is `throws`, fails the health
+/// check if it is `sick`, and otherwise responds with the code itself.
 fn sandbox() -> Sandbox {
     let sandbox = Sandbox::new(service());
     sandbox.provide(Arc::new(FakeGateway::default().shared()));
@@ -191,7 +192,7 @@ fn another_account_gets_another_id_and_no_token_gains_scopes() {
 }
 
 #[test]
-fn a_private_repository_needs_a_link_and_its_scope_and_main_replaces_master() {
+fn a_private_repo_needs_a_linked_token_and_scope_and_master_falls_back_to_main() {
     let github = Sandbox::new(service_github::service());
     github.call(service_github::Link::default().id("token".into()).token("very-secret".into())).unwrap();
     let sandbox = sandbox().beside(&github);

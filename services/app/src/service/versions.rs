@@ -54,7 +54,8 @@ pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<App> {
     Ok(record.shown)
 }
 
-/// Returns a version whose content is what the deployment starts from. It is empty for a repository.
+/// Returns a version that holds the deployment's input as its content. The content is empty when deploying from a
+/// repository.
 fn starting_point(tx: &mut Tx, req: &StoreRequest, in_use: i32) -> Result<StoredVersion> {
     let content = if !req.source.is_empty() {
         tx.put_blob(&CONTENT, &UPLOADS, req.source.as_bytes())?
@@ -91,7 +92,7 @@ pub fn finish(tx: &mut Tx, req: FinishRequest) -> Result<Done> {
         tx.delete_blob(&CONTENT, &UPLOADS, &std::mem::take(&mut version.content));
     }
     logs::append(tx, &BUILD_LOG, req.lines)?;
-    // A job that has run out of retries reports no attempt.
+    // `attempt` is 0 if the job has run out of retries.
     version.is_usable = req.why.is_empty() && req.attempt > 0;
     if version.is_usable {
         if let Some(layout) = req.layout {
@@ -131,7 +132,7 @@ pub fn append(tx: &mut Tx, req: AppendRequest) -> Result<Done> {
     Record::append_log(tx, req.lines).map(|()| Done {})
 }
 
-/// Returns the record while this deployment is in progress.
+/// Returns the app's record if this deployment is still in progress.
 fn deploying(tx: &Tx, deployment: &str) -> Result<Option<Record>> {
     Ok(tx.get(&APP)?.filter(|record| record.deployment.as_deref() == Some(deployment)))
 }

@@ -48,7 +48,7 @@ const LONG: &[Cut] = &[
     (&[CROWN, Line(100, 170, 82, 280, 24), Line(300, 170, 318, 280, 24)], PARTED),
     (&[Oval(200, 166, 134, 124)], CURLS),
 ];
-/// Only the left halves are listed.
+/// The details on the clothes. Only the left halves are listed.
 const TRIMS: &[&[Shape]] =
     &[&[], &[Line(162, 322, 190, 354, 9)], &[Line(172, 352, 170, 390, 3)], &[Line(110, 376, 200, 376, 6)]];
 const BROWS: &[Shape] = &[Line(152, 168, 178, 168, 4), Line(152, 170, 178, 163, 3), Line(152, 164, 178, 167, 3)];
@@ -56,7 +56,8 @@ const BEARDS: &[&[Shape]] = &[&[], &[], &[Line(195, 233, 172, 239, 6)], &[Oval(1
 
 pub fn draw(rng: &mut NameRng, background: Option<Color>, gender: &str) -> Drawing {
     let is_female = gender == "female";
-    // The number is drawn even if the caller gave a value, so that the rest of the face stays the same.
+    // Pick a random background even if the caller supplied one, so that the remaining random choices, and therefore the
+    // face, stay the same.
     let own = Color(rng.pick(BACKGROUNDS));
     let mut drawing = Drawing::on(background.unwrap_or(own));
     let ([skin, shade], hair) = (rng.pick(SKINS).map(Color), Color(rng.pick(HAIRS)));

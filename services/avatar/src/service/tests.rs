@@ -13,7 +13,7 @@ fn file(request: GenerateRequest) -> Vec<u8> {
     from_base64(&Sandbox::new(service()).call(request).unwrap().base64).unwrap()
 }
 
-/// If this fails, everybody's avatar has changed.
+/// If this test fails, the avatars of existing users have changed.
 #[test]
 fn the_pictures_are_frozen() {
     let mut all = Sha256::new();

@@ -63,7 +63,7 @@ pub struct Tx {
 pub struct Vin {
     pub txid: String,
     pub vout: i64,
-    /// The input of a coinbase transaction has none.
+    /// The output that this input spends. The input of a coinbase transaction has none.
     pub prevout: Option<Vout>,
     #[serde(default)]
     pub scriptsig: String,
@@ -91,14 +91,15 @@ pub fn odd(fault: &str) -> Error {
     bad_reply(ESPLORA.name(), fault)
 }
 
-/// Returns the totals of an address. `purpose` separates the cache's entries, because totals that are older than the
-/// transactions beside them would give wrong running balances.
+/// Returns the totals of an address. Each `purpose` has its own cache entry, because totals that are older than the
+/// transactions they are combined with would give wrong running balances.
 pub async fn totals(cx: &Cx, address: &str, purpose: &str) -> Result<Reply<Totals>> {
     let request = ESPLORA.get("/address").segment(address).header("x-purpose", purpose);
     request.cache(MINUTE, 10 * MINUTE).per_account().json(cx).await
 }
 
-/// Returns the first `wanted` transactions of an address or more, unless it has fewer, and whether any page is stale.
+/// Returns at least the first `wanted` transactions of an address, or all of them if it has fewer. Also returns whether
+/// any page was stale.
 pub async fn history(cx: &Cx, address: &str, wanted: usize, confirmed_total: usize) -> Result<(Vec<Tx>, bool)> {
     let start = || ESPLORA.get("/address").segment(address).segment("txs").cache(MINUTE, 10 * MINUTE).per_account();
     // The first page has unconfirmed transactions and then confirmed ones. Servers differ in the size of a page.

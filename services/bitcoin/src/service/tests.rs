@@ -16,7 +16,7 @@ fn examples_match_the_actual_replies() {
 }
 
 #[test]
-fn addresses_need_their_checksum() {
+fn addresses_with_a_wrong_checksum_are_rejected() {
     let hash = |address: &str| Address::parse(address).map(|address| address.hash);
     assert_eq!(hash(" 1AJbsFZ64EpEfS5UAjAfcUG8pH8Jn3rn1F\n").unwrap(), "660d4ef3a743e3e696ad990364e555c271ad504b");
     assert_eq!(hash(&ADDRESS.to_uppercase()).unwrap(), "751e76e8199196d454941c45d1b3a323f1433bd6");
@@ -64,7 +64,7 @@ fn lookup_walks_pages_and_keeps_a_running_balance() {
 }
 
 #[test]
-fn unknown_and_odd_transactions_are_errors() {
+fn unknown_and_malformed_transactions_are_errors() {
     let mut fractional = mined(1, true);
     fractional["fee"] = json!(0.5);
     for (status, body, code) in [(404, "Transaction not found".into(), 404), (200, fractional.to_string(), 502)] {

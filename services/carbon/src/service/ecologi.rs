@@ -47,7 +47,7 @@ fn order(kilograms: i32, test: bool) -> ProviderRequest {
         .max_body(32 << 10)
 }
 
-/// Sends one order. `key` lets the provider detect a duplicate that a proxy on the way has made.
+/// Sends one order. `key` is an idempotency key, which lets the provider detect a request that a proxy has duplicated.
 pub async fn buy(cx: &Cx, kilograms: i32, key: &str) -> Result<OffsetResponse> {
     let test = cx.settings().flag(&TEST)?;
     let request =

@@ -16,7 +16,7 @@ pub const FAILED: &str = "failed";
 const DONE: &str = "done";
 const UNKNOWN: &str = "unknown";
 
-/// A job is tried again only to record its answer. Its order is never sent twice.
+/// The delays between retries of the purchase job. A retry only records the result, and never sends the order again.
 const RETRY_WAITS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(10), Duration::from_secs(60)];
 
 fn stored(rows: &impl Read, id: i64) -> Result<ReadResponse> {

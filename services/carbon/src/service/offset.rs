@@ -1,5 +1,5 @@
-//! A purchase. The handler records it under the caller's request id, a job sends its one order, and the handler waits
-//! for the recorded answer. A retry of the call finds the same purchase.
+//! Purchases an offset. The handler records the purchase under the caller's request id, a job sends the order once, and
+//! the handler waits for the recorded result. A retry of the call finds the same purchase.
 
 use super::ecologi::{self, KEY};
 use super::ledger::{FAILED, PENDING};
@@ -17,7 +17,7 @@ pub async fn offset(cx: Cx, request: OffsetRequest) -> Result<OffsetResponse> {
     cx.settings().require(&KEY)?;
     let id = inner::call(&cx, BeginRequest { number: request.number.max(1) }).await?.id;
     for wait in WAITS_MS {
-        // The job may run on another node.
+        // Poll for the result, because the job may run on another node.
         cx.sleep(Duration::from_millis(wait)).await;
         let row = inner::call(&cx, ReadRequest { id }).await.map_err(|error| error.with_outcome(Outcome::Unknown))?;
         if row.purchase.status != PENDING {
@@ -33,7 +33,7 @@ fn answer(row: ReadResponse) -> Result<OffsetResponse> {
     let Purchase { purchase_id: id, status, error, receipt, .. } = row.purchase;
     match receipt {
         Some(receipt) => Ok(receipt),
-        // This is final for the request id, so another attempt needs a new one.
+        // The failure is final for this request id, so another attempt needs a new request id.
         None if status == FAILED => Err(Error {
             code: u16::try_from(row.code).unwrap_or(502),
             detail: format!("failed to purchase offsets, and nothing was bought: {error}"),

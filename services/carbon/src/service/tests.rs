@@ -36,7 +36,7 @@ fn money_is_spent_only_with_a_key_and_outside_test_mode() {
 }
 
 #[test]
-fn a_lost_node_never_orders_twice() {
+fn an_order_is_never_sent_twice_when_a_node_dies() {
     let mut seen = BTreeSet::new();
     for calls in 0..8 {
         let sandbox = recorded();

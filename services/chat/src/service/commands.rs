@@ -10,7 +10,7 @@ use std::time::Duration;
 /// How many messages a group keeps. Past that, the oldest are deleted in batches.
 const MESSAGES_MAX: u64 = 1_000_000;
 const TRIM_BATCH: u64 = 1000;
-/// How long a `client` id refers to the message that it was sent with.
+/// How long a message's `client` id is remembered, so that a resent message is recognised.
 const CLIENT_IDS_KEPT: Duration = Duration::from_secs(86_400);
 /// The most bytes of messages in one reply.
 const REPLY_BYTES: usize = 4 << 20;
@@ -163,7 +163,7 @@ pub fn send(tx: &mut Tx, req: SendRequest) -> Result<SendResponse> {
 fn locate(rows: &impl Read, id: &str) -> Result<(u64, bool)> {
     let id = read_id(id).ok_or_else(|| BAD_ID.because("not a valid message id: message ids are UUIDs"))?;
     let log = log(rows)?;
-    // A deleted message has no time to compare, so the next stored one is used.
+    // A deleted message has no timestamp for the binary search to compare, so the next stored message is used instead.
     let at = |seq: u64| -> Result<Option<(u64, StoredMessage)>> {
         rows.scan(&MESSAGES).from(&seq).before(&log.next).first()
     };

@@ -29,7 +29,7 @@ fn refused<T: std::fmt::Debug>(what: Result<T>, id: &str, reason: Reason) {
 }
 
 #[test]
-fn the_examples() {
+fn examples_match_the_actual_replies() {
     Sandbox::check_examples(service());
 }
 

@@ -57,7 +57,7 @@ fn an_update_sets_subject_and_text_only() {
 }
 
 #[test]
-fn a_user_has_one_vote() {
+fn each_user_has_at_most_one_vote_on_a_comment() {
     let on = Sandbox::new(service());
     let id = create(&on, CreateRequest::default()).id;
     for (user, value, score) in [("a", 1, 1), ("a", 1, 1), ("b", 1, 2), ("a", -1, 0), ("b", 0, -1), ("b", 0, -1)] {

@@ -30,7 +30,7 @@ impl BirthDate {
         let text = text.trim();
         let date: Date = match text.strip_prefix("--") {
             Some(without_year) => format!("0000{}", without_year.replace('-', "")).parse().ok()?,
-            // A civil date cannot be parsed from a time in UTC.
+            // Strip the UTC suffix `Z`, because the parser for civil dates rejects it.
             None => text.trim_end_matches(['Z', 'z']).parse().ok()?,
         };
         BirthDate::new(date.year(), date.month(), date.day())
@@ -87,8 +87,8 @@ fn month_by_name(name: &str) -> Option<i8> {
     (1..).zip(MONTHS.split(' ')).find(|(_, month)| name.len() >= 3 && month.starts_with(&name)).map(|(n, _)| n)
 }
 
-/// Returns the order that a file's dates show: `31/1/1995` can only start with the day. If the dates show no order, or
-/// both, the result is `Detect`.
+/// Infers the order of day and month from a file's dates. For example, `31/1/1995` can only start with the day. If the
+/// dates imply no order, or both orders, the result is `Detect`.
 pub fn detect_order<'a>(dates: impl Iterator<Item = &'a str>) -> DateOrder {
     let (mut day_first, mut month_first) = (false, false);
     for [first, second, _] in dates.filter_map(parts) {

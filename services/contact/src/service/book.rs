@@ -12,7 +12,8 @@ use service_support_text::fold;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{Endpoint, Error};
 
-/// The most memory that the contacts of one file may take. Short cells under long headings grow when they are read.
+/// The most memory that the contacts of one file may take. They can be much larger than the file, because a long
+/// heading may be stored with every short cell below it.
 const BOOK_BYTES_MAX: usize = 128 << 20;
 /// The approximate memory of a list entry, without its text.
 const ENTRY_BYTES: usize = 96;
@@ -47,7 +48,7 @@ pub struct Draft {
     pub contact: CreateRequest,
     /// Indexed by [`NamePart`].
     pub name_parts: [String; 5],
-    /// The company or nickname, which names a contact that has no name.
+    /// The company or nickname. It is used as the name of a contact that has no personal name.
     pub other_name: String,
     /// The lines to add to the note, each with the property or column that it came from.
     extras: Vec<(String, String)>,
@@ -189,8 +190,8 @@ impl Book {
         self.warnings.entry(key).or_insert((line, 0)).1 += 1;
     }
 
-    /// Rewrites the birthdays as ISO 8601 dates. This comes last, because one date can show the order of all the
-    /// others.
+    /// Rewrites the birthdays as ISO 8601 dates. This runs last, because a single date can reveal the order of day and
+    /// month in all the others.
     pub fn read_birthdays(&mut self, order: DateOrder) {
         let mut contacts = std::mem::take(&mut self.contacts);
         let order = match order {

@@ -4,8 +4,8 @@
 
 use crate::api::*;
 
-/// How many entries of one list are read from a file. It is more than a contact may have, so a list that is cut here
-/// is still refused.
+/// The most entries of one list that are read from a file. This exceeds the limit for a contact, so a list that is
+/// truncated here still fails validation.
 pub const ENTRIES_READ_MAX: usize = 128;
 
 /// Returns the labels and values in the field with this name.

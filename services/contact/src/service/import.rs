@@ -13,9 +13,10 @@ use wire::Outcome;
 /// How many `Create` calls run at once. It is well below what a shard's mailbox holds.
 const CONCURRENT_CREATES: usize = 500;
 
-/// The released reply cannot list skipped contacts, so this version refuses a file that has any.
+/// The released `ImportResponse` cannot list skipped contacts, so this version rejects the file if any contact would be
+/// skipped.
 pub async fn import(cx: Cx, req: ImportRequest) -> Result<ImportResponse> {
-    // vCard is the default, so it may also mean that the caller named no format.
+    // vCard is the default value of `format`, so it may also mean that the caller did not specify a format.
     let format = Some(req.format).filter(|format| *format != Format::Vcard);
     let request = ImportV2Request::default().format(format).content(req.content).all_or_nothing(true);
     Ok(ImportResponse { ids: import_v2(cx, request).await?.ids })
@@ -29,7 +30,7 @@ pub async fn import_v2(cx: Cx, req: ImportV2Request) -> Result<ImportV2Response>
     let (first, rest) = contacts.split_at(contacts.len().min(1));
     for batch in std::iter::once(first).chain(rest.chunks(CONCURRENT_CREATES)) {
         for created in cx.call_all(batch).await {
-            // Other contacts may have been created, whatever happened to this one.
+            // Report the outcome as unknown, because other contacts may have been created even if this one failed.
             let created = created.map_err(|error| inner::as_own(error).with_outcome(Outcome::Unknown))?;
             response.ids.push(created.contact.id);
         }

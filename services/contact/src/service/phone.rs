@@ -12,7 +12,7 @@ const TRUNK_PREFIXES: [(&str, &str); 5] = [("1", "1"), ("7", "8"), ("36", "06"),
 /// A query of this many digits also matches the end of a number, so that the area code can be left out.
 const LOCAL_DIGITS_MIN: usize = 7;
 
-/// Returns whether `query` is the start of `stored` in one of its forms.
+/// Returns whether `query` is a prefix of the `stored` number in its international or national form.
 pub fn matches(stored: &str, query: &str) -> bool {
     let (stored_digits, query_digits) = (digits(stored), digits(query));
     if query_digits.is_empty() {

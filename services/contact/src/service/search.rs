@@ -22,7 +22,7 @@ pub fn by_words() -> Listing<SearchRequest, Dated<ContactInfo>> {
 fn matches(contact: &ContactInfo, query: &str) -> bool {
     let (query, name) = (fold(query), fold(&contact.name));
     let emails: Vec<String> = contact.emails.iter().map(|email| fold(&email.address)).collect();
-    // `obrien` finds O'Brien.
+    // Also match the name without apostrophes, so that `obrien` finds O'Brien.
     let joined = name.replace('\'', "");
     let is_found = |word: &str| {
         starts_a_word(&name, word) || starts_a_word(&joined, word) || emails.iter().any(|email| email.starts_with(word))

@@ -12,7 +12,8 @@ use wire::endpoint::{decode, encode};
 
 const METHODS: [Method; 5] = [Method::Get, Method::Post, Method::Put, Method::Patch, Method::Delete];
 const RESERVED_PREFIX: &str = "x-commons-";
-/// The limit for the caller's headers. It leaves room for ours within the HTTP client's 16 KiB.
+/// The size limit for the caller's headers. It leaves space for the service's own headers within the HTTP client's 16
+/// KiB limit.
 const HEADER_BYTES_MAX: usize = 15 << 10;
 const SEAL_LABEL: &str = "content";
 const TIMEOUT: Duration = Duration::from_secs(30);

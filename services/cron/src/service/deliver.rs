@@ -1,6 +1,6 @@
-//! The durable jobs that call a callback, and the rules for what its reply means.
+//! The durable jobs that call a callback URL, and the rules for interpreting its reply.
 //!
-//! A call is made at least once. Its headers identify the run, so that the receiver can recognise a repeat.
+//! A call is made at least once. Its headers identify the run, so that the receiver can detect duplicates.
 
 use super::content;
 use crate::api::internal::{AttemptRequest, AttemptedRequest, Content, ReadContentRequest};

@@ -38,7 +38,7 @@ pub struct StoredJob {
     pub description: String,
     pub interval: String,
     pub callback: String,
-    /// The time of the last firing, or of scheduling. The next time is counted from here.
+    /// The time at which the job last fired or was scheduled. The time of the next run is computed from this value.
     pub since_ns: i64,
     /// The time of the next run.
     pub next_ns: Option<i64>,

@@ -1,6 +1,6 @@
-//! The life of a run: its start, its attempts, its retries and its entry in the history.
+//! The lifecycle of a run: its start, its attempts, its retries and its entry in the history.
 //!
-//! In format 4 each attempt is a durable job of its own. It reports its result to [`attempted`], which records it and
+//! In format 4 each attempt is a separate durable job. It reports its result to [`attempted`], which records it and
 //! sets a timer for the retry. Before format 4, one durable job makes all attempts of a run at fixed intervals, and
 //! only the end of the run is recorded.
 
@@ -14,7 +14,7 @@ use std::time::Duration;
 /// The name of the durable job that calls the callback.
 const CALL: &str = "call";
 const RETRY_TIMER: &str = "retry";
-/// The shortest waits before the retries of a run.
+/// The minimum delay before each retry of a run.
 const WAITS: [Duration; 4] =
     [Duration::from_secs(5), Duration::from_secs(30), Duration::from_secs(120), Duration::from_secs(600)];
 /// A run fails if its callback asks for a longer wait than this.

@@ -22,7 +22,8 @@ pub fn rotate(tx: &mut Tx, overlap: Duration) -> Result<()> {
     tx.put(&SALTS, &Salts { current, previous })
 }
 
-/// Returns a run's signatures by the current and the previous secret. The second is empty outside an overlap.
+/// Returns a run's signatures with the current and the previous secret. The second signature is empty except during the
+/// overlap period after a rotation.
 pub fn signatures(tx: &Tx, fire: Time) -> Result<(String, String)> {
     let Salts { current, previous } = tx.get_or_default(&SALTS)?;
     let signature = |salt: &str| hex(&sign(&derive(tx, salt), tx.key(), fire));

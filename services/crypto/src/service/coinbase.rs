@@ -20,7 +20,7 @@ pub static COINBASE: Provider = Provider::new("coinbase", &API).public_rate(10, 
 const QUOTES: &[&str] =
     &["USDT", "USDC", "AUD", "BRL", "BTC", "CAD", "CHF", "DAI", "ETH", "EUR", "GBP", "INR", "JPY", "SGD", "USD"];
 
-/// A caller's symbol.
+/// A symbol as the caller typed it, in two normalised forms.
 pub struct Typed {
     /// The caller's spelling in upper case.
     pub shown: String,
@@ -55,7 +55,7 @@ fn not_found() -> sdk::Error {
     SYMBOL_NOT_FOUND.because("symbol not found")
 }
 
-/// An unknown pair has status 404, and a delisted one has 400.
+/// Coinbase responds with status 404 for an unknown pair, and with 400 for a delisted pair.
 fn product<T: DeserializeOwned>(response: &Fetched) -> Result<T> {
     if response.is_success() { from_json(COINBASE.name(), &response.body) } else { Err(not_found()) }
 }
@@ -103,7 +103,8 @@ type Candle = (u32, Exact, Exact, Exact, Exact, Exact);
 
 pub async fn history(cx: Cx, request: HistoryRequest) -> Result<HistoryResponse> {
     let symbol = Typed::parse(&request.symbol)?;
-    // The range is part of the cache's key, so the reply changes five minutes after midnight, when the day is final.
+    // The date range is part of the cache key. It advances five minutes after midnight, when the previous day's data is
+    // final.
     let end = Day::at(Time(cx.node_context().now().0 - 300_000_000_000));
     let request = symbol.request("candles", DAY)?.query("granularity", 86_400);
     let request = request.query("start", start_of(end.plus(-30))).query("end", start_of(end));

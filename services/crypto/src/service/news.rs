@@ -33,9 +33,9 @@ pub async fn news(cx: Cx, request: NewsRequest) -> Result<NewsResponse> {
     let urls = cx.settings().require(&URLS)?;
     let load = |url: &str| FEEDS.get("").at(url).max_body(2 << 20).cache(10 * MINUTE, 100 * MINUTE).decode(&cx, read);
     let (feeds, names) = join(join_all(split(&urls).map(load).collect::<Vec<_>>()), coinbase::names(&cx)).await;
-    // Without the names, articles are found by the ticker alone.
+    // If the currency names cannot be fetched, articles are matched by the ticker symbol alone.
     let names = names.map(|reply| reply.value).unwrap_or_default();
-    // Some coins, such as WBTC, look like a pair.
+    // The symbols of some coins, such as WBTC, look like a currency pair.
     let pair = symbol.pair().filter(|_| !names.contains_key(&symbol.plain));
     let coin = pair.map_or(symbol.plain.as_str(), |(base, _)| base);
     let name = names.get(coin).map(|name| spaced(name).to_lowercase());

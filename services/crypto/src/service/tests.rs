@@ -12,7 +12,7 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
-fn a_pair_is_split_at_the_longest_known_ending() {
+fn a_pair_is_split_at_the_longest_known_quote_currency_suffix() {
     let sandbox = sandbox(service());
     sandbox.answer_fetches(|_| response(200, r#"{"price":"0.00000812"}"#));
     let price = |symbol: &str| sandbox.call(PriceRequest::default().symbol(symbol.into()));
@@ -24,7 +24,7 @@ fn a_pair_is_split_at_the_longest_known_ending() {
 }
 
 #[test]
-fn empty_and_odd_replies_are_errors() {
+fn empty_and_malformed_provider_replies_are_errors() {
     for (endpoint, status, body, code) in [
         ("Price", 404, r#"{"message":"NotFound"}"#, 404),
         ("Price", 400, r#"{"message":"Not allowed for delisted products"}"#, 404),
@@ -40,7 +40,7 @@ fn empty_and_odd_replies_are_errors() {
 }
 
 #[test]
-fn news_needs_a_feed_and_survives_a_broken_one() {
+fn news_requires_a_configured_feed_and_tolerates_a_broken_feed() {
     let sandbox = sandbox(service());
     let news = || sandbox.call(NewsRequest::default().symbol("SOL".into()));
     assert!(news().unwrap_err().detail.contains("crypto.feeds"));

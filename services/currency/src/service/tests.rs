@@ -21,7 +21,7 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
-fn built_in_data_answers_offline_with_its_date() {
+fn offline_replies_use_the_built_in_rates_and_report_their_date() {
     let sandbox = offline();
     assert!(sandbox.call(CodesRequest::default()).unwrap().codes.len() > 160);
     let latest = sandbox.call(RatesRequest::default().code(" eur ".into())).unwrap();
@@ -77,7 +77,7 @@ fn an_empty_or_odd_reply_falls_back_to_built_in_data() {
 }
 
 #[test]
-fn the_provider_ecb_makes_no_call() {
+fn the_ecb_provider_makes_no_outbound_request() {
     let sandbox = offline();
     sandbox.configure("currency.provider", "ecb");
     assert_eq!(sandbox.call(RatesRequest::default().code("AED".into())).unwrap_err().code, 404);

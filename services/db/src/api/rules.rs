@@ -1,4 +1,4 @@
-//! The requests and responses that open a table to end users.
+//! The requests and responses that give end users access to a table.
 
 use super::*;
 

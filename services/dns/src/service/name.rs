@@ -1,4 +1,4 @@
-//! Reads names as people type them.
+//! Parses and normalises domain names that users type.
 
 use service_support_network::address::trim;
 

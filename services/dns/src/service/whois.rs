@@ -26,7 +26,8 @@ fn normalized(mut response: WhoisResponse) -> WhoisResponse {
     for time in [&mut response.created, &mut response.updated, &mut response.expiry] {
         *time = utc(time).unwrap_or_default();
     }
-    // A WHOIS status is followed by a link, and a name server by its addresses.
+    // In a WHOIS reply, a status is followed by a link and a name server is followed by its addresses. Both suffixes
+    // are removed.
     let status = |text: &str| text.split("http").next().unwrap_or_default().replace([' ', '('], "");
     let server = |text: &str| text.split_whitespace().next().unwrap_or_default().trim_end_matches('.').into();
     response.status = distinct(&response.status, status);

@@ -21,7 +21,8 @@ pub fn service() -> Service {
     build(&Fallback::Outbox)
 }
 
-/// Gives the catalogue's `email` service another fallback, which then lives as long as the process.
+/// Replaces the fallback provider of the catalogue's `email` service. The fallback is leaked, so it lives as long as
+/// the process.
 pub fn with_fallback(mut catalogue: Vec<Service>, fallback: Fallback) -> Vec<Service> {
     if let Some(email) = catalogue.iter_mut().find(|service| service.name() == "email") {
         *email = build(Box::leak(Box::new(fallback)));

@@ -60,7 +60,7 @@ pub enum Route {
     Outbox,
 }
 
-/// A provider with everything that it needs.
+/// The selected provider, with all the settings that it needs.
 pub enum Chosen<'a> {
     Outbox,
     Smtp { server: Server, from: String },
@@ -130,7 +130,8 @@ pub async fn transmit(cx: Cx, fallback: &Fallback, id: String, mail: SendRequest
             let envelope = Envelope { from, recipients: recipients(&mail).cloned().collect(), message };
             let Err(failure) = submit(&cx, server, Some(envelope)).await else { return Ok(Receipt::sent(&message_id)) };
             if let Some(address) = failure.unknown_recipient {
-                // If this fails, the next mail to the address bounces as well and suppresses it.
+                // Errors are ignored. The next mail to this address would bounce too, and the address would be
+                // suppressed then.
                 let _ = cx.call(SuppressRequest { address }).await;
             }
             Err(failure.error)

@@ -14,7 +14,7 @@ pub static KEY: Setting = Setting::text("email.key", "The SendGrid API key, with
 pub static IP_POOL: Setting = Setting::text("email.ip_pool_name", "The SendGrid IP pool from which mail is sent.");
 pub static SENDGRID: Provider = Provider::new("sendgrid", &API).auth(Auth::Bearer(&KEY));
 
-/// Where the URL and the key come from.
+/// The source of SendGrid's URL and API key.
 pub enum Account<'a> {
     Settings,
     Flags { url: &'a str, key: &'a str },
@@ -58,7 +58,7 @@ fn receipt(response: &Fetched, now: Time) -> Result<Receipt> {
         }
         200..300 => Ok(Receipt::sent(response.header("x-message-id").unwrap_or_default())),
         300..400 => Err(PROVIDER_REFUSED.refuse("sendgrid answered with a redirect, which is not followed")),
-        // Of the server errors, only this one says that the request was not handled.
+        // 503 is the only server error that guarantees that the request was not processed.
         503 => Err(PROVIDER_FAILED.refuse("sendgrid is unavailable")),
         _ => Err(status_error(SENDGRID.name(), response, now)),
     }
@@ -84,7 +84,7 @@ fn body(from: &str, mail: &SendRequest) -> Value {
     });
     if !mail.attachments.is_empty() {
         let attachment = |file: &Attachment| {
-            // SendGrid refuses a type with parameters.
+            // SendGrid rejects a content type that has parameters.
             let (kind, content) = (file.content_type.split(';').next(), BASE64_STANDARD.encode(&file.content.0));
             json!({"filename": file.name, "type": kind, "content": content})
         };

@@ -70,6 +70,6 @@ pub fn group(group: Group) -> &'static str {
 
 fn snake_case(emoji: &Emoji) -> String {
     let plain: String = emoji.name().nfd().filter(|sign| !is_combining_mark(*sign) && *sign != '’').collect();
-    // The names of two keycaps differ only in these characters.
+    // Spell out these characters, because the names of two keycap emoji differ only in them.
     prose::words(&plain.replace('#', "hash").replace('*', "asterisk")).collect::<Vec<_>>().join("_")
 }

@@ -32,7 +32,7 @@ fn aliases_are_found() {
 }
 
 #[test]
-fn only_real_flags_are_made() {
+fn flags_are_returned_only_for_valid_country_codes() {
     let codes = ('a'..='z').flat_map(|a| ('A'..='Z').map(move |b| format!("{a}{b}")));
     assert_eq!(codes.filter_map(|code| call(FlagRequest { code }).ok()).count(), 259);
     for code in ["", "G", "GBR", "ZZ", "1!", "é"] {

@@ -1,4 +1,4 @@
-//! The endpoints that read from the node.
+//! The endpoints that read from the Ethereum node.
 
 use crate::api::*;
 use sdk::{Cx, Fetched, Result};
@@ -18,7 +18,7 @@ pub async fn balance(cx: Cx, request: BalanceRequest) -> Result<BalanceResponse>
     Ok(sourced!(reply, response.ether(ether(&reply.value)).wei(reply.value)))
 }
 
-/// Moves the decimal point by 18 places.
+/// Converts wei to ether by moving the decimal point 18 places.
 fn ether(wei: &str) -> String {
     let padded = format!("{wei:0>19}");
     let (whole, fraction) = padded.split_at(padded.len() - 18);

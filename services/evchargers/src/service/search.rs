@@ -13,7 +13,7 @@ const EARTH_RADIUS_METRES: f64 = 6_371_008.8;
 
 struct Map {
     reference: ReferenceDataResponse,
-    /// Ordered by id.
+    /// The sites, ordered by id.
     sites: Vec<Site>,
 }
 
@@ -106,7 +106,7 @@ impl Area {
     }
 }
 
-/// The ids that pass each filter. An empty list lets all pass.
+/// The ids that each filter accepts. An empty list accepts every id.
 struct Filter {
     countries: Vec<u32>,
     operators: Vec<u32>,

@@ -8,12 +8,12 @@ use std::collections::VecDeque;
 use std::time::Duration;
 use wire::{Source, endpoint::kind};
 
-/// How often a call is retried while the topic has no leader.
+/// The maximum number of retries of a call while the topic has no leader.
 const RETRIES_MAX: u32 = 60;
 
 /// An item of one of the two versions of the stream.
 pub trait Item: Serialize + Send {
-    /// Whether the item shows its attempt. Only a node that knows format 4 reports that.
+    /// Whether the item includes its attempt number. Only a node that supports format 4 reports that number.
     const HAS_ATTEMPT: bool;
 
     fn new(event: ConsumeResponse, attempt: u32) -> Self;
@@ -83,7 +83,7 @@ struct Member {
     seen: u64,
     /// Whether the consumer reads [offers](super::offers).
     reads_offers: bool,
-    /// The sequence number of the last offer that it has read.
+    /// The sequence number of the last offer that the consumer has read.
     offered: u64,
 }
 
@@ -227,7 +227,7 @@ impl Member {
     async fn wait_for_change(&self, state: &StateResponse, full: bool) -> Result<()> {
         let time = LEASE / 3;
         if full && self.ack_wait == 0 {
-            // Only the client can free capacity.
+            // Capacity is freed only when the client takes an event, so there is no need to watch the topic.
             self.cx.sleep(time).await;
             return Ok(());
         }
@@ -249,7 +249,7 @@ async fn call_with_retries<R: Request<Kind = kind::Command>>(cx: &Cx, request: R
     }
 }
 
-/// Removes the internal endpoint's name from an error, so that it gets the name of the public one.
+/// Removes the internal endpoint's name from an error, so that the error is reported under the public endpoint's name.
 fn as_own(error: Error) -> Error {
     Error { id: String::new(), ..error }
 }

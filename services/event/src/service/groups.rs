@@ -148,8 +148,8 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         Ok(StateResponse { next: self.log.next, freed: self.progress.freed })
     }
 
-    /// Makes the group continue after the event `before`. Every open event is either read again or no longer wanted,
-    /// whoever holds it.
+    /// Resets the group to continue after the event `before`. All open events are dropped, even those that a consumer
+    /// holds, because each will be read again or is now skipped.
     pub fn restart(&mut self, before: u64) {
         if self.progress.free + self.progress.given + self.queue.waiting > 0 {
             self.drop_open();
@@ -159,7 +159,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         self.progress.freed += 1;
     }
 
-    /// Forgets all open events. Their timers find nothing to do.
+    /// Drops all open events. Their timers still fire, but have no effect.
     pub fn drop_open(&mut self) {
         self.clear(&HELD);
         self.clear(&FREE);

@@ -12,7 +12,8 @@ use std::time::Duration;
 /// The retention period. An event is deleted within an hour after its retention ends.
 const KEPT_FOR: Duration = Duration::from_secs(7 * 86_400);
 const TRIMMED_EVERY: Duration = Duration::from_secs(3600);
-/// A larger topic loses its oldest events until it has seven eighths of this size. Tests use a smaller limit.
+/// The size limit of a topic. A topic that exceeds it has its oldest events deleted until it is at seven eighths of the
+/// limit. Tests use a smaller limit.
 pub const BYTES_MAX: u64 = if cfg!(test) { 1 << 20 } else { 1 << 30 };
 /// The bytes counted for an event in addition to its message and key.
 pub const EVENT_BYTES: u64 = 100;
@@ -161,7 +162,8 @@ pub fn start(rows: &impl Read, offset: Time, after: &str) -> Result<u64> {
         // The event has been deleted, so start with the first later one.
         let id = id_of(after)?;
         match first_not_before(rows, &log, |event| event.moment() < moment(id))? {
-            // Later events may have been deleted too. An earlier position makes the consumer see a gap.
+            // Later events may have been deleted too. Return an earlier position, so that the consumer is notified of a
+            // gap.
             first if first == log.first => first.saturating_sub(1),
             first => first,
         }

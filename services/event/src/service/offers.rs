@@ -90,7 +90,7 @@ impl GroupTx<'_, '_> {
     }
 }
 
-/// Returns a consumer's new offer, or else whether it should ask for events.
+/// Returns a consumer's new offer. If there is none, the reply says whether the consumer should ask for events.
 pub fn read(view: &View, req: OfferRequest) -> Result<OfferResponse> {
     let recipients = view.get_or_default(&RECIPIENTS)?;
     let offered = position(&recipients, &req.group, &req.member).and_then(|place| recipients[place].unconfirmed);

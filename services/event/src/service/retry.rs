@@ -69,9 +69,9 @@ pub struct Failure<'a> {
 #[derive(Clone, Copy)]
 pub enum NextAttempt {
     BackOff,
-    /// After the back-off or this time, whichever is longer.
+    /// The next attempt follows after the back-off or this delay, whichever is longer.
     NotWithin(Duration),
-    /// After this time, in place of the back-off.
+    /// The next attempt follows after this delay, which replaces the back-off.
     After(Duration),
     Never,
 }
@@ -88,7 +88,7 @@ impl GroupTx<'_, '_> {
         self.queue.has_failed = true;
         self.keep_copy(open.seq)?;
         let policy = self.queue.policy.unwrap_or_default();
-        // The time that a timeout took counts towards the back-off.
+        // If the attempt timed out, the time spent waiting for its acknowledgement counts towards the back-off.
         let waited = if failure.reason == FailureReason::TimedOut { open.ack_wait } else { 0 };
         let back_off = policy.back_off(open.tries).saturating_sub(Duration::from_secs(waited.into()));
         let delay = match failure.next {

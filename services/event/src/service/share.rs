@@ -113,7 +113,7 @@ impl GroupTx<'_, '_> {
         Ok(given)
     }
 
-    /// Finishes free events that a consumer had taken after all, although its lease expired.
+    /// Finishes events that were freed when a consumer's lease expired, but that the consumer now reports as taken.
     fn done_late(&mut self, done: &[u64]) -> Result<()> {
         for seq in done {
             if let Some(open) = self.find("", *seq)?.filter(|open| open.ack_wait == 0) {
@@ -152,7 +152,8 @@ impl GroupTx<'_, '_> {
         Ok(count)
     }
 
-    /// Delivers events that the group has not read. It stops when `capacity` of them have had to wait for their key.
+    /// Delivers events that the group has not read yet. It stops once `capacity` events have been held back because
+    /// their key is in use.
     fn deliver_new(&mut self, member: &str, ack_wait: u32, given: &mut Delivery, mut capacity: usize) -> Result<()> {
         if self.progress.next < self.log.first {
             self.progress.gap |= self.progress.next > 0;
@@ -258,7 +259,7 @@ pub fn late(tx: &mut Tx, req: LateRequest) -> Result<LeaveResponse> {
     let held = work.held(&req.member)?;
     let mut all = if held.late.is_some_and(|late| late <= now) { held.open.clone() } else { vec![] };
     let failures = match all.first() {
-        // An unconfirmed offer may never have reached the consumer, so it does not fail.
+        // An unconfirmed offer may never have reached the consumer, so it does not count as a failed attempt.
         Some(oldest) => usize::from(offers::unregister(work.tx, &req.group, &req.member)? != Some(oldest.seq)),
         None => 0,
     };

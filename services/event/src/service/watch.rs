@@ -1,4 +1,4 @@
-//! Tells a function when its topic has a new event, so that an idle function need not poll or hold a stream.
+//! Notifies a function when its topic has a new event, so that an idle function need not poll or keep a stream open.
 
 use super::log::TOPIC;
 use crate::api::*;

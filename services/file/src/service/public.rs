@@ -9,7 +9,7 @@ pub static ROUTE: Route = Route::owned("files");
 /// The public version of a file, and its media type. A later version is private unless it is published too.
 pub static PUBLIC: Table<String, (i64, String)> = Table::new("public");
 
-/// This stands for the project with the empty name. No other project can have this name.
+/// The URL segment that stands for the project with the empty name. No real project can have this name.
 const UNNAMED: &str = "~";
 const CACHED_SECS: u32 = 3600;
 

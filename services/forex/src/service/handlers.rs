@@ -7,7 +7,7 @@ use service_support_markets::amount::float;
 use service_support_markets::rates::{self, NO_RATES, Rate, Table};
 use service_support_markets::{sourced, start_of};
 
-/// Six upper-case letters.
+/// A currency pair, written as six upper-case letters.
 struct Pair(String);
 
 impl Pair {

@@ -24,7 +24,7 @@ fn history_skips_today_and_weekends() {
 }
 
 #[test]
-fn symbols_are_two_known_codes() {
+fn a_symbol_must_consist_of_two_known_currency_codes() {
     let sandbox = sandbox(service());
     sandbox.configure("currency.provider", "ecb");
     let price = |symbol: &str| sandbox.call(PriceRequest::default().symbol(symbol.into()));

@@ -66,7 +66,7 @@ pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
     invocation.run(|effects| run(&cx, &req.context, &loaded, req.request, effects)).await.map_err(without_details)
 }
 
-/// Hides what only the function's owner may read, such as an exception or the key of a secret.
+/// Removes the error details that only the function's owner may read, such as an exception or the key of a secret.
 pub fn without_details(error: Error) -> Error {
     hide_details(error, "function failed: its log has the details")
 }
@@ -118,7 +118,7 @@ pub fn label(name: &str) -> String {
     format!("function:{name}")
 }
 
-/// Returns the request with which `Call` and the triggers pass an object.
+/// Builds the HTTP request that `Call` and the triggers use to pass a JSON object to the function.
 pub fn post(cx: &Cx, object: JsonObject) -> HttpRequest {
     let json = wire::exact::print(Value::Object(object.0).to_string());
     HttpRequest::post_json(format!("{}/", cx.node_context().public_url()), json)

@@ -17,7 +17,7 @@ pub struct Record {
     pub request_id: String,
     /// The number of the last version that was stored.
     pub newest: i32,
-    /// The triggers of the newest version, while that is being compiled.
+    /// The triggers of the newest version, while that version is being compiled.
     pub pending: Option<Triggers>,
     /// The position in the topic after the last event that was handled.
     pub position: u64,

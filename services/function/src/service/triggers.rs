@@ -26,7 +26,7 @@ const SCHEDULE: &str = "schedule";
 const EVENTS: &str = "events";
 /// The most events that one job delivers.
 const BATCH_MAX: usize = 32;
-/// The wait after the function could not be started.
+/// The delay before the next try if the function could not be started.
 const BLOCKED_WAIT: Duration = Duration::from_secs(3);
 
 /// Makes `new` the function's triggers. An unchanged schedule keeps its timing, and an unchanged topic keeps its
@@ -54,7 +54,7 @@ fn set_tick(tx: &mut Tx, due: Option<Time>) -> Result<()> {
     }
 }
 
-/// Firings that were missed while the cluster was down are made up for with one call.
+/// Handles the schedule's timer. All firings that were missed while the cluster was down are merged into one call.
 pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
     let Ok(schedule) = Schedule::parse(&Record::read(tx)?.shown.schedule) else { return Ok(Done {}) };
     let due = tx.fired().unwrap_or(tx.now());

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 const UPLOAD: Uploads<SweepRequest> =
     Uploads { noun: "code", bytes_max: CODE_BYTES_MAX, sweep_request: |name| SweepRequest { name } };
-/// The waits before a node tries again to compile, if its engine was busy or crashed.
+/// The delays before a node retries a compilation that failed because its engine was busy or crashed.
 const BUILD_RETRIES: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(5), Duration::from_secs(20)];
 
 pub fn upload(tx: &mut Tx, req: UploadRequest) -> Result<UploadResponse> {

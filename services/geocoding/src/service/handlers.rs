@@ -8,7 +8,7 @@ use sdk::{Cx, Result};
 use service_support_geo::nominatim::{self, Feature, join};
 use service_support_geo::{LatLng, with_id};
 
-/// A point is not given the name of a city that is further away than this.
+/// The maximum distance from a point to a city for the point to be named after that city.
 const NEAR_KM: f64 = 100.0;
 /// The day on which `places/data/places.bin` was built.
 const CITIES_BUILT: wire::Rfc3339 = wire::Rfc3339(1_795_478_400 * 1_000_000_000);
@@ -30,7 +30,7 @@ pub async fn reverse(cx: Cx, request: ReverseRequest) -> Result<LookupResponse> 
 
 fn city_in(request: &LookupRequest) -> Option<Place<'static>> {
     let text = if request.city.trim().is_empty() { &request.address } else { &request.city };
-    // The parts with digits are streets and postcodes.
+    // Ignore the comma-separated parts that contain digits, because they are streets and postcodes.
     let names: Vec<&str> = text.split(',').filter(|part| !part.contains(|c: char| c.is_ascii_digit())).collect();
     let city = Some(join(&names, ", ")).filter(|city| !city.is_empty())?;
     places::find(&join(&[&city, &request.country], ", "))

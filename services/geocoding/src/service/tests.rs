@@ -36,7 +36,7 @@ fn errors_keep_their_original_ids() {
 }
 
 #[test]
-fn without_outside_calls_cities_are_found_in_both_directions() {
+fn lookup_and_reverse_use_the_built_in_cities_when_outbound_calls_are_off() {
     let sandbox = Sandbox::new(service());
     let lookup = |address: &str, city: &str, country: &str| {
         sandbox.call(LookupRequest::default().address(address.into()).city(city.into()).country(country.into()))

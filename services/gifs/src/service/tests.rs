@@ -21,7 +21,7 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
-fn a_bad_field_is_named() {
+fn a_validation_error_names_the_invalid_field() {
     let sandbox = answering(json!({}));
     for (request, field) in [
         (query(" "), "query"),
@@ -39,7 +39,7 @@ fn a_bad_field_is_named() {
 }
 
 #[test]
-fn commons_is_asked_for_gifs_and_other_files_are_left_out() {
+fn wikimedia_commons_is_searched_for_gifs_and_other_files_are_left_out() {
     let file = |id: u32, mime: &str| json!({"pageid": id, "title": "File:A.gif", "imageinfo": [{"mime": mime, "url": "u", "size": 3_000_000}]});
     let pages = [file(1, "image/png"), file(2, "image/gif")];
     let sandbox = answering(json!({"query": {"searchinfo": {"totalhits": 9}, "pages": pages}}));

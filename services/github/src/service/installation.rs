@@ -37,7 +37,8 @@ struct InstalledPage {
     installations: Vec<Installed>,
 }
 
-/// Returns the link to an installation, if the user behind `code` can access it. The user's token is then dropped.
+/// Returns the link to an installation, if the user who authorised `code` can access it. The user's token is then
+/// discarded.
 pub async fn verify(cx: &Cx, id: u64, code: &str) -> Result<Link> {
     let token = exchange(cx, code).await?;
     let all = client::all(cx, GITHUB.get("/user/installations"), &token, |page: InstalledPage| page.installations);
@@ -47,7 +48,8 @@ pub async fn verify(cx: &Cx, id: u64, code: &str) -> Result<Link> {
     let user: User = client::json(cx, GITHUB.get("/user"), &token).await?;
     let is_restricted = owner.is_empty() || owner != user.login;
     let mut link = Link { id: id.to_string(), owner, is_restricted, ..Link::default() };
-    // GitHub lists an installation for anybody who can read one of its repositories, but its tokens reach all of them.
+    // GitHub lists an installation for anybody who can read one of its repositories, but the installation's tokens can
+    // access all of them. The link is therefore restricted to the repositories that this user can read.
     if is_restricted {
         let request = GITHUB.get("/user/installations").segment(id).segment("repositories");
         link.repos = client::names(client::all(cx, request, &token, |page: Repos| page.repositories).await?);
@@ -69,7 +71,8 @@ async fn exchange(cx: &Cx, code: &str) -> Result<String> {
     }
 }
 
-/// Creates a token that reads the contents of the repository `name`, or without one only lists repositories.
+/// Creates a token that can read the contents of the repository `name`. If `name` is `None`, the token can only list
+/// repositories.
 pub async fn token(cx: &Cx, id: &str, name: Option<&str>) -> Result<String> {
     #[derive(Deserialize)]
     struct Created {

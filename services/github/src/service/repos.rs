@@ -45,7 +45,7 @@ pub async fn token(cx: Cx, req: TokenRequest) -> Result<TokenResponse> {
     Ok(TokenResponse { token: token_for(&cx, owner, name).await? })
 }
 
-/// Returns the token of the first link that reaches the repository.
+/// Returns the token of the first link that has access to the repository.
 async fn token_for(cx: &Cx, owner: &str, name: &str) -> Result<String> {
     for link in links(cx).await? {
         if link.id == TOKEN_LINK {

@@ -24,7 +24,7 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
-fn an_installation_needs_a_good_code_of_a_user_who_can_access_it() {
+fn linking_an_installation_needs_a_valid_code_from_a_user_with_access_to_it() {
     let sandbox = sandbox();
     for (id, code, reason) in [
         ("7", "", BAD_AUTHORIZATION),

@@ -54,7 +54,8 @@ pub async fn check(cx: Cx) -> Result<String> {
 }
 
 fn request(cx: &Cx, query: &str) -> Result<(ProviderRequest, Decoder)> {
-    // Lower case lets equal queries share a cached reply, but search engines know these operators only in upper case.
+    // The query is lower-cased so that equivalent queries share a cached reply. These operators are the exception,
+    // because search engines recognise them only in upper case.
     let words = query
         .split(' ')
         .map(|word| if matches!(word, "AND" | "OR" | "NOT") { word.into() } else { word.to_lowercase() });

@@ -10,7 +10,7 @@ pub fn call(_: &NodeContext, req: CallRequest) -> Result<CallResponse> {
     Ok(CallResponse { message: greeting(req.language, &req.name) })
 }
 
-/// `send` waits until the reader can take an item, and reports when the reader has gone.
+/// `send` waits until the reader can accept an item, and fails if the reader has disconnected.
 pub async fn stream(cx: Cx, req: StreamRequest, mut out: Sink<StreamResponse>) -> Result<()> {
     let message = greeting(req.language, &req.name);
     let interval = Duration::from_millis(req.interval_ms.unsigned_abs());

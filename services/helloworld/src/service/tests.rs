@@ -69,7 +69,7 @@ fn a_count_of_zero_gives_one_greeting() {
 }
 
 #[test]
-fn the_number_of_greetings_is_bounded_on_both_sides() {
+fn the_number_of_greetings_has_a_lower_and_an_upper_limit() {
     for messages in [-1, i64::MIN, 10_001, i64::MAX] {
         refused(greetings("John", messages), "helloworld.stream", BAD_MESSAGES, "messages must be 0-10000");
     }

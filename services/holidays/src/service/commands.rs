@@ -1,4 +1,4 @@
-//! The endpoints of `holidays`. They depend only on the request and, if it names no day, on the node's clock.
+//! The endpoints of `holidays`. They depend only on the request and, if the request gives no date, on the node's clock.
 
 use super::calendar::{COUNTRIES, CountryTable, NATIONWIDE, RecurringHoliday};
 use super::icalendar;

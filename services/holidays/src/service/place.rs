@@ -28,7 +28,7 @@ impl Place {
         Ok(Place { country, calendar, region, known, week })
     }
 
-    /// Refuses a day outside the tables, for which "no holiday" would be a guess.
+    /// Rejects a day outside the range of the tables, because answering "no holiday" for it would be a guess.
     pub fn covered(&self, day: Day) -> Result<Day> {
         if self.known.contains(&day) {
             return Ok(day);

@@ -30,7 +30,7 @@ fn add(country: &str, date: &str, days: i32) -> Result<String> {
 }
 
 #[test]
-fn every_region_of_22_countries_equals_the_source_in_three_years() {
+fn holidays_match_the_source_data_for_all_regions_of_22_countries_in_three_years() {
     let source = service_support_common::embedded::unpack(include_bytes!("../../data/holidays-source.zst"));
     let source: Vec<(String, String, i64, Vec<String>, i32)> = serde_json::from_slice(&source).unwrap();
     assert_eq!(source.iter().map(|row| (&row.0, row.2)).collect::<BTreeSet<_>>().len(), 22 * 3);
@@ -61,7 +61,8 @@ fn every_country_has_a_calendar() {
     }
 }
 
-/// The source's tables of lunar holidays end before its range of years does, so `last_year` must not promise too much.
+/// The source data covers lunar holidays for fewer years than other holidays, so `last_year` must not extend past the
+/// lunar data.
 #[test]
 fn yearly_holidays_continue_until_the_countrys_last_year() {
     for Country { code, last_year, .. } in call(CountriesRequest::default()).unwrap().countries {

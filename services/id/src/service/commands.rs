@@ -59,7 +59,7 @@ fn nanoid_options(kind: Kind, req: &GenerateRequest) -> Result<NanoidOptions<'_>
     }
     let len = if req.length == 0 { text::NANOID_LEN } else { req.length as usize };
     let alphabet = if req.alphabet.is_empty() { text::NANOID } else { req.alphabet.as_bytes() };
-    // A character that occurs twice would be twice as likely.
+    // Reject an alphabet with a repeated character, because that character would be twice as likely as the others.
     let fair = |alphabet: &[u8]| (1..alphabet.len()).all(|at| !alphabet[..at].contains(&alphabet[at]));
     if alphabet.len() < 2 || !alphabet.iter().all(u8::is_ascii_graphic) || !fair(alphabet) {
         return Err(BAD_ALPHABET.because(BAD_ALPHABET_DETAIL));

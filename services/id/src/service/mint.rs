@@ -1,7 +1,7 @@
 //! The generation of new ids from the node's clock, counters and random numbers ([`NodeContext`]).
 //!
-//! The counters keep the ids of one node apart. The leased worker number, or enough random bits, keeps nodes apart. A
-//! type with a wider worker field also carries bits of the node's id.
+//! The counters make ids unique within one node. The leased worker number, or enough random bits, makes them unique
+//! across nodes. A type with a wider worker field also carries bits of the node's id.
 
 use super::formats::{flake, ksuid, objectid, shortid, sqid, text, ulid, uuid, xid};
 use super::kind::Kind;

@@ -18,7 +18,7 @@ pub fn parse(_: &NodeContext, req: ParseRequest) -> Result<ParseResponse> {
         r#type: kind.name().into(),
         prefix: prefix.into(),
         time: parts.time_ns.map(text_of).transpose()?.unwrap_or_default(),
-        // No worker has more than 48 bits.
+        // The cast is safe, because a worker number has at most 48 bits.
         worker: parts.worker as i64,
         sequence: parts.sequence as i64,
     })

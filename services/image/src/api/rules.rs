@@ -1,4 +1,4 @@
-//! The requests and responses that open pictures to end users.
+//! The requests and responses that give end users access to pictures.
 
 pub use service_support_rules::{BAD_RULE, Rule};
 

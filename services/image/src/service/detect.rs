@@ -25,8 +25,8 @@ pub fn describe(file: &[u8], memory: &WorkMemory) -> Result<DetectResponse> {
     Ok(DetectResponse { format: format.into(), width: size.0.into(), height: size.1.into(), color, blurhash })
 }
 
-/// Returns the mean of the fullest of 512 bins. The mean of all pixels could be a colour that the picture does not
-/// contain.
+/// Sorts the pixels into 512 colour bins, and returns the mean colour of the bin with the most pixels. The mean of all
+/// pixels could be a colour that the picture does not contain.
 fn dominant(picture: &Picture) -> Color {
     let mut bins: BTreeMap<[u8; 3], Vec<[u8; 4]>> = BTreeMap::new();
     for pixel in picture.pixels().iter().filter(|pixel| pixel[3] >= 128) {

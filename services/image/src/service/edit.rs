@@ -82,7 +82,8 @@ impl Edit {
         *self == Edit { is_stored: self.is_stored, ..Edit::default() }
     }
 
-    /// Returns the size to which a source is resized, if it is, and the factor by which it is reduced first.
+    /// Returns the target size, or `None` if the source is not resized, and the factor by which the source is reduced
+    /// before resizing.
     fn plan(&self, source: (u32, u32)) -> Result<(Option<(u32, u32)>, u32)> {
         let turned = self.turns.iter().copied().fold(source, oriented);
         let target = self.size.map(|(width, height, fit)| target_size(turned, (width, height), fit)).transpose()?;
@@ -97,7 +98,8 @@ impl Edit {
         let estimate = needs(footprint.size).unwrap_or(footprint.to_decode());
         let reserved = footprint.reserve(memory, estimate)?;
         let decoded = Decoded::new(file)?;
-        // A picture that is smaller than its headers say can have another shape, and so a larger result.
+        // A picture that is smaller than its headers declare can have a different aspect ratio, and therefore produce a
+        // larger result.
         let needed = needs(decoded.size())?;
         if needed <= estimate {
             return self.edit(decoded, format);

@@ -76,7 +76,7 @@ pub async fn upload_v2(cx: Cx, req: UploadV2Request) -> Result<UploadResponse> {
     upload_as(&cx, req, None).await
 }
 
-/// `terms` are what the rules allow an end user, and `None` for every other caller.
+/// `terms` holds the limits that the rules set for an end user. It is `None` for every other caller.
 pub async fn upload_as(cx: &Cx, req: UploadV2Request, terms: Option<Writable>) -> Result<UploadResponse> {
     check_name(cx, &req.name, terms).await?;
     let source = Source::of(cx, req.file, req.base64, &req.url).await?;

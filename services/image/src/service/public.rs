@@ -30,8 +30,8 @@ fn signed(cx: &Cx, name: &str, lifetime: Duration) -> String {
     escape_slashes(&cx.links().signed(&SIGNED, name, cx.node_context().now().plus(lifetime)), name)
 }
 
-/// Makes the name one segment of its URL, which is where `Delete` looks for it. The slashes of the name are the last
-/// ones in the URL, and the signature covers the decoded name.
+/// Escapes the slashes in the name, so that the name is a single URL segment, as `Delete` expects. The name's slashes
+/// are the last ones in the URL. A signature stays valid, because it covers the decoded name.
 fn escape_slashes(url: &str, name: &str) -> String {
     let mut parts: Vec<&str> = url.rsplitn(name.matches('/').count() + 1, '/').collect();
     parts.reverse();
@@ -94,7 +94,7 @@ pub async fn serve_link(cx: Cx, ServeLinkRequest { visit }: ServeLinkRequest) ->
     Ok(respond(&cx, visit, first).await?.cached(0))
 }
 
-/// No route leads here any more. The endpoint stays because its request type is released.
+/// No route uses this endpoint any more. It remains because its request type is part of a released API.
 pub async fn serve_signed(cx: Cx, ServeSignedRequest { name, at }: ServeSignedRequest) -> Result<Served> {
     serve_link(cx, ServeLinkRequest { visit: ServeRequest { name, at, ..Default::default() } }).await
 }

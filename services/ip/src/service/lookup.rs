@@ -20,7 +20,7 @@ pub async fn lookup(cx: Cx, LookupRequest { ip }: LookupRequest) -> Result<Looku
     if let Some(networks) = Database::<false>::get(&cx).await?
         && let Some(network) = networks.find::<Asn>(address)?
     {
-        // Larger numbers are reserved for private use.
+        // An AS number that is too large for the field becomes 0. Such numbers are reserved for private use.
         response.asn = network.autonomous_system_number.and_then(|number| number.try_into().ok()).unwrap_or(0);
         response.organisation = network.autonomous_system_organization.unwrap_or_default().into();
     }

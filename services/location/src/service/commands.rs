@@ -60,7 +60,7 @@ pub async fn save_batch(cx: Cx, req: SaveBatchRequest) -> Result<SaveResponse> {
     let saves: Vec<_> = req.entities.into_iter().map(|entity| SaveRequest { entity, ttl: req.ttl }).collect();
     let mut rest = &saves[..];
     while !rest.is_empty() {
-        // Two reports of one entity must stay in order, or a fence would miss the first.
+        // Two position reports for the same entity must be saved in order, or a geofence would miss the first one.
         let mut ids = BTreeSet::new();
         let together = rest.iter().take(CONCURRENT_SAVES).take_while(|save| ids.insert(&save.entity.id)).count();
         for saved in cx.call_all(&rest[..together]).await {

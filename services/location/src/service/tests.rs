@@ -38,7 +38,7 @@ fn ids(sandbox: &Sandbox, request: SearchRequest) -> Vec<String> {
 }
 
 #[test]
-fn a_refusal_names_its_field_and_saves_nothing() {
+fn a_rejected_request_names_the_invalid_field_and_saves_nothing() {
     let sandbox = Sandbox::new(service());
     let (fine, nowhere) = (entity("a", at(0.0, 0.0)), Entity { id: "b".into(), ..Default::default() });
     let save = |entity| sandbox.call(SaveRequest { entity, ttl: 0 }).unwrap_err();

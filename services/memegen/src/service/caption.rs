@@ -1,4 +1,4 @@
-//! Wraps a caption into a quarter of a picture, and draws it in white with a black outline.
+//! Wraps a caption to fit a quarter of a picture, and draws it in white with a black outline.
 
 use super::fonts::Fonts;
 use super::options::Options;
@@ -10,11 +10,11 @@ use unicode_segmentation::UnicodeSegmentation;
 
 /// The smallest font size, in pixels.
 pub const SIZE_MIN: u32 = 8;
-/// These three are in ems.
+/// These three constants are in ems.
 const LINE_HEIGHT: f32 = 1.25;
 const ASCENT: f32 = 1.0;
 const OUTLINE: f32 = 1.0 / 15.0;
-/// The margin on each side, as a part of the picture's width or height.
+/// The margin on each side, as a fraction of the picture's width or height.
 const MARGIN: f32 = 0.02;
 /// A word with more letters than this may be broken between any two of them.
 const WORD_LETTERS_MAX: usize = 30;

@@ -96,7 +96,7 @@ pub fn serve(view: &View, _: ServeRequest) -> Result<Served> {
     Ok(Served::content("image/jpeg", file.0).cached(86_400))
 }
 
-/// Anyone can request a template, so each is drawn only once.
+/// Serves a template's picture. Anyone can request it, so each template is drawn only once and then kept in memory.
 pub async fn serve_template(cx: Cx, request: ServeTemplateRequest) -> Result<Served> {
     let design = Design::find(&request.id)?;
     let draw = move || design.file.get_or_init(|| encode(&design.draw()).expect("a template is small")).clone();

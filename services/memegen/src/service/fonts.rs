@@ -1,4 +1,5 @@
-//! The built-in fonts, and the shaping of a line of text into glyphs. Lengths are in ems, which are font sizes.
+//! The built-in fonts, and the shaping of a line of text into glyphs. Lengths are in ems, which are multiples of the
+//! font size.
 
 use crate::api::UNSUPPORTED_CHARACTER;
 use ab_glyph::{Font as _, FontRef, GlyphId, OutlinedGlyph, point};

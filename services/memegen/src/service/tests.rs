@@ -65,7 +65,7 @@ fn arabic_letters_are_joined() {
 }
 
 #[test]
-fn your_own_picture_is_scaled_into_range() {
+fn a_picture_supplied_by_the_caller_is_scaled_into_the_allowed_size_range() {
     let sandbox = Sandbox::new(service());
     for (sent, size) in [((2100, 210), (1024, 102)), ((2, 1), (400, 200))] {
         let picture = download(&sandbox, &sandbox.call(own(sent.0, sent.1, "Hello")).unwrap().url);

@@ -67,7 +67,7 @@ async fn ask(cx: &Cx, target: Target) -> Result<PingResponse> {
     };
     let status = within(cx, STATUS_WAIT, status).await;
     let (mut connection, status, elapsed) = status.unwrap_or_else(|| Err(NO_ANSWER.refuse("no answer in 5 s")))?;
-    // Some servers do not answer a ping, and then the time that the status took is the best measure.
+    // Some servers do not answer a ping. The duration of the status request is then used as the latency.
     let latency = within(cx, PONG_WAIT, round_trip(node, &mut *connection)).await.flatten().unwrap_or(elapsed);
     Ok(status.latency(u32::try_from(latency.as_millis()).unwrap_or(u32::MAX).max(1)))
 }

@@ -28,7 +28,8 @@ pub fn parse(json: &[u8]) -> Result<PingResponse> {
     })
 }
 
-/// Accepts only a PNG data URL, because callers put the value into pages. Servers before 1.13 wrap it in lines.
+/// Accepts only a PNG data URL, because callers embed the value in web pages. Servers before 1.13 insert line breaks
+/// into it.
 fn favicon(text: &str) -> Option<String> {
     let text = text.replace(['\r', '\n'], "");
     let data = text.strip_prefix("data:image/png;base64,")?;

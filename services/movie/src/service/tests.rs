@@ -25,7 +25,7 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
-fn a_bad_field_is_named() {
+fn a_validation_error_names_the_invalid_field() {
     let sandbox = answering(json!({}), vec![]);
     for (request, field) in [
         (query(" "), "query"),
@@ -68,7 +68,7 @@ fn wikidata_results_are_ranked_filtered_and_paged() {
 }
 
 #[test]
-fn no_match_at_wikidata_needs_no_second_request() {
+fn an_empty_wikidata_search_skips_the_sparql_request() {
     let sandbox = answering(json!({"batchcomplete": true}), vec![]);
     assert_eq!((sandbox.call(query("a")).unwrap().total_results, sandbox.fetches().len()), (0, 1));
 }

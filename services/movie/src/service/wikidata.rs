@@ -20,7 +20,7 @@ const FILMS_MAX: i32 = 60;
 const PAGE_SIZE: usize = 20;
 /// The value of `timePrecision` for a date whose day is known.
 const DAY_PRECISION: &str = "11";
-/// Wikidata's pornographic film, and pornographic parody film.
+/// The Wikidata ids of the genres "pornographic film" and "pornographic parody film".
 const ADULT_GENRES: &[&str] = &["Q185529", "Q16254232"];
 /// Wikidata's genres and kinds of film, with TMDB's genre id for each.
 const GENRES: &[(&str, i32)] = &[
@@ -116,7 +116,7 @@ fn language(req: &SearchRequest) -> &str {
     &req.language[..2]
 }
 
-/// Builds a film from its facts, unless it is an adult film or of another year.
+/// Builds a film from its facts. Returns `None` for an adult film, or if the film is not from the requested year.
 fn film(facts: &[&Fact], req: &SearchRequest) -> Option<MovieInfo> {
     let all = |field: &'static str| facts.iter().filter(move |fact| fact.field.value == field);
     let text = |field| {

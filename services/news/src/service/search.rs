@@ -34,7 +34,7 @@ pub struct Story {
     pub articles: Vec<Article>,
 }
 
-/// What a provider returned, in its own order.
+/// The stories that a provider returned, in the provider's order.
 pub struct Stories {
     pub stories: Vec<Story>,
     pub source: &'static str,

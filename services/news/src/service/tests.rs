@@ -82,7 +82,7 @@ fn a_broken_or_missing_feed_is_reported() {
 }
 
 #[test]
-fn keyed_headlines_are_flattened_in_a_fixed_order() {
+fn headlines_from_thenewsapi_are_flattened_in_a_fixed_order() {
     let item = |title: &str, at: &str| json!({"uuid": title, "url": title, "title": title, "published_at": at, "keywords": null});
     let mut lead = item("g1", "1");
     lead["similar"] = json!([item("similar", "9"), item("g2", "2")]);

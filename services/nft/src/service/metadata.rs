@@ -13,7 +13,7 @@ use std::time::Duration;
 static GATEWAY: Setting =
     Setting::url("nft.ipfs_gateway", "The IPFS gateway from which the metadata of tokens is read.")
         .default("https://ipfs.io");
-/// The timeout leaves time to answer without the metadata.
+/// The timeout is short, so that there is still time to reply without the metadata.
 pub static METADATA: Provider = Provider::new("metadata", &GATEWAY).timeout(Duration::from_secs(4));
 
 /// Adds the name, description, picture and traits.
@@ -22,7 +22,7 @@ pub async fn add(cx: &Cx, uri: &str, asset: &mut Asset) -> Result<()> {
     let text = |name: &str| fields.get(name).and_then(Value::as_str).unwrap_or_default();
     asset.name = shortened(text("name"));
     asset.description = shortened(text("description"));
-    // Anyone can publish a token, and clients put this address into pages.
+    // The URL must be checked, because anyone can publish a token and clients embed this URL in web pages.
     let is_picture = |url: &&str| {
         ["https://", "http://", "ipfs://", "ar://", "data:image/"].iter().any(|start| url.starts_with(start))
     };

@@ -16,7 +16,7 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
-fn requests_are_checked_before_a_source_is_needed() {
+fn requests_are_validated_even_if_no_data_source_is_configured() {
     let sandbox = sandbox(service());
     for (endpoint, request, code, detail) in [
         ("Create", json!({"name": "a"}), 501, "cannot mint"),

@@ -89,7 +89,7 @@ fn a_search_ignores_accents_width_and_unicode_form() {
 }
 
 #[test]
-fn only_the_newest_link_shows_a_note() {
+fn only_the_newest_share_link_gives_access_to_a_note() {
     let on = Sandbox::new(service());
     let id = create(&on, "a", "b").unwrap().id;
     let share = |revoke| on.call(ShareRequest { id: id.clone(), revoke }).unwrap().url;
@@ -101,7 +101,7 @@ fn only_the_newest_link_shows_a_note() {
 }
 
 #[test]
-fn a_feed_begins_now_resumes_for_ten_minutes_and_never_skips_silently() {
+fn a_feed_starts_at_the_present_is_resumable_for_ten_minutes_and_reports_gaps() {
     let on = Sandbox::new(service());
     let note = create(&on, "a", "").unwrap();
     let id = note.id.clone();

@@ -10,7 +10,7 @@ use subtle::{Choice, ConstantTimeEq};
 /// How long Enroll waits for the first code.
 const PENDING: Duration = Duration::from_secs(3600);
 const RECOVERY_CODES: usize = 10;
-/// A recovery code has 50 bits, so attempts at it need no limit.
+/// A recovery code has 50 random bits, so attempts to guess it need no rate limit.
 const RECOVERY_CHARS: usize = 10;
 /// This many wrong codes in a row lock the app for 30 seconds. Each further wrong code doubles the time.
 const WRONG_MAX: u32 = 5;
@@ -23,7 +23,7 @@ const WRONG_CODES_KEPT: Duration = Duration::from_secs(86_400);
 pub static APP: Row<App> = Row::new("app");
 /// The app that `Enroll` prepared. It becomes the app in use when its first code is verified.
 pub static NEXT: Row<App> = Row::new("next").expiring();
-/// Wrong codes in a row.
+/// The number of consecutive wrong codes.
 pub static WRONG: Row<Wrong> = Row::new("wrong").expiring();
 
 /// An authenticator app and its owner's recovery codes.

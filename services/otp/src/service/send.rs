@@ -36,7 +36,7 @@ pub async fn send(cx: Cx, req: SendRequest) -> Result<SendResponse> {
             .await
             .map(|sent| (sent.id, if sent.info.is_empty() { "sent" } else { "stored" }.into()))
     };
-    // A message whose outcome is unknown may arrive, so its code must work.
+    // If the outcome of sending is unknown, the message may still arrive, so its code must be valid.
     if sent.as_ref().err().is_none_or(|error| error.outcome == Outcome::Unknown) {
         let stored = inner::call(&cx, StoreRequest { id, purpose, code, expires_at }).await;
         stored.map_err(|error| error.with_outcome(Outcome::Unknown))?;

@@ -15,7 +15,8 @@ const CHARS_MAX: usize = 64;
 /// The characters that zxcvbn tries to read as letters. It searches its dictionaries once for each combination of
 /// readings, which is hundreds of times if a password has most of these characters.
 const SUBSTITUTES: &str = "4@8({[<3691!|70$5+%2";
-/// A password with more different substitutes than this is examined only up to [`CHARS_MAX_IF_COSTLY`].
+/// If a password has more distinct characters from `SUBSTITUTES` than this, only its first [`CHARS_MAX_IF_COSTLY`]
+/// characters are examined.
 const SUBSTITUTES_MAX: usize = 10;
 const CHARS_MAX_IF_COSTLY: usize = 20;
 /// A password below this score that has no pattern is reported as short.

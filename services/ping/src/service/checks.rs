@@ -1,4 +1,4 @@
-//! The three checks.
+//! The ICMP, TCP and HTTP checks.
 
 use crate::api::*;
 use sdk::fetch::{Fetch, FetchOptions, Host, NO_ANSWER, TLS_FAILED, Url};
@@ -118,7 +118,8 @@ async fn in_time<T>(cx: &Cx, limit: Duration, work: impl Future<Output = Result<
     within(cx, limit, work).await.unwrap_or_else(|| Err(NO_ANSWER.refuse("timeout")))
 }
 
-/// Turns the target's failure into a status. A refusal by this node stays an error.
+/// Converts a failure of the target to a status text. If this node itself rejected the check, the error is returned
+/// unchanged.
 fn reason(error: Error) -> Result<String> {
     let cause = error.detail.split_once(": ").map_or(&*error.detail, |(_host, cause)| cause);
     match error.code {

@@ -7,7 +7,7 @@ use service_support_network::scripted::{Action, Reaction, Scripted};
 use service_support_network::{CONNECTION_REFUSED, ICMP_DENIED, UNKNOWN_HOST};
 use std::time::Duration;
 
-/// A sandbox in which the name of a host says how it behaves.
+/// Returns a sandbox in which the name of a host determines how that host behaves.
 fn sandbox() -> Sandbox {
     let sandbox = Sandbox::new(service());
     Scripted::provide(&sandbox, |target, action| match (target.host.to_string().as_str(), action) {
@@ -112,7 +112,7 @@ fn each_refusal_names_its_reason() {
 }
 
 #[test]
-fn an_account_has_thirty_checks_a_minute() {
+fn an_account_is_limited_to_thirty_checks_per_minute() {
     let sandbox = sandbox();
     (0..30).for_each(|_| drop(ip(&sandbox, "a").unwrap()));
     assert!(ip(&sandbox, "a").unwrap_err().is(&ALLOWANCE_USED));

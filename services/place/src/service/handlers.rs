@@ -78,7 +78,7 @@ async fn find(cx: &Cx, searches: Vec<ProviderRequest>, filter: Filter) -> Result
     let mut response = SearchResponse::default().source(NOMINATIM.name().into());
     let (mut found, mut oldest) = (vec![], None);
     for search in searches {
-        // Without `dedupe=0`, branches of a chain in one street count as one place.
+        // Without `dedupe=0`, Nominatim merges the branches of a chain store in the same street into one place.
         let search = search.query("extratags", 1).query("dedupe", u8::from(!filter.is_nearest_first));
         let reply = search.cache(DAY, 7 * DAY).json::<Vec<Feature>>(cx).await?;
         oldest = Some(reply.updated.min(oldest.unwrap_or(reply.updated)));

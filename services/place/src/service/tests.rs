@@ -46,7 +46,7 @@ fn bad_requests_reach_no_provider() {
 }
 
 #[test]
-fn weekly_hours_are_read_and_others_are_unknown() {
+fn weekly_opening_hours_are_parsed_and_other_notations_are_unknown() {
     let saturday = |hour| jiff::civil::date(2026, 12, 26).at(hour, 0, 0, 0);
     let rows = [
         ("24/7", 3, Some(true)),

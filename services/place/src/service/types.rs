@@ -3,10 +3,10 @@
 use crate::api::UNKNOWN_TYPE;
 use sdk::Result;
 
-/// A name and its tags. Listing a type takes one request for each tag, so none has more than three.
+/// A type's name and its tags. Listing a type takes one request for each tag, so no type has more than three tags.
 pub type Type = (&'static str, &'static [&'static str]);
 
-/// What is listed if the request has no filter.
+/// The tags that are listed if the request has no filter.
 pub const COMMON_TAGS: &[&str] = &["tourism=attraction", "amenity=restaurant", "shop=supermarket"];
 
 const TYPES: &[Type] = &[
@@ -84,7 +84,7 @@ const TYPES: &[Type] = &[
     ("store", &["shop=supermarket", "shop=convenience", "shop=clothes"]),
 ];
 
-/// Finds a type by name. A blank name is no type.
+/// Finds a type by name. Returns `None` for a blank name.
 pub fn named(name: &str) -> Result<Option<Type>> {
     let name = name.trim().to_lowercase().replace([' ', '-'], "_");
     match TYPES.iter().find(|(known, _)| *known == name) {

@@ -20,7 +20,7 @@ pub const COUNT_KEY: &str = "#count";
 /// One in this many postcodes is in the index.
 pub const INDEX_STEP: usize = 256;
 
-/// Returns the key of the index record that names the nearest indexed postcode at or before the nth.
+/// Returns the key of the index record for the nearest indexed postcode at or before position `n`.
 pub fn index_key(n: usize) -> String {
     format!("#{:06}", n / INDEX_STEP)
 }
@@ -29,7 +29,8 @@ pub fn index_key(n: usize) -> String {
 #[derive(Serialize, Deserialize)]
 pub struct Place(pub String, pub [String; 4], pub Option<(f64, f64)>);
 
-/// The names of the four areas' columns. Since 2025 the ONS puts a year into them, as in `lad25cd`, which is ignored.
+/// The column names of the four areas. Since 2025 the ONS includes a year in these names, as in `lad25cd`. The year is
+/// ignored.
 const AREAS: [&[&str]; 4] = [
     &["country", "ctry", "ctrycd"],
     &["region", "rgn", "rgncd"],

@@ -87,7 +87,7 @@ fn the_ons_directory_is_read_with_its_old_and_new_column_names() {
 }
 
 #[test]
-fn a_bad_row_is_refused_with_its_line() {
+fn a_bad_row_is_rejected_with_its_line_number() {
     let error = with_data(&[("a.csv", b"postcode;latitude\nM1 1AE;53,4\nM1;1")]).err().unwrap();
     assert_eq!(error, "a.csv: line 3: \"M1\" is not a UK postcode");
 }

@@ -22,8 +22,8 @@ pub struct Method {
 #[derive(Clone, Copy, PartialEq)]
 enum Rule {
     None,
-    /// The shadow for Asr is computed from the declination at noon. Other timetables use that of midnight UTC, as
-    /// almanacs print it.
+    /// The shadow for Asr is computed from the sun's declination at noon. Other timetables use the declination at
+    /// midnight UTC, which is the value that almanacs print.
     NoonShadow,
     /// Isha is 90 minutes after sunset.
     IshaByInterval,
@@ -39,7 +39,7 @@ const fn method(name: &'static str, fajr: f64, isha: f64, margins: [i8; 6], rule
     Method { name, fajr, isha, margins, rule }
 }
 
-/// The first is the default.
+/// The supported conventions. The first is the default.
 pub const METHODS: [Method; 13] = [
     method("kemenag", 20.0, 18.0, [0; 6], Rule::NoonShadow),
     method("mwl", 18.0, 17.0, [0, 0, 1, 0, 0, 0], Rule::None),

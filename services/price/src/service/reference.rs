@@ -18,7 +18,7 @@ pub static COINGECKO: Provider = Provider::new("coingecko", &API)
     .optional_auth(Auth::Header("x-cg-demo-api-key", &KEY))
     .timeout(Duration::from_secs(4));
 
-/// The author of reference prices, which a caller cannot use.
+/// The author name of reference prices. It is reserved, so callers cannot use it.
 pub const AUTHOR: &str = "Micro";
 
 /// The coins and metals whose prices come from CoinGecko. The list is fixed, so that no user's symbol becomes reserved
@@ -122,7 +122,7 @@ impl Sources {
         })
     }
 
-    /// A currency that CoinGecko lacks is converted from the dollar.
+    /// If CoinGecko has no price in this currency, the price is converted from US dollars.
     fn per_bitcoin(&self, coins: &PerBitcoin, code: &str) -> Result<Decimal> {
         if let Some(units) = coins.get(code) {
             return Ok(units);

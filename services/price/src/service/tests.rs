@@ -34,7 +34,7 @@ fn own_prices_are_exact_private_and_need_no_provider() {
 }
 
 #[test]
-fn an_offline_list_says_what_is_missing() {
+fn an_offline_list_names_the_unavailable_providers() {
     let sandbox = sandbox(service());
     add(&sandbox, "Bread", "0").unwrap();
     let page = sandbox.call(ListRequest::default().limit(2).offset(1)).unwrap();

@@ -73,7 +73,7 @@ fn colours_margin_and_logo_are_applied() {
     let logo = Picture::from_fn(2, 2, &|_, _| [255, 0, 0, 255]).encode(picture::Format::Png, 75).unwrap();
     let picture = drawn(json!({"text": "https://example.com", "logo": data_url("image/png", &logo)}));
     assert_eq!((&*read(&picture), picture.at(128, 128)), ("https://example.com", [255, 0, 0, 255]));
-    // 25 modules of 4 pixels, and 3 pixels more on each side.
+    // The picture is 25 modules of 4 pixels wide, plus 3 pixels of padding on each side.
     let picture = drawn(json!({"text": "a", "size": 106, "margin": 2, "color": "#000080", "background": "ffff00"}));
     assert_eq!([10, 11].map(|at| picture.at(at, at)), [0xffff00, 0x000080].map(|color| Color(color).rgba()));
 }
@@ -185,7 +185,7 @@ fn only_non_ascii_text_starts_with_the_eci_marker_for_utf8() {
 }
 
 #[test]
-fn the_marker_does_not_lower_the_limit_on_text() {
+fn the_eci_marker_does_not_reduce_the_maximum_text_length() {
     let encode = |bytes: usize| symbol::Symbol::encode(&format!("é{}", "a".repeat(bytes - 2)), Level::H);
     assert_eq!(encode(1273).unwrap().size, 177);
     assert!(encode(1274).is_err_and(|error| error.is(&TOO_LONG)));

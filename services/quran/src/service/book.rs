@@ -18,7 +18,8 @@ pub static VERSES: LazyLock<Vec<ArabicVerse>> = LazyLock::new(|| {
     let parse = |(id, line): (i32, &'static str)| {
         let [chapter, number, text]: [&str; 3] = line.split('|').collect::<Vec<_>>().try_into().expect("three columns");
         let (chapter, number) = (integer(chapter), integer(number));
-        // The file puts the four words of the Bismillah on the line of the first verse, of which they are not a part.
+        // The file puts the four words of the Bismillah on the same line as the first verse, although they are not part
+        // of that verse.
         let skipped = if number == 1 && has_bismillah(chapter) { 4 } else { 0 };
         let text = text.splitn(skipped + 1, ' ').last().unwrap_or(text);
         ArabicVerse { id, chapter, number, page: page_starts.partition_point(|start| *start <= id) as i32, text }

@@ -59,7 +59,8 @@ async fn token(cx: &Cx, scope: &str, age_max: Duration) -> Result<String> {
         access_token: String,
     }
     let request = TOKENS.post("/oauth2/token").form_body(&[("grant_type", "client_credentials"), ("scope", scope)]);
-    // Replies are cached under their token, so in an outage the expired token still finds the last of them.
+    // Cached replies are keyed by access token, so during an outage the expired token is still used to find the most
+    // recent replies.
     match request.cache(age_max, STALE).json::<Token>(cx).await {
         Err(error) if error.is(&PROVIDER_REFUSED) => Err(PROVIDER_UNAUTHORIZED
             .refuse(format!("{} does not grant the scope {scope} to quran.client_id", TOKENS.name()))),
@@ -164,7 +165,7 @@ struct Text {
     text: Option<String>,
 }
 
-/// A translation or a tafsir.
+/// A translation or a tafsir (a commentary).
 #[derive(Deserialize)]
 struct Resource {
     resource_id: Option<i32>,

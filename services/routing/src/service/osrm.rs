@@ -71,7 +71,7 @@ impl From<Step> for Direction {
         Direction {
             name: step.name,
             reference: step.r#ref,
-            // The original interface keeps the space if there is no direction.
+            // For compatibility with the original API, the trailing space is kept if there is no direction.
             instruction: format!("{verb} {direction}"),
             distance: step.distance,
             duration: step.duration,

@@ -56,7 +56,7 @@ pub fn read(view: &View, req: ReadRequest) -> Result<FeedResponse> {
     Ok(FeedResponse { entries })
 }
 
-/// Finds the page among the dates and ids of the feeds, and then reads only the entries on it.
+/// Selects the page using only the dates and ids of the feeds' entries, and then reads only the entries on that page.
 pub async fn feed(cx: Cx, req: FeedRequest) -> Result<FeedResponse> {
     let (offset, limit) = (req.offset.max(0), if req.limit > 0 { req.limit } else { LIMIT_DEFAULT });
     let is_merged = req.name.is_empty();

@@ -31,7 +31,8 @@ fn parse_url(text: &str) -> Result<String, String> {
 
 pub fn remove(tx: &mut Tx, req: RemoveRequest) -> Result<RemoveResponse> {
     if tx.get(&FEED)?.is_some() {
-        // `delete_all` would also delete the count if the feed has the name of that entity.
+        // Delete the rows one by one. If the feed has the same name as the entity that counts the account's feeds,
+        // `delete_all` would delete the count too.
         tx.delete(&FEED)?;
         tx.delete(&INDEX)?;
         tx.delete_table(&ENTRIES);

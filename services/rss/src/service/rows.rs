@@ -7,7 +7,7 @@ pub static FEED: Row<StoredFeed> = Row::new("feed");
 /// lists, so that they are not stored again.
 pub static INDEX: Row<Vec<Indexed>> = Row::new("index");
 pub static ENTRIES: Table<String, StoredEntry> = Table::new("entries").expiring();
-/// The names that [`COUNT`] counts. They make it safe to count or release a name twice.
+/// The feed names that are included in [`COUNT`]. Storing them makes it safe to count or release a name twice.
 pub static COUNTED: Table<String, bool> = Table::new("counted");
 pub static COUNT: Row<u32> = Row::new("count");
 

@@ -55,7 +55,7 @@ pub fn failed(tx: &mut Tx, req: FailedRequest) -> Result<Nothing> {
     finish(tx, StoredFeed { failures, last_error, ..feed }, wait)
 }
 
-/// Returns the feed if `run` is its fetch in progress.
+/// Returns the feed if `run` is the number of the fetch that is currently in progress.
 fn finishing(tx: &mut Tx, run: i64) -> Result<Option<StoredFeed>> {
     // The stored reply can expire early, because the run number already makes a repeated report harmless.
     tx.keep_reply_until(tx.now().plus(BACKOFF));

@@ -97,7 +97,7 @@ fn a_later_fetch_updates_entries_and_keeps_unlisted_ones_and_first_seen_dates() 
 }
 
 #[test]
-fn validators_are_sent_back_and_the_publisher_can_lengthen_the_interval() {
+fn cache_validators_are_sent_back_and_the_publisher_can_lengthen_the_fetch_interval() {
     let sandbox = following("");
     serve(&sandbox, 200, &[("etag", "\"1\""), ("last-modified", "é")], &(item("1", "a", 1) + "<ttl>60</ttl>"));
     assert_eq!(refetch(&sandbox), 60);

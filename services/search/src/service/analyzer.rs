@@ -33,7 +33,8 @@ const LANGUAGES: &[(&str, &str, Algorithm)] = &[
     ("turkish", "tr", Algorithm::Turkish),
 ];
 
-/// Returns the stored name of a language that is given by name or by a tag such as `pt-BR`. No language is `""`.
+/// Returns the stored name of a language that is given by name or by a tag such as `pt-BR`. The empty string means no
+/// language.
 pub fn language_name(given: &str) -> Result<&'static str> {
     let lower = given.to_ascii_lowercase();
     let primary = lower.split(['-', '_']).next().unwrap_or_default();
@@ -63,14 +64,15 @@ pub enum Analyzer {
     Standard(Option<Algorithm>),
 }
 
-/// One position of a text, with the terms that find it.
+/// One token position in a text, with the terms that match it.
 pub struct Analyzed {
     pub range: Range<usize>,
     pub position: u32,
     pub is_unspaced: bool,
     pub word: (Kind, String),
     pub stem: Option<String>,
-    /// Further words at this position, such as the whole of `o'neil` beside its token `o`. Each has its own range.
+    /// Additional words at this position, such as the whole word `o'neil` alongside its token `o`. Each has its own
+    /// range.
     pub variants: Vec<(Range<usize>, String)>,
 }
 
@@ -139,7 +141,7 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn stemmers_take_any_word(word in r"[\p{Alphabetic}\pM']{1,6}|[a-zäöüßşğıİIYUé]{1,4}|[\u0621-\u0652]{1,5}") {
+        fn stemmers_accept_arbitrary_words(word in r"[\p{Alphabetic}\pM']{1,6}|[a-zäöüßşğıİIYUé]{1,4}|[\u0621-\u0652]{1,5}") {
             for (language, ..) in LANGUAGES {
                 for token in Analyzer::standard(language).analyze(&word) {
                     prop_assert!(token.stem.is_none_or(|stem| !stem.is_empty() && !stem.contains('\0')));

@@ -38,7 +38,8 @@ fn necessary(condition: &Query) -> Option<Query> {
 pub fn holds(path: &str, condition: &Query, values: &Values) -> Result<bool> {
     let array = FieldId::of(path);
     for (_, item) in values.iter().filter(|(field, value)| *field == array && is_object(value)) {
-        // A name with dots is the same field as the nested names, so the item's fields keep their ids.
+        // A key that contains dots names the same field as the equivalent nested keys, so storing the item under `path`
+        // preserves its field ids.
         let alone = JsonObject([(path.to_string(), (*item).clone())].into_iter().collect());
         if matches(condition, &flatten(&alone)?)? {
             return Ok(true);
@@ -65,7 +66,7 @@ fn passes(test: &Test, value: &Value) -> bool {
             let mut keys = [Some(SortKey::of(Some(value))), value.as_str().and_then(moment)].into_iter().flatten();
             keys.any(|key| spans.iter().any(|span| (&span.from..&span.to).contains(&&key)))
         }
-        // Rules have no tests of words.
+        // Rules cannot contain full-text conditions.
         _ => false,
     }
 }

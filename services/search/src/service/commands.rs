@@ -29,7 +29,8 @@ pub struct Head {
     pub declared: Vec<(String, String)>,
 }
 
-/// What a record has added to its index. It is stored, because another analyzer or Unicode version gives other terms.
+/// The terms that a record has added to its index. They are stored, because a different analyzer or Unicode version
+/// would produce different terms.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Receipt {
     pub bytes: i64,
@@ -123,8 +124,8 @@ pub fn index_many(tx: &mut Tx, req: IndexManyRequest) -> Result<IndexManyRespons
     check_name(&req.index)?;
     let analyzer = reindex::prepare(tx)?;
     let mut analyzed = analyze(&req.records, analyzer);
-    // The standard analyzer can make more terms than the legacy one. A call that fits only with the latter is indexed
-    // by it, and re-indexed in the background.
+    // The standard analyzer can produce more terms than the legacy analyzer. If a call stays within the limit only with
+    // the legacy analyzer, its records are indexed with that analyzer and re-indexed in the background.
     if matches!(analyzer, Analyzer::Standard(None)) && count_terms(&analyzed) > TERMS_MAX {
         analyzed = analyze(&req.records, Analyzer::Legacy);
         reindex::note_legacy_terms(tx)?;

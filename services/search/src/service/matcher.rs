@@ -23,7 +23,7 @@ const POSTINGS_AT_ONCE: usize = 256;
 /// BM25's two constants, as Lucene has them.
 const K1: f64 = 1.2;
 const B: f64 = 0.75;
-/// Another form of a word scores this share of what the word itself would.
+/// A different word with the same stem gets this fraction of the score of an exact match.
 const STEM_WEIGHT: f64 = 0.5;
 
 /// The score of each matching record, by id.
@@ -32,9 +32,10 @@ pub type Scores = BTreeMap<String, f64>;
 pub struct Matcher<'a> {
     view: &'a View<'a>,
     reads: usize,
-    /// The only records that the search sees, if an end user makes it.
+    /// For a search by an end user, the records that the user may see.
     visible: Option<Scores>,
-    /// The terms to highlight. A pair of unspaced characters is listed as if it were one word.
+    /// The terms to highlight. In scripts without spaces between words, a pair of adjacent characters is listed as one
+    /// word.
     pub sought: BTreeSet<SortKey>,
 }
 
@@ -200,7 +201,8 @@ impl<'a> Matcher<'a> {
         Ok(scores)
     }
 
-    /// Remembers what to highlight. An unspaced character counts only together with its neighbour, if it has one.
+    /// Records the terms to highlight. In scripts without spaces between words, a character with a neighbour is
+    /// highlighted only as part of that pair.
     fn note_sought(&mut self, field: FieldId, slots: &[Slot]) {
         let are_joined = |a: &Slot, b: &Slot| a.is_unspaced && b.is_unspaced && a.position + 1 == b.position;
         for run in slots.chunk_by(are_joined) {

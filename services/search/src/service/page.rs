@@ -96,7 +96,8 @@ fn run(view: &View, req: SearchV2Request, mut matcher: Matcher) -> Result<Search
     Ok(reply)
 }
 
-/// The fields that a `text` query searches: those named, or else all that have words.
+/// Returns the fields that a `text` query searches: the fields in `names` or, if it is empty, all fields that contain
+/// words.
 fn text_fields(view: &View, names: &[String]) -> Result<Vec<FieldId>> {
     if !names.is_empty() {
         return Ok(names.iter().map(|name| FieldId::of(name)).collect());

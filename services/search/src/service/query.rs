@@ -30,9 +30,10 @@ pub struct Comparison {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Test {
     Exists,
-    /// A whole value lies in one of these spans.
+    /// Matches if a field's whole value lies in one of these key ranges.
     Within(Vec<Span>),
-    /// The slots match at their distances from each other. A single word is a phrase of one slot.
+    /// Matches if the slots occur at the same relative positions as in the query. A single word is a phrase of one
+    /// slot.
     Phrase(Vec<Slot>),
     /// Each slot matches next to at least one of its neighbours. This finds the words of a Chinese or Japanese query,
     /// which has no spaces, even if the record has them apart.
@@ -51,7 +52,7 @@ pub struct Slot {
     pub is_unspaced: bool,
 }
 
-/// A wildcard pattern or a fuzzy word. It stands for some of the words that a field has.
+/// A wildcard pattern or a fuzzy word, which expands to the matching words of a field.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Likeness {
     /// A pattern that contains at least one `*`.
@@ -97,7 +98,7 @@ pub fn parse(query: &str, params: &Params) -> sdk::Result<Written> {
     syntax::parse(query, params, Mixing::Refused, comparison)
 }
 
-/// Parses a rule for the caller with the id `user`, which is empty if they are not signed in.
+/// Parses a read rule. `user` is the caller's user id, which is empty if the caller is not signed in.
 pub fn parse_rule(rule: &str, user: &str) -> sdk::Result<Written> {
     let params = Params::from_iter([("user".into(), user.into())]);
     syntax::parse_with_any(rule, &params, Mixing::Refused, rule_comparison, Some(|input| path(input, "=<>!(),")))
@@ -156,7 +157,7 @@ pub fn compile(written: &Written, analyzers: &[Analyzer]) -> Query {
         Expr::Any(parts) => Expr::Any(each(parts)),
         Expr::Not(inner) => Expr::Not(Box::new(compile(inner, analyzers))),
         Expr::Is(comparison) => compile_comparison(comparison, FieldId::of(&comparison.path), analyzers),
-        // The parser accepts this only in rules.
+        // This case cannot occur in a query, because the parser accepts `any(…)` only in rules.
         Expr::AnyItem(..) => Expr::Any(vec![]),
     }
 }
@@ -179,10 +180,10 @@ fn compile_comparison(comparison: &Comparison, field: FieldId, analyzers: &[Anal
 /// Compiles a rule, whose only parameter is `$user`. Here `==` compares whole values, because a match by words would
 /// let the user `ann` read the records of `ann-marie`.
 ///
-/// For a caller who is not signed in, a comparison with `$user` is neither true nor false, like SQL's `NULL`: negating
-/// it opens no record.
+/// For a caller who is not signed in, a comparison with `$user` is neither true nor false, like SQL's `NULL`, so
+/// negating it does not grant access to any record.
 ///
-/// In the result, the paths and fields inside `any(…)` start at the record, like all others.
+/// In the result, the paths and fields inside `any(…)` are relative to the record's root, like all other paths.
 pub fn compile_rule(written: &Written, is_signed_in: bool) -> Query {
     fn compile_part(written: &Written, prefix: &str, is_signed_in: bool, is_negated: bool) -> Query {
         let each =
@@ -320,7 +321,8 @@ fn standard_words(text: &str, analyzer: Analyzer, syntax: Syntax) -> Vec<Vec<Tes
 }
 
 fn legacy_words(text: &str, syntax: Syntax) -> Vec<Vec<Test>> {
-    // `_` joins the letters and digits around it into one word, which is what `*` must do.
+    // Replace `*` with `_` before splitting, because `_` keeps the letters and digits around it in one word, as a
+    // wildcard must.
     let masked = text.replace('*', if syntax == Syntax::Query { "_" } else { " " });
     let test = |(at, found): (usize, &str)| match words::fold_legacy(&text[at..at + found.len()]) {
         word if word.contains('*') => Test::Like(Kind::LegacyWord, Likeness::Pattern(word)),

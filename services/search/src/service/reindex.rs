@@ -25,7 +25,7 @@ const BATCH_BYTES: usize = 512 << 10;
 const RECORD_CHANGE_BYTES_MAX: usize = 7 << 19;
 /// A record's [`Receipt`] must fit in a row of 1 MiB.
 const RECEIPT_BYTES_MAX: usize = 1_000_000;
-/// An upper estimate of what a posting takes besides its term, its positions, the record's id and the index's name.
+/// An upper estimate of a posting's size, excluding its term, its positions, the record's id and the index's name.
 const POSTING_OVERHEAD_BYTES: usize = 112;
 
 #[derive(Default, Serialize, Deserialize)]

@@ -25,7 +25,8 @@ pub fn set_rules(tx: &mut Tx, req: SetRulesRequest) -> Result<SetRulesResponse> 
     } else {
         if let Some(rule) = parse(&req.read, "")? {
             rule.check_supported(has_format_5)?;
-            // The reply is stored, and an older node could not decode one with warnings.
+            // Warnings need format 5, because the reply is stored and an older node could not decode a reply with
+            // warnings.
             if has_format_5 {
                 warnings = lint::warnings("read", &rule, |comparison| &comparison.path);
             }

@@ -10,7 +10,8 @@ use wire::error::reasons::CANNOT_DECRYPT;
 
 /// The secret that is stored under a key.
 pub static SECRET: Row<Secret> = Row::new("secret").expiring();
-/// The last version of a key that was removed in the same instant in which it changed. See [`versions`].
+/// The last version of a key that was changed and removed at the same instant, so that later versions are still higher.
+/// See [`versions`].
 pub static FLOOR: Row<i64> = Row::new("floor").expiring();
 
 /// A stored secret. Its expiry is that of the row.
@@ -97,7 +98,7 @@ fn open(rows: &impl Read, secret: &Secret) -> Result<String> {
     String::from_utf8(plain).map_err(|_| CANNOT_DECRYPT.refuse("cannot decrypt: the value is not text"))
 }
 
-/// Decrypts a secret for a change at a path. Fails unless the value is a JSON object.
+/// Decrypts a secret so that the value at a JSON path can be changed. Fails unless the secret is a JSON object.
 fn open_object(tx: &Tx, secret: &Secret) -> Result<String> {
     let plain = open(tx, secret)?;
     if json::is_object(&plain) { Ok(plain) } else { Err(NOT_AN_OBJECT.because("value is not a JSON object")) }

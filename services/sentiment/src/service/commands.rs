@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use vader_parity::{SentimentIntensityAnalyzer, SentimentScores};
 
-/// Longer texts go to the CPU pool. Shorter ones are scored inline, so that they do not queue behind pictures.
+/// Texts longer than this are scored in the CPU pool. Shorter texts are scored inline, so that they do not wait for
+/// image processing in the pool's queue.
 const INLINE_BYTES_MAX: usize = 10 << 10;
 const SENTENCES_MAX: usize = 1000;
 const TERMS_MAX: usize = 10;

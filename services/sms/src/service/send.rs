@@ -8,7 +8,8 @@ use service_support_delivery::{self as delivery, Attempts, Channel, RECORD, Reco
 use std::time::Duration;
 use wire::Outcome;
 
-/// Less than a call's default deadline, so that the caller learns the id of a message whose provider is slow.
+/// How long a call waits for delivery. This is less than a call's default deadline, so that the caller gets the message
+/// id even if the provider is slow.
 const WAIT: Duration = Duration::from_secs(8);
 
 #[derive(Clone, Debug, Default)]

@@ -34,7 +34,7 @@ fn id_in(result: &Result<SendResponse>) -> String {
 }
 
 #[test]
-fn examples() {
+fn documented_examples_match_the_responses() {
     Sandbox::new(service()).run_examples();
 }
 
@@ -84,7 +84,7 @@ fn limits_apply_to_each_number_and_to_the_account() {
 }
 
 #[test]
-fn every_answer_of_the_provider_has_one_outcome_and_none_is_retried() {
+fn each_provider_response_maps_to_one_outcome_and_is_never_retried() {
     for (answer, status, detail) in [
         (reply(201, r#"{"sid":"SM1","status":"queued","error_code":null}"#), "sent", ""),
         (reply(400, r#"{"code":21211,"message":"+447700900123 is invalid"}"#), "failed", "21211"),
@@ -112,7 +112,7 @@ fn every_answer_of_the_provider_has_one_outcome_and_none_is_retried() {
 }
 
 #[test]
-fn a_message_is_sent_at_most_once_wherever_its_node_dies() {
+fn a_message_is_sent_at_most_once_whenever_its_node_crashes() {
     let mut seen = BTreeSet::new();
     for calls in 0..8 {
         let on = twilio(reply(201, r#"{"sid":"SM1"}"#));

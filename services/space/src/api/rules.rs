@@ -1,4 +1,4 @@
-//! The requests and responses that open objects to end users.
+//! The requests and responses for the rules that give end users access to objects.
 
 pub use service_support_rules::{BAD_RULE, Rule};
 

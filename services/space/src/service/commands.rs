@@ -43,7 +43,7 @@ fn open(tx: &mut Tx, terms: Terms, bytes_max: i64, latest: Time) -> Result<Strin
     Ok(etag)
 }
 
-/// Returns the object that this write would replace, or the reason why it may not.
+/// Returns the object that this write would replace, or an error if the write is not allowed to replace it.
 fn replaced(tx: &Tx, terms: &Terms) -> Result<Option<Object>> {
     match matching(tx, &terms.if_match)? {
         Some(_) if !terms.replaces => Err(ALREADY_EXISTS.because("Object already exists")),
@@ -62,8 +62,8 @@ fn matching(tx: &Tx, if_match: &str) -> Result<Option<Object>> {
 /// Stores a piece. Returns the number of bytes received and, once the write is complete, the etag.
 pub fn part(tx: &mut Tx, req: PartRequest) -> Result<Served> {
     let Some(Pending { terms, bytes_max }) = tx.get_at(&PENDING, &req.etag)? else { return ended(tx, &req) };
-    // Check on every piece, so that nobody uploads gigabytes only to be refused. The check on the last piece is the one
-    // that counts.
+    // Check on every piece, so that nobody uploads gigabytes only to be refused. Only the check on the last piece is
+    // needed for correctness.
     let old = replaced(tx, &terms)?;
     let (at, content) = (req.at.unsigned_abs(), &req.content.0);
     let end = at + content.len() as u64;

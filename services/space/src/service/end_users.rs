@@ -1,5 +1,5 @@
-//! The rules, and the endpoints as end users call them. Each checks the rules before it looks at any object, so a
-//! refusal does not tell whether the object exists.
+//! The access rules, and the end-user versions of the endpoints. Each endpoint checks the rules before it looks at any
+//! object, so a rejection does not reveal whether the object exists.
 
 use super::handlers;
 use super::rows::is_public;

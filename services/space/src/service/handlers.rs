@@ -30,7 +30,8 @@ async fn write(cx: &Cx, name: String, terms: Terms, whole: &[u8]) -> Result<Crea
     Ok(made)
 }
 
-/// A refused write frees its space. After any other error, the write can be resumed under its request id.
+/// Sends one piece. If the write is refused, its stored pieces are discarded. After any other error, the write can be
+/// resumed with the same request id.
 async fn send(cx: &Cx, part: PartRequest) -> Result<()> {
     let discard = DiscardRequest { name: part.name.clone(), etag: part.etag.clone() };
     let Err(error) = cx.call(part).await else { return Ok(()) };
@@ -114,7 +115,7 @@ pub async fn duplicate(cx: &Cx, source: &HeadObject, name: String, visibility: S
     let begin = BeginRequest { name: name.clone(), terms, last: size == 0, ..Default::default() };
     let made = cx.call(begin).await.map_err(as_own)?;
     match cx.call(HeadRequest { name: name.clone() }).await {
-        // A call that is retried under its request id finds its work done, and the source may be gone.
+        // An earlier attempt with this request id has already finished the copy, and the source may no longer exist.
         Ok(there) if there.object.etag == made.etag => return Ok(made),
         Err(error) if !error.is(&NOT_FOUND) => return Err(as_own(error)),
         _ => {}

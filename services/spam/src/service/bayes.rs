@@ -16,7 +16,7 @@ const CLUES_MAX: usize = 150;
 const CLUES_MIN: usize = 8;
 /// An account's model has at most this many rows, whatever it is trained with.
 const BUCKETS: u32 = 1 << 20;
-/// A model stores its total number of messages under this word.
+/// The special word under which a model stores its total number of messages.
 const ALL: &str = "";
 
 static BUILT_IN: LazyLock<BTreeMap<&str, Counts>> = LazyLock::new(|| {
@@ -53,8 +53,8 @@ pub fn buckets(words: &BTreeSet<String>) -> Vec<u32> {
     words.iter().map(bucket).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// Scores words with the built-in model. Its corpus is old and not the user's, so it never reaches the threshold
-/// without another rule.
+/// Scores words with the built-in model. The model was trained on old mail from other people, so its score alone never
+/// reaches the spam threshold.
 pub fn built_in(words: &BTreeSet<String>) -> Vec<Rule> {
     let seen: Vec<_> = words.iter().filter_map(|word| BUILT_IN.get(word.as_str()).cloned()).collect();
     let chance = chance(&BUILT_IN[ALL], &seen);

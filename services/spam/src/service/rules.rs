@@ -13,7 +13,7 @@ pub struct Hit {
     pub points: f64,
 }
 
-/// A rule consists of whether it matched, its name, its points and its description.
+/// A rule's result: whether it matched, its name, its points and its description.
 pub type Rule = (bool, &'static str, f64, &'static str);
 
 /// The rule which shows that the From header cannot be trusted.

@@ -25,7 +25,7 @@ fn hits(sandbox: &Sandbox, request: ClassifyRequest) -> String {
 }
 
 #[test]
-fn rules_on_headers_and_text() {
+fn header_and_text_rules_match_the_expected_messages() {
     let crowd = format!("To: {}\nFrom:", ["x@b.example"; 10].join(", "));
     let rows = [
         ("\n", "\r\n", ""),
@@ -60,7 +60,7 @@ fn rules_on_headers_and_text() {
 }
 
 #[test]
-fn rules_on_parts() {
+fn mime_part_rules_match_the_expected_messages() {
     let sandbox = Sandbox::new(service());
     let rows = [
         ("text/html", "<a href='https://go.bank.example/x'>www.bank.example</a>", ""),
@@ -165,7 +165,7 @@ fn invalid_requests_are_rejected() {
 
 proptest! {
     #[test]
-    fn any_message_scores_the_sum_of_its_details(
+    fn the_score_of_any_message_is_the_sum_of_its_rule_points(
         message in "X:(\n|\n\n|\n--b\n|\n(From|Date|Received|Subject): |=\\?utf-8\\?[bq]\\?|\\PC|[<>@;\"0-9]|<a href=http://|\
             \nContent-Type: (text/html|message/rfc822|multipart/mixed; boundary=b)\n|\nContent-Transfer-Encoding: base64\n){0,40}"
     ) {

@@ -119,8 +119,8 @@ pub async fn trades(cx: &Cx, symbol: &str, day: Day) -> Result<Reply<Option<Trad
     };
     let request =
         request("TIME_SERIES_DAILY", symbol).query("outputsize", size).cache(fresh, 30 * DAY).costs(&CALLS, 1);
-    // When the provider refuses a free API key, that is returned as a value, so that it is cached and does not use up
-    // the quota.
+    // If the provider requires a paid plan for this request, return `None` instead of an error, so that the result is
+    // cached and repeated calls do not use up the quota.
     let find = |body: Body| {
         if body.asks_for_plan() {
             return Ok(None);

@@ -23,7 +23,7 @@ fn documented_examples_match_the_responses() {
 }
 
 #[test]
-fn errors_under_status_200_are_mapped_without_the_key() {
+fn provider_errors_with_status_200_are_mapped_without_revealing_the_api_key() {
     for (body, code) in [
         (json!({"Global Quote": {}}), 404),
         (json!({"Error Message": "Invalid API call."}), 404),

@@ -19,7 +19,8 @@ pub fn decode<'a>(body: &'a [u8], content_type: &str) -> Cow<'a, str> {
             None => None,
         })
     };
-    // A page whose declaration could be read as ASCII is not UTF-16. `output_encoding` turns that into UTF-8.
+    // If the charset declaration was readable as ASCII, the page cannot be UTF-16, so `output_encoding` replaces a
+    // declared UTF-16 with UTF-8.
     let encoding = charset(content_type).or_else(|| declared().map(Encoding::output_encoding));
     encoding.unwrap_or_else(|| guess(body)).decode(body).0
 }

@@ -35,7 +35,8 @@ pub fn link(text: &str) -> Option<String> {
 }
 
 pub async fn preview(job: Job, req: PreviewRequest) -> Result<()> {
-    // The message is complete without a preview, and a failed job would wait for an operator.
+    // Errors are ignored, because the message is usable without a preview and a failed job would need an operator's
+    // attention.
     let _ = describe(&job, req).await;
     Ok(())
 }

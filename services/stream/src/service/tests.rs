@@ -64,7 +64,7 @@ fn channels_are_listed_by_their_last_message_and_expire_a_day_after_it() {
 }
 
 #[test]
-fn a_channel_keeps_a_thousand_messages_and_takes_fifty_a_second() {
+fn a_channel_keeps_1000_messages_and_accepts_50_per_second() {
     let stream = channels();
     for n in 0..1010 {
         if n % PER_SECOND_MAX == 0 && n > 0 {
@@ -79,7 +79,7 @@ fn a_channel_keeps_a_thousand_messages_and_takes_fifty_a_second() {
 }
 
 #[test]
-fn a_long_text_is_cut_between_characters() {
+fn a_long_text_is_truncated_at_a_character_boundary() {
     let stream = channels();
     send(&stream, "a", &"é".repeat(TEXT_MAX)).unwrap();
     send(&stream, "a", &"é".repeat(TEXT_MAX + 1)).unwrap();

@@ -30,8 +30,8 @@ pub fn this_second(rows: &impl Read) -> Time {
     Time(rows.now().0 / 1_000_000_000 * 1_000_000_000)
 }
 
-/// Returns the version after the stored version `held`, if that is the version the caller `wanted`. A `wanted` of 0
-/// accepts any version.
+/// Returns the next version if the stored version `held` equals `wanted`, the version that the caller expects. A
+/// `wanted` of 0 accepts any version.
 pub fn next_version(what: &str, held: i64, wanted: i64) -> Result<i64> {
     if wanted != 0 && wanted != held {
         return Err(STALE_VERSION.because(format!("{what} has changed: its version is {held}, not {wanted}")));

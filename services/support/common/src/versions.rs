@@ -23,10 +23,10 @@ pub fn check(held: Option<i64>, if_absent: bool, if_version: i64) -> Result<()> 
     }
 }
 
-/// Returns a version above every version that the key has had. `held` is its current one.
+/// Returns a version higher than any that the key has had. `held` is the key's current version.
 ///
-/// For a deleted key the clock provides this. Several changes at one instant can put a version ahead of the clock, and
-/// `floor` covers that case.
+/// For a deleted key, the new version comes from the clock. Several changes at one instant can push a version ahead of
+/// the clock, so the `floor` row remembers such a version after the deletion.
 pub fn next(tx: &Tx, floor: &Row<i64>, held: Option<i64>) -> Result<i64> {
     let before = match held {
         Some(version) => version,

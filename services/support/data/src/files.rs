@@ -1,4 +1,4 @@
-//! The files that an importer reads, and readers of CSV and JSON as people and publishers save them.
+//! The input files of an importer, and CSV and JSON readers that accept the common encodings and dialects.
 
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use serde::de::DeserializeOwned;
@@ -8,7 +8,7 @@ use std::io::{BufRead, BufReader, Cursor, Read};
 /// Reads one file, given its path and content.
 pub type Visit<'a> = &'a mut dyn FnMut(&str, &mut dyn Read) -> Result<(), String>;
 
-/// The files that the operator has named, with directories and archives opened.
+/// The files that the operator has named, including the contents of directories and archives.
 pub trait Files {
     /// Visits each file whose path is wanted, and adds the path to the visitor's error. It can be called again.
     fn each(&mut self, is_wanted: &dyn Fn(&str) -> bool, visit: Visit) -> Result<(), String>;

@@ -64,7 +64,7 @@ impl DataSet {
         Ok(found.map(|found| found.map(|mut values| values.pop())))
     }
 
-    /// Returns `None` if the data set is not loaded, and otherwise at most `limit` records from `from` until before `to`.
+    /// Returns at most `limit` records with keys in `from..to`, or `None` if the data set is not loaded.
     pub async fn range<T: DeserializeOwned>(
         &self,
         cx: &Cx,

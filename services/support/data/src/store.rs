@@ -136,7 +136,8 @@ fn begin(tx: &mut Tx, _: BeginDataRequest) -> Result<BeginDataResponse> {
     if let Some(unfinished) = tx.get(&UPLOAD)? {
         delete_version(tx, unfinished.version);
     }
-    // Random, so that a version is not used again after a removal, when a node may still have the old one in memory.
+    // The version is random so that it is not reused after the data set is removed, when a node may still have the old
+    // data cached under that version.
     let version = tx.random() >> 11;
     tx.put(&UPLOAD, &Upload { version, blocks: 0, bytes: 0 })?;
     Ok(BeginDataResponse { version })
@@ -190,7 +191,8 @@ fn read(view: &View, request: ReadDataRequest) -> Result<ReadDataResponse> {
         return Ok(ReadDataResponse { info, ..ReadDataResponse::default() });
     };
     let (lowest, end) = ((version, String::new()), (version + 1, String::new()));
-    // The search for the block that would hold `from` ends before the smallest key that is greater than `from`.
+    // Find the last block whose key is at most `from`. The scan's end is exclusive, so it is set to the smallest key
+    // greater than `from`.
     let after = (version, format!("{}\0", request.from));
     let holder = view.scan(&BLOCKS).from(&lowest).before(&after).backwards().first()?;
     let start = holder.map_or(lowest, |(key, _)| key);

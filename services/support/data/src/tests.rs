@@ -12,7 +12,7 @@ use std::time::Duration;
 
 static NUMBERS: DataSet = DataSet { name: "numbers", description: "", import };
 
-/// Makes as many records of 1 KB as the file says, with even keys.
+/// A test importer that creates 1 KB records with even-numbered keys. The file contains the number of records.
 fn import(files: &mut dyn Files) -> Result<Pack, String> {
     let mut pack = Pack::default();
     files.each(&|_| true, &mut |_, file| {
@@ -48,7 +48,7 @@ fn every_account_finds_every_key_and_range() {
 }
 
 #[test]
-fn an_unfinished_upload_is_never_read_and_leaves_nothing() {
+fn an_unfinished_upload_is_never_read_and_leaves_no_rows() {
     let store = sandbox();
     NUMBERS.add_to(&store, &[("n.json", b"3")]).unwrap();
     let (rows, name) = (store.row_count(), || "numbers".to_string());
@@ -71,7 +71,7 @@ fn an_unfinished_upload_is_never_read_and_leaves_nothing() {
 }
 
 #[test]
-fn a_copy_in_memory_follows_replacement_and_removal() {
+fn the_in_memory_copy_is_updated_when_the_data_set_is_replaced_or_removed() {
     let store = sandbox();
     let count = || now(Loaded::get(&store.cx(), &NUMBERS, |records| Ok(records.len()))).map(|found| *found.value);
     NUMBERS.add_to(&store, &[("n.json", b"700")]).unwrap();

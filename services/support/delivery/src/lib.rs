@@ -90,6 +90,7 @@ pub async fn first_result<C: Channel>(cx: &Cx, id: &str, record: Record, time: D
     }
     let (lookup, seen) = (Of::<C, _>::new(Lookup { id: id.into() }), Some(record.clone()));
     select(pin!(cx.sleep(time)), pin!(cx.follow(lookup.clone(), &seen))).await;
-    // The message is enqueued, so an error that says that the call did not run must not reach the caller.
+    // Ignore a failed lookup. The message is already enqueued, so the caller must not get an error that says that the
+    // call did not run.
     cx.call(lookup).await.ok().flatten().unwrap_or(record)
 }

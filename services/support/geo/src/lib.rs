@@ -7,7 +7,7 @@ mod point;
 pub use locate::{Located, local_time, locate};
 pub use point::{LatLng, METRES_PER_DEGREE, round};
 
-/// Gives an error the id that clients of the original interface compare, such as `NO_RESULTS`.
+/// Sets the error's id to one that clients of the original API check for, such as `NO_RESULTS`.
 pub fn with_id(id: &str, error: sdk::Error) -> sdk::Error {
     sdk::Error { id: id.into(), ..error }
 }

@@ -54,7 +54,7 @@ pub async fn locate(cx: &Cx, text: &str) -> Result<Located> {
     found.ok_or_else(|| LOCATION_NOT_FOUND.because("location not found"))
 }
 
-/// Returns what the clocks of a zone show now.
+/// Returns the current local time in a zone.
 pub fn local_time(cx: &Cx, zone: &TimeZone) -> DateTime {
     zone.to_datetime(Timestamp::UNIX_EPOCH + jiff::SignedDuration::from_nanos(cx.node_context().now().0))
 }

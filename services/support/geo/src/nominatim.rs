@@ -112,7 +112,7 @@ pub async fn reverse(cx: &Cx, point: LatLng) -> Result<Reply<Option<Feature>>> {
     request.cache(DAY, 30 * DAY).json_with(cx, convert).await
 }
 
-/// The provider check of the services that use only Nominatim.
+/// Tests the connection to Nominatim, for the services that have no other provider.
 pub async fn check(cx: Cx) -> Result<String> {
     search("monaco", 1).json::<Vec<Feature>>(&cx).await?;
     Ok("nominatim answered a search".into())

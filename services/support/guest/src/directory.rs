@@ -126,7 +126,7 @@ pub fn resolve(rows: &impl Read, row: &Row<Entry>) -> Result<Option<Owned>> {
 fn own(tx: &Tx, row: &Row<Entry>, guest: Owned) -> Result<Option<Entry>> {
     Ok(match tx.get(row)? {
         None => Some(Entry { owner: tx.caller(), guest, is_bound: false, reservation: None }),
-        // The account's name is renewed, because an import may have changed it.
+        // Update the stored account name, because an import may have changed it.
         Some(entry) if entry.owner == tx.caller() && entry.guest.name == guest.name => Some(Entry { guest, ..entry }),
         Some(_) => None,
     })

@@ -63,7 +63,7 @@ pub struct Invocation {
     pub entrypoint: String,
     pub env: BTreeMap<String, String>,
     pub limits: Limits,
-    /// The memory of all guests on the node together. Those of one account may use half of it.
+    /// The memory limit for all guests on the node together. The guests of one account may use half of it.
     pub shared_memory_bytes: u64,
     /// How long the caller waits, including any time for compiling and queueing.
     pub time: Duration,
@@ -84,7 +84,8 @@ pub struct Limits {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum HostCall {
     Fetch(HttpRequest),
-    /// A call of the catalogue. `key`, unless it is empty, identifies the call in retries instead of its position.
+    /// A call to a service endpoint. If `key` is not empty, it identifies the call across retries. Otherwise the call's
+    /// position does.
     Call {
         service: String,
         endpoint: String,
@@ -93,13 +94,13 @@ pub enum HostCall {
     },
 }
 
-/// The reply to a [`HostCall`]. A call of the catalogue returns its JSON as the body.
+/// The reply to a [`HostCall`]. For a call to a service endpoint, the body is the endpoint's JSON reply.
 pub type HostReply = Result<HttpResponse, Error>;
 
 /// How an invocation ended.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Report {
-    /// The response, which is empty after a check.
+    /// The guest's response. It is empty if the invocation only checked that the code compiles.
     pub result: Result<HttpResponse, Failure>,
     /// What the guest logged, as pairs of a level and a text.
     pub logs: Vec<(String, String)>,

@@ -1,4 +1,5 @@
-//! What guests need from the server: the identity of a caller, and calls of the catalogue within scopes.
+//! What guests need from the server: the caller's identity, and a way to call service endpoints that is limited by
+//! scopes.
 
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
@@ -90,7 +91,8 @@ pub struct SharedGateway(pub Arc<dyn Gateway>);
 
 /// The server's side of a guest's calls.
 pub trait Gateway: Send + Sync {
-    /// Calls an endpoint as a token would, with the checks of scopes, quotas and fields. It returns the reply's JSON.
+    /// Calls an endpoint with the same checks of scopes, quotas and fields as a call made with a token. Returns the
+    /// reply's JSON.
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>>;
     /// Returns whether the endpoint exists and can change data. The answer decides only which calls an error lists as
     /// having taken effect, so the default lists them all.
@@ -101,7 +103,7 @@ pub trait Gateway: Send + Sync {
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error>;
 }
 
-/// A call of the catalogue by a guest.
+/// A call that a guest makes to a service endpoint.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GuestCall {
     pub account: String,
@@ -113,7 +115,7 @@ pub struct GuestCall {
     pub service: String,
     pub endpoint: String,
     pub json: String,
-    /// The id under which the call takes effect once. It is empty if the call has none. See [`Invoker::split`].
+    /// The request id, which makes the call idempotent. It is empty if the call has none. See [`Invoker::split`].
     pub request_id: String,
     pub time: Duration,
 }

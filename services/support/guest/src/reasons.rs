@@ -33,7 +33,7 @@ pub const TOO_DEEP: Reason = Reason::unprocessable("too_deep");
 pub const TOO_BUSY: Reason = Reason::too_many("too_many_calls");
 /// This node is still compiling the code.
 pub const COMPILING: Reason = Reason::unavailable("compiling");
-/// The process that runs guests crashed, or this program has none.
+/// The process that runs guests crashed, or this binary has no guest engine.
 pub const ENGINE_DOWN: Reason = Reason::unavailable("engine_down");
 
 impl From<Failure> for Error {

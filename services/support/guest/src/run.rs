@@ -72,7 +72,8 @@ impl Guest<'_> {
             Ok(Report { result, logs }) => (result.map_err(Error::from), logs),
             Err(error) => (Err(error), vec![]),
         };
-        // The guest may have caught the error of the call that differed.
+        // Add the explanation of a conflicting retried write to the error, because the guest may have caught the
+        // original error.
         match (effects.conflict(), &mut result) {
             (Some(conflict), Err(error)) if !error.detail.contains(&conflict) => {
                 error.detail += &format!("\n{conflict}")
@@ -152,7 +153,8 @@ impl Host for GuestHost<'_, '_> {
         match call {
             HostCall::Fetch(request) => self.fetch(request).boxed(),
             HostCall::Call { service, endpoint, json, key } => {
-                // Counting by endpoint keeps the id of a payment the same if a retry makes other calls before it.
+                // Calls are numbered per endpoint, so that a call such as a payment keeps its request id even if a
+                // retry calls other endpoints before it.
                 let name = format!("{service}.{endpoint}").to_lowercase();
                 let count = by_endpoint.entry(name.clone()).or_default();
                 *count += u32::from(key.is_empty());
@@ -209,7 +211,8 @@ impl GuestHost<'_, '_> {
         Ok(response)
     }
 
-    /// Resolves a variable that refers to a secret. The deploying token was checked for the scope.
+    /// Resolves an environment variable that may refer to a secret. The scope for reading secrets was checked when the
+    /// guest was deployed.
     async fn variable(&self, name: &str, value: &str) -> Result<(String, String)> {
         let Some(key) = value.strip_prefix(SECRET_PREFIX) else { return Ok((name.into(), value.into())) };
         let call = self.call_of("secret", "Get", json!({ "key": key }).to_string());

@@ -12,14 +12,14 @@ pub const FILES_MAX: usize = 10_000;
 /// The longest path in an archive.
 pub const PATH_BYTES_MAX: usize = 512;
 
-/// The archive is damaged, too large, or holds a link or a path that leaves it.
+/// The archive is damaged or too large, or contains a link or a path that points outside the archive.
 pub const BAD_ARCHIVE: Reason = Reason::bad_request("bad_archive");
 /// The repository, branch or folder is not well formed, or its host is not allowed.
 pub const BAD_REPO: Reason = Reason::bad_request("bad_repo");
 /// The git host did not send the archive.
 pub const DOWNLOAD_FAILED: Reason = Reason { code: 502, word: "download_failed" };
 
-/// The domain below which each app has a host.
+/// The parent domain under which each app gets a subdomain.
 pub static DOMAIN: Setting = Setting::text(
     "app.domain",
     "The domain below which each app has its own host, such as `apps.example.net`. Use it for nothing else. The \
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn apps_have_hosts_below_the_domain_but_never_the_public_one() {
+    fn apps_get_subdomains_but_never_the_host_of_the_public_url() {
         let settings = Settings::default();
         assert_eq!(url(&settings, "http://localhost:8080", "blog").unwrap().unwrap(), "http://blog.localhost:8080/");
         assert_eq!(url(&settings, "https://api.example.net", "blog").unwrap(), None);

@@ -4,7 +4,7 @@ pub use rust_decimal::Decimal;
 use serde::de::{Deserialize, Deserializer, Error};
 use serde_json::value::RawValue;
 
-/// The significant digits of a calculated rate or price, which are more than any source has.
+/// The number of significant digits in a calculated rate or price. No data source is this precise.
 const RATIO_DIGITS: u32 = 10;
 
 /// A JSON number, or a string that holds one. It cannot be part of an untagged or flattened type.
@@ -15,7 +15,8 @@ impl<'de> Deserialize<'de> for Exact {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Exact, D::Error> {
         let raw = Box::<RawValue>::deserialize(deserializer)?;
         let number = raw.get().trim_matches('"');
-        // Providers print floats, whose last digits can lie beyond the 28 that a decimal has. Only those are rounded.
+        // Providers print floats, which can have more than the 28 digits that a `Decimal` holds. Only the excess digits
+        // are rounded.
         let parsed = if number.contains(['e', 'E']) { Decimal::from_scientific_lossy(number) } else { number.parse() };
         parsed.map(Exact).map_err(|_| D::Error::custom("expected a decimal number"))
     }

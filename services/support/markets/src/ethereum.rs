@@ -34,7 +34,8 @@ pub fn call(method: &str, params: Value) -> ProviderRequest {
     NODE.post("").json_body(&json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params})).accept(&[400])
 }
 
-/// Decodes a reply. The outer error is a failure of the node, and the inner one is its refusal.
+/// Decodes a JSON-RPC reply. The outer error means that the Ethereum node failed, and the inner error that it rejected
+/// the call.
 pub fn answer<T: DeserializeOwned>(response: &Fetched) -> Result<Result<T, Refusal>> {
     let fault = |fault: &str| bad_reply(NODE.name(), fault).with_outcome(Outcome::Unknown);
     let mut body: serde_json::Map<String, Value> = from_json(NODE.name(), &response.body)?;

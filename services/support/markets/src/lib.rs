@@ -28,7 +28,8 @@ pub const HOUR: Duration = Duration::from_secs(3600);
 /// A day.
 pub const DAY: Duration = Duration::from_secs(86_400);
 
-/// Returns the error for a reply that parses but makes no sense. `fault` follows "the reply of PROVIDER".
+/// Returns the error for a reply that parses but makes no sense. `fault` completes a sentence that begins with "the
+/// reply of PROVIDER".
 pub fn bad_reply(provider: &str, fault: &str) -> Error {
     PROVIDER_FAILED.refuse(format!("the reply of {provider} {fault}"))
 }

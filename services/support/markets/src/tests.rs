@@ -4,7 +4,7 @@ use crate::{ethereum, uint256};
 use service_support_common::day::Day;
 
 #[test]
-fn numbers_of_a_provider_keep_their_digits() {
+fn provider_numbers_are_parsed_without_losing_digits() {
     let read = |json: &str| serde_json::from_str::<Exact>(json).map(Exact::text).ok();
     assert_eq!(read("9007199254740993.000000001").unwrap(), "9007199254740993.000000001");
     assert_eq!(read(r#""73271.63000000""#).unwrap(), "73271.63");

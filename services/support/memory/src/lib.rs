@@ -19,7 +19,7 @@ struct Pool {
     bytes_max: u64,
     used: Mutex<u64>,
     released: Condvar,
-    /// Held by the computation that is next, so that small ones cannot overtake a large one for ever.
+    /// The computation that is next in line holds this lock, so that small computations cannot starve a large one.
     next: Mutex<()>,
 }
 
@@ -39,7 +39,7 @@ impl WorkMemory {
         WorkMemory { work: pool(work_bytes), inputs: pool(input_bytes) }
     }
 
-    /// Returns the node's budget. Sandboxes and simulations have none, and get one without a limit.
+    /// Returns the node's memory budget. Sandboxes and simulations register none, so they get an unlimited budget.
     pub fn of(cx: &Cx) -> WorkMemory {
         let registered = cx.node_context().resource::<WorkMemory>();
         registered.map_or_else(|| WorkMemory::new(u64::MAX, u64::MAX), |memory| WorkMemory::clone(&memory))
@@ -50,7 +50,8 @@ impl WorkMemory {
         self.work.bytes_max
     }
 
-    /// Counts the input of a computation, or fails at once with 429 `overloaded`.
+    /// Counts a computation's input against the input budget. Fails immediately with 429 `overloaded` if it does not
+    /// fit.
     pub fn hold_input(&self, bytes: u64) -> Result<Reservation> {
         let mut used = lock(&self.inputs.used);
         if bytes > self.inputs.bytes_max - *used {

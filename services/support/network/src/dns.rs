@@ -35,7 +35,8 @@ fn resolvers(list: &str) -> Result<Vec<(Host, Option<u16>)>, String> {
     if (1..=4).contains(&resolvers.len()) { Ok(resolvers) } else { Err("expected one to four resolvers".into()) }
 }
 
-/// Returns the first good answer and the name of its resolver. A server failure is returned only if there is no other.
+/// Returns the first good answer and the name of its resolver. A server failure is returned only if no resolver gives a
+/// good answer.
 pub async fn query(cx: &Cx, name: Name, kind: RecordType) -> Result<(Message, &'static str)> {
     let mut request = Message::new(u16::from_be_bytes(cx.node_context().random()), MessageType::Query, OpCode::Query);
     request.metadata.recursion_desired = true;
@@ -65,7 +66,7 @@ fn is_good(answer: &Message) -> bool {
     matches!(answer.metadata.response_code, ResponseCode::NoError | ResponseCode::NXDomain)
 }
 
-/// Asks over UDP, and then over TCP if the answer is truncated or does not come. Only TCP can pass a proxy.
+/// Queries over UDP, and then over TCP if the answer is truncated or does not arrive. Only TCP works through a proxy.
 async fn ask(cx: &Cx, sockets: &dyn Sockets, resolver: Target, request: &Message) -> Result<(Message, &'static str)> {
     let bytes = request.to_vec().map_err(|why| BAD_ANSWER.refuse(format!("the query cannot be encoded: {why}")))?;
     let datagram = within(cx, UDP_WAIT, sockets.exchange(&resolver, &bytes)).await;

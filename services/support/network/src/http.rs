@@ -36,7 +36,7 @@ pub async fn follow(
     let (options, deadline) = (options.redirects(Redirects::Return), cx.node_context().now().plus(fetch.timeout));
     let mut url = fetch.check()?;
     for hop in 0..=redirects_max {
-        // An earlier hop may have had an effect, whatever becomes of this one.
+        // An earlier request in the redirect chain may have had an effect, even if this request fails.
         let failed = |error: Error| if hop > 0 { error.with_outcome(Outcome::Unknown) } else { error };
         check(&url).map_err(failed)?;
         fetch.timeout = cx.node_context().now().until(deadline);

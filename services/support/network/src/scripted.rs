@@ -25,7 +25,7 @@ pub enum Reaction {
     Sends(Vec<u8>),
     /// It sends these bytes and closes the connection.
     Closes(Vec<u8>),
-    /// It answers echo requests after these times.
+    /// The target answers ICMP echo requests with these round-trip times.
     Echoes(Vec<Duration>),
     /// It never answers.
     Silence,

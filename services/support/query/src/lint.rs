@@ -37,7 +37,8 @@ fn entered<'a, T>(rule: &'a Expr<T>, path: fn(&T) -> &str, shared: &mut BTreeSet
         }
         Expr::Not(inner) => entered(inner, path, shared),
         Expr::AnyItem(array, inner) => {
-            // The paths of the inner condition start at the item, so they are only compared with each other.
+            // The paths of the inner condition are relative to the array item, so they are only compared with each
+            // other.
             entered(inner, path, shared);
             vec![Entered { field: first_name(array).unwrap_or(array), is_explicit: true }]
         }

@@ -227,8 +227,9 @@ impl Span {
         Span::under(SortKey::open(STRING, text))
     }
 
-    /// Returns the span of the values that have the type of `key` and lie on the given side of it. Long texts whose
-    /// order relative to `key` cannot be determined from their keys are included on both sides.
+    /// Returns the span of the values that have the same type as `key` and are less or greater than it, as `side`
+    /// specifies. Long texts whose order relative to `key` cannot be determined from their keys are included in both
+    /// cases.
     pub fn beside(mut key: SortKey, side: Side) -> Span {
         let is_long = key.0.len() > TEXT_BYTES_MAX + 2;
         if is_long {
@@ -309,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn the_encoding_is_frozen() {
+    fn the_sort_key_encoding_is_unchanged() {
         let key = |value: Value| SortKey::of(Some(&value)).0;
         assert_eq!(key(json!("ab")), b"\x02bc\0");
         assert_eq!(key(json!(1)), [3, 0xbf, 0xf0, 0, 0, 0, 0, 0, 0, 0x80, 0]);

@@ -66,7 +66,7 @@ pub enum Operator {
     Beside(Side),
 }
 
-/// `<`, `<=`, `>=`, `>`.
+/// An ordering operator: `<`, `<=`, `>` or `>=`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
     Below,

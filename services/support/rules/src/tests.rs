@@ -92,7 +92,7 @@ fn rules_agree_with_a_model() {
                 assert_eq!(actual, expected, "seed {seed}: {id:?} on {name:?} under {rules:?}");
                 allowed += usize::from(reads);
             }
-            // A listing checks only its prefix.
+            // A listing checks only its prefix, so every name under an allowed prefix must be readable.
             let listed = &names[random.random_range(0..names.len())];
             let prefix = &listed[..random.random_range(0..=listed.len())];
             if rights.list(prefix).is_ok() {

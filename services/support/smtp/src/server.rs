@@ -10,7 +10,7 @@ pub struct Server {
     pub port: u16,
     pub security: Security,
     pub login: Option<Login>,
-    /// The domain with which the client introduces itself. It is not part of the URL, and is `localhost` at first.
+    /// The domain with which the client introduces itself. It is not part of the URL, and defaults to `localhost`.
     pub client_name: String,
 }
 
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tls_is_required_off_loopback_unless_the_url_says_otherwise() {
+    fn tls_is_required_for_non_loopback_hosts_unless_the_url_disables_it() {
         for (url, port, security) in [
             ("smtp://mail.example", 587, Security::StartTls),
             ("SMTP://mail.example:80/", 80, Security::StartTls),

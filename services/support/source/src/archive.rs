@@ -42,7 +42,7 @@ pub fn unpack(archive: &[u8]) -> Result<Files> {
     // The limit also bounds long names and extended headers, which the tar crate reads whole.
     let mut stream = stream.take(STREAM_BYTES_MAX);
     let files = read_entries(&mut stream);
-    // The checksum of gzip is at the end.
+    // Read the rest of the stream, because gzip verifies its checksum only at the end.
     let files = files.and_then(|files| io::copy(&mut stream, &mut io::sink()).map(|_| files).map_err(damaged));
     if stream.limit() == 0 { Err(too_large()) } else { files }
 }

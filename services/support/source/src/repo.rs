@@ -49,13 +49,14 @@ pub fn declare(service: Service) -> Service {
     [&service_github::API, &GITLAB, &BITBUCKET, &GIT_HOSTS].into_iter().fold(service, Service::setting)
 }
 
-/// Returns whether the caller may use the account's GitHub links. A deployment can publish what they give access to.
+/// Returns whether the caller may use the account's linked GitHub credentials. This is restricted because a deployment
+/// can publish any code that they give access to.
 pub fn may_use_links(cx: &Cx, caller: &Context) -> bool {
     Settings::default().authorize(cx, caller, &["github:read"]).is_ok()
 }
 
 impl Repo {
-    /// Checks what a caller has typed.
+    /// Validates the repository, branch and folder that the caller supplied.
     pub fn parse(cx: &Cx, repo: &str, branch: &str, folder: &str) -> Result<Repo> {
         let repo = repo.trim().split_once("://").map_or(repo.trim(), |(_, rest)| rest).trim_end_matches('/');
         let (host, project) = repo.strip_suffix(".git").unwrap_or(repo).split_once('/').unwrap_or((repo, ""));

@@ -24,7 +24,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn the_output_of_git_archive_loses_its_header_and_top_folder() {
+fn the_header_and_top_folder_of_git_archive_output_are_removed() {
     let header = entry(XGlobalHeader, "pax_global_header", 14, "14 comment=ab\n");
     let archive = [header, entry(Directory, "site-ab/", 0, ""), entry(Regular, "./site-ab/a/b.txt", 2, "hi")].concat();
     for archive in [gzip(&archive), archive] {

@@ -77,7 +77,7 @@ fn split_with(text: &str, is_letter: fn(char) -> bool) -> Vec<Word> {
 struct Splitter {
     words: Vec<Word>,
     word: Word,
-    /// The punctuation since the last letter. The next letter decides whether it is inside a word.
+    /// The punctuation since the last letter. The characters that follow decide whether it is part of the word.
     punctuation: String,
     next_position: u32,
     after_unspaced: bool,

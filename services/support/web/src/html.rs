@@ -1,7 +1,7 @@
-//! Turns other people's HTML into plain text, or into HTML that is safe to show.
+//! Converts untrusted HTML to plain text, or to HTML that is safe to show.
 //!
-//! Both work on tokens and build no tree. Tree construction takes quadratic time and memory on some inputs, and any
-//! caller can make a node read a feed.
+//! Both conversions work on tokens and build no tree. Tree construction takes quadratic time and memory on some inputs,
+//! and any caller can make a node read a feed.
 
 use crate::collapse;
 use html5gum::{StartTag, Token};

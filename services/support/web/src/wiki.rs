@@ -33,7 +33,7 @@ pub fn search(provider: &'static Provider, terms: &str, limit: i32) -> ProviderR
 #[derive(Deserialize)]
 pub struct Found<P> {
     error: Option<Fault>,
-    /// This is all that a search without results returns.
+    /// The only field in the reply to a search that has no results.
     batchcomplete: Option<bool>,
     query: Option<Query<P>>,
 }
@@ -67,7 +67,8 @@ impl<P> Found<P> {
         self.query.as_ref()?.searchinfo.as_ref()?.totalhits
     }
 
-    /// Returns the pages, best match first. MediaWiki sends them in another order, and its errors with status 200.
+    /// Returns the pages, best match first. MediaWiki sends them in a different order, and reports errors with status
+    /// 200.
     pub fn pages(self, provider: &str) -> Result<Vec<P>> {
         if let Some(fault) = self.error {
             return Err(fault.into_error(provider));

@@ -1,4 +1,5 @@
-//! Probes of providers' replies. Each sends an endpoint's first example to the service's recorded provider.
+//! Retention probes for cached provider replies. Each probe runs an endpoint's first example against the provider's
+//! recorded responses.
 
 use super::{Probe, call, read, sandbox};
 use sdk::Sandbox;

@@ -10,7 +10,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "A request id that a caller, an end user, a function or an app uses",
         "24 hours",
         "actors",
-        "p5_a_callers_id_is_good_for_24_hours",
+        "p5_a_callers_request_id_is_remembered_for_24_hours",
     ),
     (
         "every service",
@@ -83,9 +83,15 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "A dead letter",
         "30 days",
         "services/event",
-        "retries_and_dead_letters_outlive_the_topics_retention_and_then_leave_nothing",
+        "retries_and_dead_letters_outlive_the_topics_retention_and_are_then_cleaned_up",
     ),
-    ("event", "A replaced webhook secret", "24 hours", "services/event", "a_replaced_secret_signs_for_another_day"),
+    (
+        "event",
+        "A replaced webhook secret",
+        "24 hours",
+        "services/event",
+        "requests_are_still_signed_with_a_replaced_secret_for_one_day",
+    ),
     ("file", "An unfinished upload", "1 day", "services/file", "an_abandoned_upload_is_dropped"),
     (
         "function",
@@ -120,7 +126,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "A change in the `Events` feed",
         "10 minutes",
         "services/notes",
-        "a_feed_begins_now_resumes_for_ten_minutes_and_never_skips_silently",
+        "a_feed_starts_at_the_present_is_resumable_for_ten_minutes_and_reports_gaps",
     ),
     (
         "otp",

@@ -18,8 +18,8 @@ const MARGIN: Duration = Duration::from_secs(1);
 /// The lifetime that probes request where the caller can choose it.
 const CHOSEN_SECS: u64 = 5000;
 
-/// The first two cells of a row, and a function that creates the thing in a new sandbox of that service, advances the
-/// clock by the given age and returns whether the thing is still there.
+/// The first two cells of a table row, and a function that creates the row's data in a new sandbox of that service,
+/// advances the clock by the given age and returns whether the data still exists.
 type Probe = (&'static str, &'static str, fn(&Sandbox, Duration) -> bool);
 
 fn root() -> PathBuf {
@@ -30,7 +30,7 @@ fn read(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// Returns the last cell of each row, by the first two.
+/// Returns the retention table as a map from each row's first two cells to its last cell.
 fn table() -> BTreeMap<(String, String), String> {
     let row = |line: &str| match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
         ["", service, what, lasts, ""] => Some(((service.trim_matches('`').into(), what.into()), lasts.into())),
@@ -71,7 +71,7 @@ fn probes() -> impl Iterator<Item = &'static Probe> {
 }
 
 #[test]
-fn everything_lasts_until_its_limit_and_no_longer() {
+fn all_data_is_retained_until_its_documented_limit_and_no_longer() {
     let (table, mut wrong) = (table(), vec![]);
     for (service, what, probe) in probes() {
         let cell = &table[&(service.to_string(), what.to_string())];
@@ -109,7 +109,7 @@ fn stated_times(text: &str) -> Vec<Duration> {
 }
 
 #[test]
-fn the_table_has_the_times_that_the_api_and_the_pages_of_services_state() {
+fn the_retention_table_agrees_with_the_api_docs_and_service_pages() {
     let (table, mut missing) = (table(), vec![]);
     let api: Value = serde_json::from_str(&read("services/openapi.json")).unwrap();
     for service in services::all().iter().map(sdk::Service::name) {

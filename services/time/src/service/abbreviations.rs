@@ -1,11 +1,11 @@
 //! Time zone abbreviations, such as `JST` and `CEST`.
 //!
-//! An abbreviation for one half of the year means its fixed offset on every date: `PST` is UTC-8 in July too. `EST`,
-//! `MST`, `HST`, `CET`, `EET`, `WET` and `GMT` are missing here because they are names of IANA zones.
+//! An abbreviation for standard or daylight saving time means its fixed offset on every date: `PST` is UTC-8 in July
+//! too. `EST`, `MST`, `HST`, `CET`, `EET`, `WET` and `GMT` are missing here because they are names of IANA zones.
 //!
-//! An abbreviation with several meanings is listed under the dominant one, which the reply shows as a zone or an
-//! offset. `IST` is India, not Ireland or Israel, and `BST` is Britain, not Bangladesh. One without a dominant meaning
-//! is refused.
+//! An abbreviation with several meanings is listed with its most common meaning, which the reply shows as a zone or an
+//! offset. `IST` is India, not Ireland or Israel, and `BST` is Britain, not Bangladesh. An abbreviation without a
+//! dominant meaning is rejected.
 
 use Meaning::{Daylight, Iana, Standard};
 

@@ -132,7 +132,7 @@ fn zone_if_given(location: &str) -> Result<Option<Zone>> {
     if location.trim().is_empty() { Ok(None) } else { Ok(Some(locate(location)?.zone)) }
 }
 
-/// The moment that `at` names, or now.
+/// Returns the instant that `at` specifies, or the current time if `at` is empty.
 pub fn moment(here: &NodeContext, at: &str) -> Result<Timestamp> {
     match ParsedTime::read(at) {
         Ok(ParsedTime::Moment(at)) => within("at", at),
@@ -157,7 +157,8 @@ impl ParsedTime {
         if text.is_empty() {
             return Ok(ParsedTime::Nothing);
         }
-        // The parsers also accept a zone in brackets, which they would look up in the machine's database.
+        // Reject text with a zone in brackets, because the parsers would look that zone up in the machine's time zone
+        // database.
         let plain = Some(text).filter(|text| !text.contains('['));
         // The parser for local times would silently ignore an offset.
         let has_offset = |text: &str| text.get(10..).is_some_and(|time| time.contains(['+', '-', 'Z', 'z']));

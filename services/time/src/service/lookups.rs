@@ -35,7 +35,7 @@ async fn zone_if_given(cx: &Cx, text: &str) -> Result<Option<Zone>> {
     if text.trim().is_empty() { Ok(None) } else { Ok(Some(find(cx, text).await?.zone)) }
 }
 
-/// Calls another service only for text that the released endpoints do not find.
+/// Finds a location. It calls `postcode` or `ip` only if the lookup of the original endpoints finds nothing.
 async fn find(cx: &Cx, text: &str) -> Result<Location> {
     let text = text.trim();
     match locate(text) {
@@ -76,7 +76,7 @@ fn not_found(why: &str) -> Error {
     LOCATION_NOT_FOUND.because(format!("location not found: {why}"))
 }
 
-/// Removes the id of the inner call, so that the error gets that of the `time` endpoint.
+/// Removes the inner endpoint's id from an error, so that the error is reported under the `time` endpoint.
 fn as_own(error: Error) -> Error {
     Error { id: String::new(), ..error }
 }

@@ -24,7 +24,7 @@ pub struct Change {
     pub abbreviation: String,
 }
 
-/// How often the clocks show a local time.
+/// Whether a local time occurs once, never or twice in a zone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ambiguity {
     /// The local time occurs exactly once.
@@ -116,7 +116,7 @@ impl Zone {
         })
     }
 
-    /// The moment at which clocks show a local time.
+    /// Converts a local time in this zone to an instant.
     pub fn moment_of(&self, local: DateTime, pick: Disambiguation) -> Result<(Timestamp, Ambiguity)> {
         let moment = self.rules.to_ambiguous_timestamp(local);
         let ambiguity = match moment.offset() {

@@ -32,14 +32,14 @@ fn last_request(on: &Sandbox) -> Value {
 }
 
 #[test]
-fn examples() {
+fn documented_examples_match_the_responses() {
     let sandbox = Sandbox::new(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
     sandbox.run_examples();
 }
 
 #[test]
-fn requests_that_need_no_provider() {
+fn invalid_and_same_language_requests_are_answered_without_a_provider() {
     let on = Sandbox::new(service());
     for (request, reason) in [
         (hello().content(" ".into()), MISSING_FIELD),
@@ -96,7 +96,7 @@ fn google_usage_is_counted_per_character() {
 }
 
 #[test]
-fn googles_errors_are_told_apart() {
+fn google_errors_are_mapped_to_distinct_reasons() {
     for (status, body, reason) in [
         (400, json!({"error": {"details": [{"reason": "API_KEY_INVALID"}]}}), PROVIDER_UNAUTHORIZED),
         (400, json!({"error": {"message": "Invalid Value"}}), BAD_LANGUAGE),

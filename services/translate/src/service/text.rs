@@ -62,7 +62,7 @@ fn language(field: &str, code: &str) -> Result<String> {
     }
 }
 
-/// Returns one of the choices. The first is the default.
+/// Validates that `given` is one of `choices` and returns it. The first choice is the default.
 fn option(field: &str, given: &str, choices: [&'static str; 2]) -> Result<&'static str> {
     let given = given.trim();
     let choice = choices.into_iter().find(|choice| given.is_empty() || choice.eq_ignore_ascii_case(given));

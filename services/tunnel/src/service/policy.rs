@@ -1,4 +1,4 @@
-//! What the operator allows, and through which proxy.
+//! The operator's policy: which hosts may be called, and which proxy is used.
 
 use crate::api::NOT_ALLOWED;
 use base64::prelude::{BASE64_STANDARD, Engine};

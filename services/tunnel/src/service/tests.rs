@@ -45,7 +45,7 @@ fn the_request_is_built_from_its_parts() {
 }
 
 #[test]
-fn any_status_is_a_reply_and_binary_is_base64() {
+fn any_http_status_is_returned_and_binary_bodies_are_base64_encoded() {
     let headers = [("set-cookie", "a=1"), ("set-cookie", "b=2, c"), ("x-xss-protection", "0")];
     let reply = answering(503, &headers, vec![0xff, 0]).call(to("a.test")).unwrap();
     assert_eq!((&*reply.status, &*reply.body, &*reply.encoding), ("503 Service Unavailable", "/wA=", "base64"));
@@ -54,7 +54,7 @@ fn any_status_is_a_reply_and_binary_is_base64() {
 }
 
 #[test]
-fn a_long_body_is_cut_between_characters() {
+fn a_long_body_is_truncated_at_a_character_boundary() {
     for (body, bytes, truncated) in [("a".repeat(5 << 20), 5 << 20, false), ("€".repeat(2 << 20), (5 << 20) - 2, true)]
     {
         let reply = answering(200, &[], body.into()).call(to("a.test")).unwrap();

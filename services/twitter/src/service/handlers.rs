@@ -70,7 +70,7 @@ pub async fn check(cx: Cx) -> Result<String> {
     if cx.settings().get(&KEY)?.is_none() {
         return Ok(format!("mastodon returned {count} trends; a search for words also needs {}", KEY.key));
     }
-    // The server ignores a bad token where none is needed.
+    // Check the token on an endpoint that requires it, because the server ignores an invalid token on public endpoints.
     MASTODON.get("/api/v1/accounts/verify_credentials").json::<Account>(&cx).await?;
     Ok(format!("mastodon returned {count} trends and accepted the token"))
 }

@@ -6,7 +6,7 @@ use sdk::Limit;
 use sdk::Owner;
 use sdk::prelude::*;
 
-/// The link that has the entity's id.
+/// The link whose short id is the entity's id.
 pub static LINK: Row<Stored> = Row::new("link").expiring();
 /// An account's links, by creation time.
 pub static MINE: Table<(i64, String), ()> = Table::new("mine").expiring();

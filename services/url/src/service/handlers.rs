@@ -71,7 +71,8 @@ pub async fn list(cx: Cx, mut req: ListRequest) -> Result<ListResponse> {
         if page.url_pairs.iter().map(|pair| pair.destination_url.len()).sum::<usize>() <= PAGE_BYTES_MAX {
             return Ok(page);
         }
-        // Only `Mine` can make the cursor of a shorter page, so the page is read again.
+        // The page is too large. Read it again with a lower limit, because only the `Mine` query can produce the cursor
+        // for a shorter page.
         req.limit = (PAGE_BYTES_MAX / DESTINATION_BYTES_MAX) as i64;
     }
 }

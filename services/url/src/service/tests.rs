@@ -186,7 +186,7 @@ fn a_unicode_destination_is_stored_and_redirected_to_in_ascii() {
 }
 
 #[test]
-fn conversion_lets_no_unsafe_destination_through() {
+fn ascii_conversion_never_admits_an_unsafe_destination() {
     let (links, padding) = (links(), "0".repeat(3000));
     for given in [
         "javascript:alert('é')//http://example.com",

@@ -47,7 +47,8 @@ pub async fn grant_for(cx: &Cx, caller: EndUser, session_id: String) -> Result<S
     Ok(SignInResponse { access_token: end_user::access_token(&cx.account(), &granted.access_token), ..granted })
 }
 
-/// The reply has only the credential in `access_token`.
+/// Creates an access token for a session. The reply's `access_token` holds only the credential, without the token
+/// prefix.
 pub fn grant(view: &View, req: GrantRequest) -> Result<SignInResponse> {
     let handle = keys::digest(&req.session_id);
     let (user, session_end) = signed_in(view, &handle)?;

@@ -93,8 +93,8 @@ pub fn need(rows: &impl Read) -> Result<Account> {
     rows.need(&ACCOUNT, NOT_FOUND, "user not found")
 }
 
-/// Returns the account if it has this name, or if `name` is empty. The check is needed because a name points to its
-/// user shortly before and after the user has it.
+/// Returns the account if it has this name, or if `name` is empty. The check is needed because a name's entity already
+/// points to the user shortly before the user gets the name, and still does shortly after the user gives it up.
 pub fn named(rows: &impl Read, name: &str) -> Result<Option<Account>> {
     Ok(rows.get(&ACCOUNT)?.filter(|account| name.is_empty() || names_of(account).iter().any(|own| own == name)))
 }

@@ -23,7 +23,7 @@ pub fn key(address: &str) -> String {
     format!("{KEY_PREFIX}{}", ascii(address))
 }
 
-/// Returns the ASCII form. Text that has none is only trimmed and lower-cased, and so matches no account.
+/// Returns the ASCII form. Text that has no ASCII form is only trimmed and lower-cased, and so matches no account.
 pub fn ascii(address: &str) -> String {
     // Phone keyboards replace a typed apostrophe with the typographic one.
     let address = normalize(address).replace('’', "'");

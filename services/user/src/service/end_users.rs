@@ -21,7 +21,7 @@ pub fn open(service: Service) -> Service {
         .user_handler(Anybody, forward::<StartOidcRequest>)
         .user_handler(Anybody, list_oidc_providers)
         .user_handler(Anybody, send_password_reset_email)
-        // The secret in each of these requests proves whose account it is.
+        // Anybody may make these calls, because each request contains a secret that proves which account it belongs to.
         .user_handler(Anybody, forward::<LogoutRequest>)
         .user_handler(Anybody, forward::<VerifyEmailRequest>)
         .user_handler(Anybody, |cx, _, req: ResetPasswordRequest| passwords::reset_password(cx, req))
@@ -41,7 +41,7 @@ async fn forward<R: Request>(cx: Cx, _: EndUser, req: R) -> Result<R::Response> 
     inner::call(&cx, req).await
 }
 
-/// Makes the call if `id`, which the request names, is the user's own.
+/// Forwards the request if its `id` is the calling user's own id.
 async fn for_self<R: Request>(cx: Cx, user: EndUser, id: String, req: R) -> Result<R::Response> {
     check_self(&user, &id)?;
     inner::call(&cx, req).await

@@ -55,7 +55,8 @@ pub fn covers_whole(password: &str, hash: &str) -> bool {
     !is_bcrypt(hash) || (password.len() < BCRYPT_BYTES_MAX && !password.contains('\0'))
 }
 
-/// Does the same work when there is no hash, so that the time does not reveal whether a user exists.
+/// Checks a password against a hash. It does the same work when there is no hash, so that timing does not reveal
+/// whether a user exists.
 fn verify(password: &str, hash: &str) -> bool {
     if is_bcrypt(hash) {
         return bcrypt::verify(password, hash).unwrap_or(false);

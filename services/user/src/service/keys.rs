@@ -26,7 +26,8 @@ pub fn token(tx: &mut Tx, chars: usize) -> String {
     format!("{}{secret}", tx.key())
 }
 
-/// Returns the key under which a token is stored. The time of a lookup by digest reveals nothing about any token.
+/// Returns the digest under which a token is stored. Lookups use the digest, so their timing reveals nothing about any
+/// token.
 pub fn digest(token: &str) -> String {
     sdk::hex(&Sha256::digest(token))
 }

@@ -18,7 +18,7 @@ use wire::Outcome;
 
 pub const LINK: &str = "$micro_verification_link";
 pub const CODE: &str = "$code";
-/// A link may be 7 KiB long.
+/// The most links in one mail. The limit exists because each link may be 7 KiB long.
 const LINKS_MAX: usize = 5;
 /// Results are kept for as long as request ids are.
 const DELIVERIES_KEPT: Duration = Duration::from_secs(86_400);
@@ -113,17 +113,20 @@ async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest,
         sent => sent,
     };
     if sent.is_err() && cx.is_active(sdk::Format::V4) {
-        // The refund has the same position among the calls of every retry, so it happens at most once. If it fails, the
-        // mail still counts, and the caller is better served by the provider's error.
+        // The refund is at the same position in the call sequence of every retry, so it happens at most once. If it
+        // fails, the mail still counts towards the limit, and the provider's error is returned because it is more
+        // useful to the caller.
         let _ = inner::call(cx, RefundMailRequest { name }).await;
     }
     if sent.as_ref().is_err_and(|error| error.outcome == Outcome::Unknown) {
-        // The mail may arrive, so its token stays valid. Nothing is recorded, so a retry hands it over again.
+        // The mail may still arrive, so its token stays valid. No result is recorded, so a retry submits the mail
+        // again.
         return sent.map(|()| Done {});
     }
     let posted = inner::call(cx, PostedRequest { key, mail_id, token, sent: sent.is_ok() }).await;
     match sent {
-        // The mail is sent even if recording that failed. An error would make the caller send it again.
+        // The mail was sent, so report success even if recording the result failed. An error would make the caller send
+        // it again.
         Ok(()) => Ok(Done {}),
         Err(error) => posted.and(Err(error)),
     }

@@ -69,7 +69,8 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .handler(move |cx, req: SendMagicLinkRequest| mails::magic_link(cx, provider, req))
         .command(tokens::verify_token)
         .command(provider::outbox)
-        // `EndUser::default()` stands for another service. Calls with a token run the functions of `end_users`.
+        // These handlers serve calls from other services, which `EndUser::default()` represents. Calls with a token run
+        // the functions in `end_users` instead.
         .handler(|cx, req: SignUpRequest| access::sign_up(cx, EndUser::default(), req))
         .handler(|cx, req: SignInRequest| access::sign_in(cx, EndUser::default(), req))
         .handler(|cx, req: RefreshRequest| access::refresh(cx, EndUser::default(), req))

@@ -17,7 +17,7 @@ use std::time::Duration;
 const CHARS_MIN: usize = 8;
 
 pub static PASSWORD: Row<Password> = Row::new("password");
-/// Unknown names are limited too. Otherwise the limit would reveal which users exist.
+/// The limit on failed logins. It also applies to unknown names, because it would otherwise reveal which users exist.
 pub static FAILURES: Rate = Rate {
     row: Row::new("failures").expiring(),
     most: 5,
@@ -177,7 +177,8 @@ pub fn reset(tx: &mut Tx, req: ResetRequest) -> Result<Verdict> {
     if !tokens::try_code(tx, req.code.trim())? {
         return Ok(Verdict { accepted: false });
     }
-    // An unverified address may belong to somebody else, who now takes the account and must not share it.
+    // If the address was unverified, the person who resets the password may not be the one who created the account.
+    // Unlink the provider identities, so that the creator loses access.
     if !accounts::need(tx)?.verified {
         identities::unlink_all(tx)?;
     }

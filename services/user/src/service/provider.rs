@@ -109,10 +109,10 @@ async fn submit(cx: &Cx, mail_id: &str, mail: Mail) -> Result<()> {
     }
 }
 
-/// Returns what the provider did instead of accepting the mail, or `None` if it accepted it.
+/// Describes why the provider did not accept the mail, or returns `None` if it did.
 ///
-/// SendGrid accepts with 202, and compatible servers may use another 2xx status. Such a status does not count if it
-/// comes with a web page.
+/// SendGrid accepts with 202, and compatible servers may use another 2xx status. Such a status does not count as
+/// acceptance if the body is a web page.
 fn refusal(answer: &Fetched) -> Option<String> {
     let is_page = answer.header("content-type").is_some_and(|kind| kind.starts_with("text/html"));
     match answer.status {

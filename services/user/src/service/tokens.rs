@@ -37,7 +37,7 @@ impl Verification {
 
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ResetCode {
-    /// The digest is keyed, because eight characters could be recovered from a plain digest.
+    /// A keyed digest of the code. An eight-character code could be recovered from an unkeyed digest by brute force.
     digest: [u8; 32],
     tries_left: u8,
 }

@@ -9,7 +9,8 @@ use crate::api::*;
 use sdk::prelude::*;
 use std::ops::Range;
 
-/// The entries read in one scan, and the most examined for one page. A `reference` filter may reject most of them.
+/// The number of entries read in one scan, and the maximum examined for one page. A `reference` filter may reject most
+/// of them.
 pub const BATCH: usize = 256;
 const EXAMINED_MAX: usize = 10_000;
 

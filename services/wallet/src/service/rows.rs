@@ -29,8 +29,8 @@ pub struct Wallet {
     pub name: String,
     pub description: String,
     pub currency: String,
-    /// The balance, the overdraft limit and the amount in flight together fit an int64, so neither the available amount
-    /// nor a refund can overflow.
+    /// How far the balance may go below zero. The sum of the balance, this limit and the amount in flight fits in an
+    /// int64, so neither the available amount nor a refund can overflow.
     pub overdraft_limit: i64,
     /// The sum of all entries. It is never negative by more than the overdraft limit.
     pub balance: i64,

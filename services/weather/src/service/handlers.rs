@@ -51,7 +51,7 @@ pub async fn forecast(cx: Cx, request: ForecastRequest) -> Result<ForecastRespon
     let now = local_time(&cx, &place.zone);
     let yesterday = now.date().yesterday().ok().map(|date| date.to_string());
     let convert = |outlook: Outlook| {
-        // A cached reply can be from before midnight.
+        // A cached reply may have been fetched before midnight, so its first day may be yesterday.
         let first = usize::from(outlook.daily.time.first() == yesterday.as_ref());
         let days = (first..first + request.days.max(1) as usize).map(|n| day(&cx, &outlook, n, &place.zone));
         let incomplete = || PROVIDER_FAILED.refuse("failed to get weather: the forecast of open-meteo is incomplete");

@@ -38,7 +38,7 @@ pub struct Current {
 
 #[derive(Deserialize)]
 pub struct Outlook {
-    /// The offset of every time in the reply, even of those after the clocks change.
+    /// The UTC offset of all times in the reply, including those after a daylight saving change.
     pub utc_offset_seconds: i32,
     pub daily: Daily,
     pub hourly: Hourly,

@@ -11,12 +11,12 @@ fn recorded() -> Sandbox {
 }
 
 #[test]
-fn examples_are_true() {
+fn documented_examples_match_the_responses() {
     recorded().run_examples();
 }
 
 #[test]
-fn only_what_is_not_a_city_is_sent_to_the_geocoder() {
+fn only_locations_that_are_not_known_cities_are_sent_to_the_geocoder() {
     let sandbox = recorded();
     let now = |location: &str| sandbox.call(NowRequest { location: location.into() });
     assert_eq!(now("london").unwrap().location, now("51.509,-0.126").unwrap().location);

@@ -16,7 +16,7 @@ static BY_RANK: Index<Record, (i64, i64)> = Index::new("by_rank", |record: &Reco
     (record.won() > 0).then(|| (-i64::from(record.won()), record.guesses().into()))
 });
 
-/// A player's statistics for puzzles that were played on their own day.
+/// A player's statistics. They count only puzzles that were played on the day of the puzzle.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Record {
     played: i32,
@@ -41,7 +41,7 @@ impl Record {
         if day.0 - self.last_won <= 1 { self.streak } else { 0 }
     }
 
-    /// Counts the last guess of `game`.
+    /// Updates the statistics for the latest guess of `game`.
     fn count(&mut self, game: &Game, today: Day) {
         self.played += i32::from(game.guesses.len() == 1);
         if game.is_won() {

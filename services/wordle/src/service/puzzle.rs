@@ -7,8 +7,8 @@ use service_support_common::day::Day;
 use service_support_common::embedded;
 use std::sync::LazyLock;
 
-/// This is far less than the number of answers. The answers repeat in a cycle, so the distant past would reveal
-/// tomorrow's word.
+/// How many days back a puzzle can be played. This is far less than the number of answers, because the answers repeat
+/// in a cycle and a very old puzzle would reveal tomorrow's word.
 const PAST_DAYS_MAX: i64 = 365;
 const ROUNDS: u64 = 8;
 
@@ -67,7 +67,7 @@ pub fn of_day(view: &dyn Read, day: Day) -> &'static str {
     }
 }
 
-/// Returns a challenge, which consists of the nonce and the word under a mask derived from the nonce.
+/// Encodes a word as a challenge string: the nonce, followed by the word XORed with a mask derived from the nonce.
 pub fn conceal(view: &dyn Read, word: &str, nonce: u64) -> String {
     let letters = word.bytes().fold(0, |all, letter| all << 8 | u64::from(letter));
     format!("{nonce:016x}{:016x}", letters ^ keyed(view, "challenge", nonce))
@@ -77,7 +77,8 @@ fn reveal(view: &dyn Read, challenge: &str) -> Option<&'static str> {
     let both = u128::from_str_radix(challenge, 16).ok()?;
     let nonce = (both >> 64) as u64;
     let letters = (both as u64 ^ keyed(view, "challenge", nonce)).to_be_bytes();
-    // Only one spelling is accepted, because each further spelling would give six more tries.
+    // Only the canonical encoding of a challenge is accepted, because each alternative encoding would give the player
+    // six more tries.
     accepted(str::from_utf8(&letters[3..]).ok()?).filter(|word| conceal(view, word, nonce) == challenge)
 }
 

@@ -39,7 +39,7 @@ fn parse(text: &str) -> Option<(String, Option<u32>)> {
     };
     let is_id = id.len() == 11 && id.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-'));
     let start = parameter("t").or_else(|| parameter("start")).and_then(|time| seconds(&time));
-    // The player of a playlist has this word in place of an id.
+    // The embed URL of a playlist has `videoseries` in place of a video id.
     (is_id && id != "videoseries").then_some((id, start.filter(|seconds| *seconds > 0)))
 }
 

@@ -11,7 +11,7 @@ fn search(setting: &str, status: u16, body: Value) -> Result<Vec<SearchResult>> 
 }
 
 #[test]
-fn examples_are_true() {
+fn documented_examples_match_the_actual_responses() {
     let sandbox = Sandbox::new(service());
     let error = sandbox.call(SearchRequest { query: "a".into() }).unwrap_err();
     assert!(error.code == 503 && error.detail.contains("google.apikey"), "{error}");
@@ -49,7 +49,7 @@ fn embed_reads_every_form_of_url_and_nothing_else() {
 }
 
 #[test]
-fn googles_errors_are_told_apart_by_their_reason() {
+fn google_errors_are_distinguished_by_their_reason() {
     let error = |reason: &str| json!({"error": {"errors": [{"reason": reason}]}});
     for (status, body, want) in [
         (200, json!({"items": []}), Ok(0)),

@@ -26,13 +26,13 @@ const ACCOUNT: &str = "bank";
 /// The virtual time in which a restored cluster must have delivered its messages.
 const AT_REST_MS: u64 = 20_000;
 
-/// What the clients of a run know.
+/// What the clients have observed during a run.
 #[derive(Default)]
 struct Record {
     store: Memory,
     /// The number of each teller's transfers that have been acknowledged.
     acknowledged: Mutex<[usize; TELLERS]>,
-    /// Each backup that succeeded, with those numbers at its start.
+    /// Each backup that succeeded, with the values of `acknowledged` at the time when it started.
     backups: Mutex<Vec<(Unlocked, [usize; TELLERS])>>,
 }
 
@@ -163,7 +163,8 @@ fn run(plan: Plan, mode: Mode) -> Result<usize, String> {
     let record = Arc::new(Record::default());
     let shared = record.clone();
     let workload = Workload::new("bank", move |run| bank(run, shared.clone())).within_ms(30_000);
-    // The world's own clients are slow during the faults, because an unaided cut needs a moment without writes.
+    // The world's own clients write slowly during the faults, because with `Mode::unaided` a cut needs a short period
+    // without writes.
     let mut world = World::new(Plan { think_us: (200_000, 600_000), ..plan.clone() }, Trace::default());
     world.backups = Some(mode);
     world.populate(services(), &[workload]);
@@ -191,7 +192,7 @@ fn holds(unaided: bool) {
 }
 
 #[test]
-fn every_backup_that_succeeded_restores() {
+fn every_successful_backup_can_be_restored() {
     holds(false);
 }
 

@@ -1,4 +1,4 @@
-//! Clusters whose clocks were all ahead, and are corrected one after another while nodes fail (P13).
+//! Tests of clusters whose clocks were all ahead, and are corrected one after another while nodes fail (P13).
 
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
@@ -71,7 +71,7 @@ fn correct(plan: Plan, ahead_ns: i64, mut workloads: Vec<Workload>) -> Result<()
         let pause_ms = world.rng.between(0, 3_000);
         world.run_until(world.now + pause_ms * MS, |_| false)?;
     }
-    // Some nodes keep running, and the others lose the time for which they are down.
+    // Crash some nodes and keep the others running. The time of a crashed node does not advance while it is down.
     for machine in 0..world.machines.len().div_ceil(2) {
         if world.machines[machine].life.is_some() {
             world.crash(machine, 10_000 * MS);

@@ -12,7 +12,7 @@ use cluster::meta::request::Report;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::ids::{GroupId, NodeId};
 
-/// By this time every lease has ended that cannot be renewed.
+/// By this time, every lease that cannot be renewed has expired.
 const LEASES_END_MS: u64 = SILENCE.as_millis() as u64;
 
 fn cluster(seed: u64, nodes: usize) -> World {

@@ -25,7 +25,7 @@ pub(super) fn until(world: &mut World, enough: impl Fn(&World) -> bool) {
     assert!(enough(world), "it comes to that: {:?}", world.unrest());
 }
 
-/// The replica of the group on a node, as meta has placed it.
+/// Returns the group's replica on a node, according to the placement in meta.
 fn on(world: &World, node: u64) -> Option<ReplicaId> {
     let meta = world.machines.iter().filter_map(|at| at.meta.as_ref()).max_by_key(|meta| meta.version())?;
     let here = meta.topology.of(GROUP).find(|p| p.node == NodeId(node) && p.stage == ReplicaStage::Active);

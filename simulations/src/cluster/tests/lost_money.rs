@@ -1,4 +1,4 @@
-//! A forced removal with transfers in flight, and the audit that follows it (P31).
+//! Tests a forced node removal with transfers in flight, and the audit that follows it (P31).
 
 use super::directed::{cut_off, until};
 use super::lost_nodes::{Operator, kill, pass, plan, quorum_of};
@@ -54,7 +54,7 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
     Operator { lost }.finish(&mut world)?;
     lost.into_iter().for_each(|machine| world.machines[machine].removed = true);
 
-    // Transfers go on during the audit, and every other seed interrupts it.
+    // Transfers continue during the audit. For every second seed, the audit is interrupted.
     let ms = world.rng.below(1_200);
     pass(&mut world, ms)?;
     if let Some((auditor, _)) = world.leader(GroupId(1)).filter(|_| seed % 2 == 1) {

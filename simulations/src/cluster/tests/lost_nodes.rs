@@ -80,7 +80,7 @@ impl Operator {
         (newest.expect("a survivor is up").clone(), surveys)
     }
 
-    /// Waits until an eviction may begin, and has the survivors record it. Returns `None` if none is needed.
+    /// Waits until an eviction may begin, and makes the survivors record it. Returns `None` if no eviction is needed.
     fn prepare(&self, world: &mut World) -> Result<Option<(Eviction, Meta)>, String> {
         let named: BTreeSet<NodeId> = self.lost.iter().map(|machine| world.row(*machine).node).collect();
         for _ in 0..400 {
@@ -176,7 +176,7 @@ fn assert_found(mutant: RecoveryMutant, words: &str, scenario: impl Fn(&mut Worl
 }
 
 #[test]
-fn every_pair_of_five_is_lost_and_the_survivors_keep_what_they_held() {
+fn survivors_keep_their_data_whichever_two_of_five_nodes_are_lost() {
     let mut of_meta = 0;
     for lost in pairs() {
         let (mut world, operator) = (settled(plan(0)), Operator { lost });
@@ -220,7 +220,7 @@ fn nodes_are_lost_during_moves_and_survivors_crash_during_the_removal() {
     }
 }
 
-/// The two nodes keep running behind a partition, with the quorum of the meta group.
+/// Removes two nodes that are partitioned from the others but keep running, and that hold a quorum of the meta group.
 fn partitioned(world: &mut World) -> Result<(), String> {
     let operator = Operator { lost: quorum_of(world, GroupId::META).0 };
     isolate(world, &operator.lost, FOR_EVER_MS);

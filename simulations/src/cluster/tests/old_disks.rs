@@ -55,7 +55,7 @@ fn the_same_leader_detects_a_restored_follower_and_its_replicas_are_replaced() {
     for seed in 0..20 {
         let (mut world, machines) = three(seed);
         let backup = Backup::of(&world, machines[1 + seed as usize % 2]);
-        // From a few entries to more than the leader's log keeps.
+        // Depending on the seed, the backup misses anything from a few entries to more than the leader's log retains.
         pass(&mut world, 200 + seed * 200);
         let term = |world: &World| world.leader(GROUP).map(|(_, view)| view.term);
         let (before, down_ms) = (term(&world), seed % 5 * 700);

@@ -47,7 +47,8 @@ fn all_three_disks_are_replaced_one_after_another() {
     }
 }
 
-/// Kills a node and adds one at another address. Returns the nodes that replicas leave within the next three seconds.
+/// Kills a node and adds a new one at another address. Returns the nodes from which replicas move away within the next
+/// three seconds.
 fn kill_and_add(world: &mut World) -> BTreeSet<NodeId> {
     world.crash(2, FOR_EVER_US);
     world.machines.push(Machine::new(3, 7));

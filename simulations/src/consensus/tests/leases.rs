@@ -161,7 +161,7 @@ fn a_resumed_leader_trusts_a_clock_reading_from_before_its_pause() {
     );
 }
 
-/// The mutant's lease is too long by half.
+/// The mutant's lease is 50 % too long.
 #[test]
 fn a_lease_longer_than_an_election_timeout_serves_stale_reads() {
     assert_finds_stale_read(

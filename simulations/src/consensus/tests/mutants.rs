@@ -11,7 +11,7 @@ enum RemovedRule {
     Driver(Sabotage),
 }
 
-/// One removed rule, and the kind of run in which seeds from 0 on must detect it.
+/// A mutant, and the kind of run that must detect it. The search tries seeds from 0 upwards.
 struct MutantSearch {
     wrong: RemovedRule,
     kind: Kind,
@@ -149,8 +149,8 @@ fn hunt_detects_every_mutant() {
     assert!(missed.is_empty(), "not found: {missed:?}");
 }
 
-/// Counts the detecting seeds of every mutant, for the table in Raft §10. It runs only with `COUNT_MUTANTS=1`, and
-/// takes several minutes.
+/// Counts how many seeds detect each mutant, for the table in Raft §10. It runs only with `COUNT_MUTANTS=1`, and takes
+/// several minutes.
 #[test]
 fn hunt_counts_the_seeds_that_detect_each_mutant() {
     if std::env::var_os("COUNT_MUTANTS").is_none() {

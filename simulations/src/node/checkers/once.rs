@@ -29,7 +29,8 @@ impl Once {
             && error.is(&reasons::ID_REUSED)
         {
             counts.late_copies += 1;
-            // This error is allowed only for a call below the session's `low`, which the client no longer waits for.
+            // This error is allowed only for a call below the session's low-water mark `low`, because the client no
+            // longer waits for such a call.
             let late = error.outcome == Outcome::Unknown && !waits;
             return if late { Ok(false) } else { Err(format!("{}: {error}", call.names())) };
         }

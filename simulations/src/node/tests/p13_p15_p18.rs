@@ -8,7 +8,7 @@ use crate::node::world::{Event, MS};
 const SECOND_NS: i64 = 1_000_000_000;
 
 #[test]
-fn p13_a_clock_set_ahead_expires_nothing_at_once() {
+fn p13_setting_the_clock_ahead_does_not_expire_anything_immediately() {
     let mut scenario = Scenario::new();
     let client = scenario.bare("alice");
     let before = scenario.add(client, Kind::Lend { ttl_ms: 60_000 }, "e").now_ns;

@@ -37,7 +37,8 @@ fn p5_a_different_payload_under_the_same_id_gets_422_before_and_after_the_commit
         let call = scenario.begin(client, Kind::Append, "e");
         scenario.run_ms(1_000);
         let id = scenario.world.calls[call].request_id.clone();
-        // A session's id is valid as long as the client waits for the call, and this id declares that it still does.
+        // A session's request id is valid as long as the client waits for the call. The copied id states that the
+        // client is still waiting.
         for body in [body_of(Kind::Append, "e", 99), body_of(Kind::Append, "e", 98)] {
             let error = scenario.arrive(call, id.clone(), body).unwrap_err();
             assert!(error.is(&reasons::ID_REUSED) && error.code == 422, "{error:?}");

@@ -81,7 +81,7 @@ impl Scenario {
         }
     }
 
-    /// The entity, as a query sees it.
+    /// Returns the entity as a query sees it.
     pub fn look(&mut self, account: &str, entity: &str) -> Seen {
         let client = self.bare(account);
         let call = self.begin(client, Kind::Look, entity);

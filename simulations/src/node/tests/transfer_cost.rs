@@ -117,8 +117,8 @@ fn entries_of_transfer(is_local: bool) -> Vec<usize> {
 
 #[test]
 fn a_transfer_within_a_shard_is_one_commit() {
-    // It writes two wallets, two statement lines and its idempotency record. It deletes the previous record, the row
-    // of the transfer in flight and the saga's row.
+    // The transfer writes two wallets, two statement lines and its idempotency record. It deletes the previous
+    // idempotency record, the row of the transfer in flight and the saga's row.
     assert_eq!(entries_of_transfer(true), [8]);
 }
 

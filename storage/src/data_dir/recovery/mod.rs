@@ -18,7 +18,8 @@ use wire::Formats;
 const DRAFT: &str = "recovered.new";
 const WHOLE: &str = "recovered";
 const ASIDE: &str = "before-recovery";
-/// The entries that belong to one node of one cluster, apart from the identity. All others stay where they are.
+/// The directory entries, apart from the identity file, that belong to one node of one cluster. Recovery leaves all
+/// other entries in place.
 const PARTS: [&str; 4] = [LOG, STATE, "meta", "secret"];
 
 /// A new node's data directory that is being prepared inside the old node's directory.
@@ -99,7 +100,7 @@ fn swap(folder: &Path, new: &Path, known: Formats) -> Result<PathBuf, DataDirErr
     let aside = folder.join(format!("{ASIDE}-{}", old.node.0));
     atomic::make_dir(&aside).map_err(failed)?;
     for part in PARTS {
-        // If the new part has already been moved, the entry in its place no longer belongs to the old node.
+        // If the new node's part has already been moved here, this directory entry no longer belongs to the old node.
         if exists(&new.join(part))? && exists(&folder.join(part))? && !exists(&aside.join(part))? {
             fs::rename(folder.join(part), aside.join(part)).map_err(failed)?;
         }

@@ -293,7 +293,7 @@ fn an_idle_marker_reveals_a_lost_last_batch() {
 }
 
 #[test]
-fn a_flipped_bit_is_damage_or_touches_no_entry() {
+fn a_flipped_bit_is_reported_as_damage_or_affects_no_entry() {
     let mut damaged = 0;
     for round in 0..6 {
         let aged = aged(100 + round, 150);
@@ -314,7 +314,7 @@ fn a_flipped_bit_is_damage_or_touches_no_entry() {
 }
 
 #[test]
-fn a_flipped_bit_of_the_manifest_harms_nothing() {
+fn a_flipped_bit_in_the_manifest_is_harmless() {
     let aged = aged(SEED, 150);
     let mut rng = Rng::new(1);
     for flip in 0..200 {

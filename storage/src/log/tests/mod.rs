@@ -9,7 +9,7 @@
 //! | a recorded cut is not finished at the next start | `cut::an_interrupted_repair_never_looks_like_a_clean_log` |
 //! | the last write group is not rewritten at open (fsync failed, page readable) | `segments::any_call_may_fail_during_rotation` ("found, then lost") |
 //! | file names are not synced at open | `cut::log_creation_survives_a_crash_at_any_call` |
-//! | the manifest has one page | `damage::a_flipped_bit_of_the_manifest_harms_nothing` |
+//! | the manifest has one page | `damage::a_flipped_bit_in_the_manifest_is_harmless` |
 //! | the manifest is not synced between its pages | `segments::the_manifest_survives_a_torn_write` |
 //! | a valid write group after a gap counts as torn | `scan::tests`, `damage::an_idle_marker_reveals_a_lost_last_batch` |
 //! | a spare is not zeroed, or is assumed to be zero after a kill | `segments::a_half_zeroed_spare_is_not_trusted` |

@@ -55,7 +55,7 @@ fn an_idle_groups_entries_move_so_old_segments_are_freed() {
 
 /// The total of live entries bounds the log's size, even if the idle group fills most of a segment.
 #[test]
-fn an_idle_group_that_fills_a_segment_pins_no_others() {
+fn an_idle_group_that_fills_a_segment_does_not_keep_others_from_being_freed() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     let mut idle = 0;
@@ -72,7 +72,7 @@ fn an_idle_group_that_fills_a_segment_pins_no_others() {
 }
 
 #[test]
-fn a_destroyed_replica_pins_nothing() {
+fn a_destroyed_replica_does_not_keep_segments_from_being_freed() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     log.append(&add(8, 1, 7, 1, 50)).unwrap();

@@ -47,8 +47,8 @@ impl Chunk {
         if sum[..] != crc32fast::hash(&chunk).to_be_bytes() {
             return Err(bad("damaged on its way: its checksum does not match"));
         }
-        // A chunk with a correct checksum that does not parse was sent that way. The transfer fails, but this disk is
-        // not at fault.
+        // If the checksum is correct but the chunk does not parse, the sender produced an invalid chunk. The transfer
+        // fails, but this node's disk is not at fault.
         match parse(chunk, expected) {
             Err(Error::Malformed { why, .. }) => Err(bad(why)),
             other => other,

@@ -73,7 +73,7 @@ fn p18_rows_position_and_membership_roll_back_together() {
 }
 
 #[test]
-fn p18_what_a_flush_reports_survives_a_crash() {
+fn p18_the_state_reported_by_a_flush_survives_a_crash() {
     let (memory, engine) = memory();
     let store = bootstrapped(&engine, R1);
     for index in 2..20 {
@@ -115,7 +115,7 @@ impl Engine for Busy {
 }
 
 #[test]
-fn p18_what_is_applied_during_a_flush_is_not_reported_as_flushed() {
+fn p18_entries_applied_during_a_flush_are_not_reported_as_flushed() {
     let busy = Arc::new(Busy { memory: Memory::new(), next: Mutex::default() });
     let engine: Arc<dyn Engine> = busy.clone();
     bootstrapped(&engine, R1);

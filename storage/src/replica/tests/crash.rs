@@ -50,7 +50,7 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
 
     let (mut was_old, mut was_new) = (0, 0);
     let mut check = |image: &Memory, may_be_old: bool, may_be: &[StateHash]| {
-        // Also open it twice with a crash in between, so that a cleanup that was lost must be repeated.
+        // Also open the image twice with a crash in between, so that the first cleanup is lost and must be repeated.
         for image in [image.crash(), { reopened_engine(image.crash(), R2).crash() }] {
             let (engine, follower, neighbour) = reopened_pair(image);
             assert_eq!(neighbour.hash().expect("read"), neighbours);

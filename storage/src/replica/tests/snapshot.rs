@@ -34,7 +34,7 @@ fn a_snapshot_is_installed_completely() {
 }
 
 #[test]
-fn chunks_are_about_as_large_as_asked() {
+fn chunks_are_close_to_the_requested_size() {
     let (leader, _) = pair(20_000);
     let chunks = chunks_of(&leader, CHUNK_BYTES);
     assert!(chunks.len() > 3);
@@ -169,7 +169,7 @@ fn refused(follower: &ReplicaStore, chunks: Vec<Bytes>) -> &'static str {
 }
 
 #[test]
-fn bad_streams_are_refused_and_leave_nothing() {
+fn invalid_streams_are_rejected_and_leave_no_rows() {
     let (leader, follower) = pair(100);
     let chunks = chunks_of(&leader, 1000);
     apply(&leader, at(101, 3), [put("row 00000", "newer")]);

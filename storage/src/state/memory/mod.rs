@@ -84,7 +84,7 @@ impl Memory {
         self.inner().faults.push((after, fault));
     }
 
-    /// Makes room on a full disk.
+    /// Clears the simulated full-disk fault.
     pub fn free(&self) {
         self.inner().full = false;
     }

@@ -1,7 +1,7 @@
 //! Lists and checks the blob files, in which RocksDB keeps large values.
 //!
-//! RocksDB does two things for tables that it does not do for blob files. It does not notice at opening that one is
-//! missing or truncated, and it never deletes one that a crash or a full disk left unfinished.
+//! RocksDB handles two cases for tables but not for blob files. It does not notice a missing or truncated blob file
+//! when it opens, and it never deletes one that a crash or a full disk left unfinished.
 
 use super::error::classified;
 use crate::state::Error;
@@ -74,7 +74,8 @@ pub fn check(db: &DB) -> Result<(), Error> {
 
 /// Deletes the blob files that were never finished. A file that cannot be deleted stays until the next call.
 pub fn remove_unfinished(db: &DB) {
-    // The order matters. A file that existed, then was not being written, and then was not live, can never become live.
+    // The order of these three checks matters. A file can never become live if it first existed, then was not being
+    // written, and then was not live.
     let numbers = on_disk(db);
     let Ok(Some(written_from)) = db.property_int_value(properties::MIN_OBSOLETE_SST_NUMBER_TO_KEEP) else { return };
     let Ok(live) = live(db) else { return };

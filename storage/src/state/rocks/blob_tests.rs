@@ -115,7 +115,7 @@ fn reclaiming_removes_deleted_values_with_little_free_space() {
 }
 
 #[test]
-fn a_view_keeps_its_values_through_a_collection() {
+fn a_view_keeps_its_values_during_garbage_collection() {
     let folder = written();
     let rocks = open(folder.path(), Presence::MustExist);
     delete(&rocks, 0..1);
@@ -259,7 +259,7 @@ fn releases_with_and_without_blob_files_read_each_others_files() {
 fn a_flipped_bit_in_a_blob_file_is_reported_as_damage() {
     let (whole, mut rng) = (written(), Rng::new(5));
     let bytes = fs::metadata(&blob_paths(&whole)[0]).expect("read").len();
-    // The file's header, the first record's header and key, and the values.
+    // These offsets cover the file's header, the first record's header and key, and the values.
     let offsets: Vec<u64> = (0..72).step_by(4).chain((0..10).map(|_| 72 + rng.below(bytes - 72 - 32))).collect();
     for offset in offsets {
         let folder = temp_dir();

@@ -25,8 +25,8 @@ const BYTES_PER_FILE: u64 = 2 << 20;
 /// While there is any garbage, older blob files are rewritten, so that erased values do not stay on the disk for ever.
 /// RocksDB compacts deletes in tables after the same time.
 pub(super) const AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
-/// A collection rewrites all tables, however few files it empties. So it also includes the files that would reach
-/// [`AGE_MAX`] within this time, and no other collection is due by age until this time has passed.
+/// A collection rewrites all tables, however few blob files it empties. It therefore also includes the files that would
+/// reach [`AGE_MAX`] within this interval, and age triggers no other collection until the interval has passed.
 pub(super) const AGE_INTERVAL: Duration = Duration::from_secs(7 * 24 * 3600);
 
 impl Rocks {
@@ -93,7 +93,8 @@ impl Rocks {
         if garbage < tolerated {
             return None;
         }
-        // The oldest files that hold half of the garbage. The values in newer files are given time to become garbage.
+        // Select the oldest files that together hold half of the garbage. This gives the values in newer files time to
+        // become garbage.
         let mut sum = 0;
         let reaches_half = |file: &BlobFile| {
             sum += file.garbage_bytes;
@@ -140,7 +141,7 @@ impl Rocks {
                 return;
             }
             oldest_before = oldest;
-            // RocksDB takes a share of the files, and rounds their number down.
+            // RocksDB expects a fraction of the files and rounds the resulting count down, so add half a file.
             self.rewrite_oldest(((count as f64 + 0.5) / files.len() as f64).min(1.0));
         }
     }

@@ -46,8 +46,8 @@ use std::time::{Duration, Instant, SystemTime};
 use view::RocksView;
 
 /// How long flushes are suspended after the disk was full. RocksDB checks every 5 s whether at least one write buffer
-/// fits, and then resumes. It never does while flushes keep failing in between (0 of 12 attempts succeeded, at one a
-/// second).
+/// fits, and then resumes. It never resumes if flushes keep failing between those checks (0 of 12 attempts succeeded,
+/// at one a second).
 const PAUSE_WHEN_FULL: Duration = Duration::from_secs(11);
 
 /// How long a snapshot installation waits for disk space. A node that gives up must start again, which takes longer.

@@ -80,8 +80,8 @@ pub fn check(folder: &Path, presence: Presence) -> Result<(), OpenError> {
 }
 
 /// Opens the database even if a compaction has filled the disk completely. RocksDB deletes the compaction's leftovers
-/// while it opens, but only after writing a new manifest, and it still fails if its options file did not fit. So the
-/// file `ballast` reserves space for those two, and a failed open is tried once more.
+/// while it opens, but only after writing a new manifest, and it still fails if its options file did not fit. The file
+/// `ballast` therefore reserves space for the manifest and the options file, and a failed open is tried once more.
 pub fn with_ballast<T>(folder: &Path, open: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
     let ballast = folder.join("ballast");
     // Errors are ignored, because opening is then as likely to succeed as it would be without a ballast file.

@@ -31,7 +31,7 @@ pub struct RowCache {
 
 #[derive(Default)]
 struct Slot {
-    /// No later batch has written any key of this slot.
+    /// No batch after the one with this number has written any key of this slot.
     since: u64,
     /// The rows, most recently used first.
     rows: [Option<Row>; WAYS],

@@ -61,7 +61,7 @@ fn refused(folder: &TempDir, presence: Presence) -> String {
 }
 
 #[test]
-fn the_version_checked_is_the_version_linked() {
+fn the_version_constant_matches_the_linked_rocksdb() {
     let folder = written();
     let newest = files(&folder, "OPTIONS-").pop().expect("there");
     let text = fs::read_to_string(newest).expect("read");

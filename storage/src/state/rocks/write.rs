@@ -1,5 +1,5 @@
-//! The write path. A small batch is buffered in [`Pending`], and any other is written to RocksDB after the buffered
-//! ones.
+//! The write path. Small batches are buffered in [`Pending`]. Any other batch is written to RocksDB, after the buffered
+//! batches.
 
 use super::Rocks;
 use super::pending::Pending;

@@ -10,11 +10,12 @@ use tests::{Node, wait};
 /// When the node is killed.
 #[derive(Clone, Copy, Debug)]
 pub enum Moment {
-    /// This long after the load began.
+    /// The node is killed this long after the load began.
     UnderLoad(Duration),
-    /// Right after every client has completed this many operations.
+    /// The node is killed right after every client has completed this many operations.
     AfterBurst(usize),
-    /// After a burst and this much idle time, in which the log writes its idle marker and the state is flushed.
+    /// The node is killed after a burst of operations and then this much idle time, during which the log writes its
+    /// idle marker and the state is flushed.
     AtRest(usize, Duration),
 }
 

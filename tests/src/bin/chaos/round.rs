@@ -12,8 +12,8 @@ use tests::load::check::{self, Kept};
 use tests::load::{Entry, Fate, Listeners, Record, Until, WALLETS, collect, start};
 use tests::{Node, Setup, Verb, place, wait};
 
-/// The number of rounds in an *era*, which all use the same wallets. This keeps their transaction lists short enough to
-/// read in full in every round.
+/// The number of rounds in an *era*, a run of rounds that use the same wallets. Each era has new wallets, which keeps
+/// their transaction lists short enough to read in full in every round.
 pub const ERA: u64 = 5;
 /// The number of earlier calls that each round repeats, to check that they get the same reply.
 pub const REPEATED_CALLS: usize = 12;

@@ -141,7 +141,7 @@ async fn add(cluster: &mut Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Waits until every group has only its voters, and the new node has its share of the replicas.
+/// Waits until every group has finished its membership changes, and the new node has its share of the replicas.
 async fn watch(cluster: &Cluster, joined: Instant) -> Result<()> {
     let newest = cluster.nodes.len() - 1;
     // The meta group counts too.

@@ -54,7 +54,7 @@ impl Writes {
 
 async fn write(client: Client, rate: u64, phase: Arc<AtomicUsize>, over: Arc<AtomicBool>) -> Result<[Latencies; 3]> {
     let mut beat = interval(Duration::from_secs(1) / u32::try_from(rate)?);
-    // Each write keeps its scheduled time, so a delay by the machine counts as latency.
+    // Late writes keep their scheduled start times, so a stall of this machine counts as latency.
     beat.set_missed_tick_behavior(MissedTickBehavior::Burst);
     let (mut took, mut writes) = (<[Latencies; 3]>::default(), JoinSet::new());
     let (began, mut number) = (Instant::now(), 0);

@@ -1,4 +1,5 @@
-//! Measures the cluster once a day, and decides whether each curve has levelled off.
+//! Measures the cluster's resource use once a day, and checks that each curve (a series of daily values) has levelled
+//! off.
 
 use super::shop::Shop;
 use anyhow::{Context, Result, ensure};
@@ -21,11 +22,12 @@ struct Rule {
     summary: fn(&[f64]) -> f64,
 }
 
-/// Whatever is kept for a week has levelled off by day 13. A curve that grew steadily from zero would double.
+/// Data that is retained for a week has levelled off by day 13. A curve that grew steadily from zero would double
+/// between day 20 and day 40.
 const SIZE: Rule = Rule { reference: 13..=20, factor: 1.2, summary: peak };
-/// Garbage stays in blob files for 30 days. If it stayed for ever, the curve would gain a third.
+/// Garbage stays in blob files for 30 days. If it were never collected, the curve would grow by another third.
 const BLOBS: Rule = Rule { reference: 13..=31, factor: 1.15, summary: peak };
-/// Other processes make CPU time vary, and single days have compactions.
+/// CPU time is noisy, because other processes affect it and compactions run only on some days.
 const CPU: Rule = Rule { reference: 13..=20, factor: 1.5, summary: median };
 
 pub struct Curves {
@@ -67,7 +69,7 @@ impl Curves {
         self.curves.iter().map(show).collect::<Vec<_>>().join("; ")
     }
 
-    /// Prints the ends of the curves, and fails if one is still rising.
+    /// Prints a summary of each curve, and fails if any curve is still rising.
     pub fn check(&self) -> Result<()> {
         let mut rising = vec![];
         println!("{:<26}{:>10}{:>10}{:>12}{:>12}", "", "first day", "last day", "reference", "last days");
@@ -103,7 +105,7 @@ fn total(cluster: &Cluster, of: impl Fn(&Node) -> Result<f64>) -> Result<f64> {
     cluster.nodes.iter().map(of).sum()
 }
 
-/// Returns a file in `/proc` of the node and of each of its child processes, which run functions.
+/// Reads a `/proc` file for the node's process and for each of its child processes, which run functions.
 fn of_processes(node: &Node, file: &str) -> Result<Vec<String>> {
     let mut pids = node.pid().to_string();
     for thread in fs::read_dir(format!("/proc/{}/task", node.pid()))? {

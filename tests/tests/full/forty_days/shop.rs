@@ -1,5 +1,5 @@
-//! The application of the long run. Every day new customers sign up, write records, store files and pay, and the
-//! customers of a week ago are deleted with all that they had. Every call has a request id.
+//! The shop application that the 40-day test runs. Every day new customers sign up, write records, store files and pay,
+//! and the customers from a week ago are deleted with all their data. Every call has a request id.
 
 use super::{DAYS, SOON};
 use anyhow::{Context, Result, ensure};
@@ -23,7 +23,7 @@ const CUSTOMER_DAYS: usize = 7;
 const PICTURE_BYTES: usize = 24 << 10;
 /// Documents fill the Raft logs and the memtables, and compress to almost nothing.
 const DOCUMENT_BYTES: usize = 640 << 10;
-/// A table keeps this many changes, so its size levels off only after them.
+/// A table retains this many changes, so its size levels off only after that many writes.
 const CHANGES_KEPT: usize = 10_000;
 
 const CHECKOUT: &str = r#"exports.checkout = async ({ body }) => {
@@ -48,7 +48,7 @@ impl Shop {
     pub async fn open(cluster: &Cluster) -> Result<Shop> {
         let operator = cluster.http(0);
         let token = operator.new_account(ACCOUNT).await?.token;
-        // The nodes measure the stored bytes only of an account that has a quota.
+        // The nodes measure an account's stored bytes only if the account has a quota.
         operator.registry("Update", json!({"account": ACCOUNT, "quotas": [{"bytes": 1_u64 << 40}]})).await?;
         let scopes = json!({"account": ACCOUNT, "scopes": ["user", "db", "function"]});
         let publishable = operator.registry("CreatePublishableToken", scopes).await?;
@@ -81,7 +81,7 @@ impl Shop {
     pub async fn run_day(&self, day: usize) -> Result<u64> {
         let (before, server) = (self.calls.load(Ordering::Relaxed), &self.servers[day % self.servers.len()]);
         self.call(server, "wallet/Create", json!({"id": till(day)})).await?;
-        // This picture stays, so the day's blob file never holds only garbage.
+        // This picture is never deleted, so the day's blob file always holds some live data.
         self.store_picture(server, "Update", &format!("banner-{day}")).await?;
         try_join_all((0..CUSTOMERS_PER_DAY).map(|n| self.serve_customer(day, n))).await?;
         if day > CUSTOMER_DAYS {

@@ -1,8 +1,9 @@
-//! Tries every endpoint of the table with a publishable token and with another user's access token.
+//! Calls every endpoint with a publishable token and with another user's access token.
 //!
-//! Two accounts have the same rules and the same intruder, but only one has the victim and the victim's data. Requests
-//! for the open endpoints are generated from their schemas, with every field that names something aimed at the victim.
-//! The intruder must get the same replies in both accounts, and the victim's data must not change.
+//! Two accounts have the same access rules and the same intruding user, but only one has the victim user and the
+//! victim's data. Requests for the endpoints that are open to end users are generated from their schemas, and every
+//! identifying field refers to the victim's data. The intruder must get the same replies in both accounts, and the
+//! victim's data must not change.
 
 use super::{PASSWORD, call, enter, node, page, reason};
 use anyhow::{Result, ensure};
@@ -43,7 +44,8 @@ async fn create_user(owner: &Http, name: &str, bio: &str) -> Result<Value> {
     call(owner, "user/Create", user).await
 }
 
-/// Creates an account with rules and an intruder. Returns its owner, a visitor and the intruder.
+/// Creates an account with access rules and an intruding user. Returns clients for the account's owner, a signed-out
+/// visitor and the intruder.
 async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
     let (owner, own) = (operator.new_account(name).await?, "owner == $user");
     let files = json!({"rules": [{"prefix": "private/$user/", "read": "owner", "write": "owner"}]});
@@ -221,7 +223,8 @@ async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() ->
         for entry in service.endpoints().filter_map(|endpoint| service.user_entry(endpoint.name)) {
             let newest = service.endpoints().filter(|other| other.public_name() == entry.public.public_name()).last();
             assert_eq!(newest.map(|newest| newest.name), Some(entry.public.name), "open the newest version");
-            // A sign-up has to reveal that the victim's address is taken, and in the other account it would succeed.
+            // `SignUp` has to reveal that the victim's email address is taken, and it would succeed in the other
+            // account. So it is sent only to the victim's account.
             let apart = if entry.public.name == "SignUp" { &beside } else { &apart };
             leaks.extend(differences(&entry.public, &beside, apart).await?);
         }

@@ -23,7 +23,7 @@ async fn call(http: &Http, path: &str, body: Value) -> Result<Value> {
     http.call(&format!("/v1/{path}"), &body).await?.done().with_context(|| format!("{path} {body}"))
 }
 
-/// Returns the reason of a refusal, or an empty text if the call succeeded.
+/// Returns the reason of a rejected call, or an empty string if the call succeeded.
 async fn reason(http: &Http, path: &str, body: Value) -> Result<String> {
     Ok(http.call(&format!("/v1/{path}"), &body).await?.json()?["reason"].as_str().unwrap_or_default().into())
 }

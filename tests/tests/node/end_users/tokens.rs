@@ -17,7 +17,7 @@ async fn open_notes(owner: &Http) -> Result<Value> {
 }
 
 #[tokio::test]
-async fn access_and_streams_end_with_the_session_the_user_or_the_publishable_token() -> Result<()> {
+async fn access_and_streams_end_when_the_session_user_or_publishable_token_is_removed() -> Result<()> {
     let node = node().await?;
     let (operator, notes) = (node.caller(), json!({"table": "notes"}));
     open_notes(&operator).await?;

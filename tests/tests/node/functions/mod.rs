@@ -21,7 +21,7 @@ fn assert_error(error: &Value, reason: &str, words: &str) {
 }
 
 #[tokio::test]
-async fn every_form_of_script_answers_and_errors_name_their_line() -> Result<()> {
+async fn every_script_format_runs_and_errors_include_the_line_number() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     let forms = [
@@ -60,7 +60,7 @@ async fn every_form_of_script_answers_and_errors_name_their_line() -> Result<()>
 }
 
 #[tokio::test]
-async fn the_web_apis_behave_as_those_of_node() -> Result<()> {
+async fn the_web_apis_behave_as_in_nodejs() -> Result<()> {
     let node = node().await?;
     node.caller().deploy("observe", include_str!("web_apis.js"), json!({})).await?;
     // Made by: node -e 'require("./web_apis.js").observe().then((seen) => console.log(JSON.stringify(seen)))'
@@ -70,7 +70,7 @@ async fn the_web_apis_behave_as_those_of_node() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_function_calls_the_catalogue_within_its_scopes_and_pays_once() -> Result<()> {
+async fn a_function_calls_services_within_its_scopes_and_a_retry_does_not_pay_twice() -> Result<()> {
     let node = node().await?;
     let acme = node.caller().new_account("acme").await?;
     let deployer = node.caller().new_token("acme", &["function", "wallet", "secret:read"]).await?;

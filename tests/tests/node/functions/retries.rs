@@ -1,4 +1,5 @@
-//! Tests that every kind of caller can retry for as long as the manual says, across restarts with a later clock.
+//! Tests that every kind of caller can retry safely for the documented period, across restarts that move the clock
+//! forward.
 
 use super::SOON;
 use anyhow::{Context, Result};
@@ -10,7 +11,7 @@ use tests::{Setup, Verb, wait};
 const MINUTE_MS: i64 = 60_000;
 const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
 
-/// The reference of the debit depends on a read, and the response is random.
+/// A function that is not deterministic: its debit's reference depends on a read, and its response is random.
 const BUY: &str = "exports.buy = async () => {
     const { balance } = await commons.call('wallet', 'Balance', {});
     await commons.call('wallet', 'Debit', { amount: 1, reference: 'at ' + balance });
@@ -50,7 +51,7 @@ async fn write_as_everybody(owner: &Http, page: &Http) -> Result<Vec<Value>> {
 }
 
 #[tokio::test]
-async fn a_retry_returns_its_first_reply_for_a_day_and_an_event_pays_once() -> Result<()> {
+async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only_once() -> Result<()> {
     let (setup, clock) = Clock::on(Setup::new(Verb::Start)?.arg("--groups").arg("2"), 0)?;
     let mut node = setup.start().await?;
     let owner = node.caller().new_account("shop").await?;
@@ -65,7 +66,8 @@ async fn a_retry_returns_its_first_reply_for_a_day_and_an_event_pays_once() -> R
     owner.deploy("buy", BUY, json!({"end_users": true})).await?;
     owner.deploy("ship", SHIP, json!({"topic": "orders"})).await?;
 
-    // A fence stops a function that has not started, and an outcome lookup sees one that has.
+    // A fence prevents a function call that has not started from running, and an outcome lookup finds a call that has
+    // started.
     assert_eq!(owner.get("/v1/_/outcome/late?fence=1&service=function").await?.done()?["state"], "not_seen");
     let late = owner.call_once("/v1/function/Call", &json!({"name": "buy"}), "late").await?.json()?;
     assert_eq!(late["reason"], "request_id_given_up", "{late}");

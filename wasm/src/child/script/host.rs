@@ -38,7 +38,7 @@ pub struct Entries {
 /// The host's state for one instance of QuickJS.
 pub struct Session {
     pub instance: Option<(Instance, Memory)>,
-    /// The address of four bytes for results and arguments.
+    /// The guest address of a four-byte scratch buffer for results and arguments.
     pub scratch: u32,
     /// This is `None` while the prelude is being evaluated.
     pub entries: Option<Entries>,
@@ -47,7 +47,7 @@ pub struct Session {
     /// The body of the request or the last reply, until the prelude takes it.
     body: Vec<u8>,
     replies: (mpsc::Sender<NumberedReply>, mpsc::Receiver<NumberedReply>),
-    /// The host calls whose replies the prelude has not taken.
+    /// The number of host calls whose replies the prelude has not yet taken.
     in_flight: usize,
 }
 
@@ -115,7 +115,7 @@ pub fn define(linker: &mut Linker<State>) -> Result<()> {
     Ok(())
 }
 
-/// Tells the prelude that a rejected promise has no handler, or has one now.
+/// Tells the prelude that a rejected promise has no handler, or that a handler has since been attached.
 fn rejection(mut caller: Caller<'_, State>, promise: Value, reason: Value, is_handled: u32) -> Result<()> {
     let mut vm = Vm::new(caller.as_context_mut())?;
     if let Some(entries) = vm.store.data().extra.entries {

@@ -29,7 +29,7 @@ pub struct QuickJs {
     snapshot: Snapshot,
 }
 
-/// The state of an instance after the prelude.
+/// The state of an instance after it has evaluated the prelude.
 struct Snapshot {
     /// The size of the memory, in WebAssembly's pages.
     size: u64,
@@ -132,7 +132,7 @@ impl Script {
             Err(_) => match vm.compile(&source, file, MODULE)? {
                 Ok(bytecode) => bytecode,
                 Err(why) if is_module(&source) => return Err(Failure::Invalid(why).into()),
-                // Without the wrapper, the error of a CommonJS script has the right column.
+                // Compile a CommonJS script again without the wrapper, so that its error reports the right column.
                 Err(why) => {
                     return Err(Failure::Invalid(vm.compile(&source, file, GLOBAL)?.err().unwrap_or(why)).into());
                 }
@@ -164,7 +164,7 @@ impl Script {
     }
 }
 
-/// Converts TypeScript to JavaScript with the same lines. Types are not checked.
+/// Converts TypeScript to JavaScript and preserves line numbers. Types are not checked.
 fn strip_types(vm: &mut Vm, source: &str) -> Result<String> {
     vm.eval(SUCRASE, "commons:sucrase", GLOBAL)?;
     let options = r#"{ transforms: ["typescript"], disableESTransforms: true }"#;

@@ -1,4 +1,4 @@
-//! Calls of QuickJS's C interface in one instance.
+//! Wraps the calls to QuickJS's C interface for one instance.
 
 use super::host::State;
 use crate::child::wasi::Memory;

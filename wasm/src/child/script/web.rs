@@ -8,7 +8,7 @@ use serde_json::{from_slice, json};
 use url::{Url, quirks};
 use wasmtime::{Result, bail};
 
-/// The most random bytes at once, as in the Web Crypto standard.
+/// The maximum number of random bytes in one call, as in the Web Crypto standard.
 const RANDOM_BYTES_MAX: usize = 65_536;
 /// Longer URLs are refused, because parsing them cannot be interrupted.
 const URL_BYTES_MAX: usize = 64 << 10;

@@ -265,7 +265,8 @@ fn a_type_without_limits_is_not_walked() {
         c: Untouched,
     }
     let limits = Limits::of(&schemars::schema_for!(Plain).to_value());
-    // schemars emits the bounds of `u8`, and only fields with limits are visited.
+    // schemars emits bounds for `u8`, so this type has a limit after all. The check below uses a handwritten schema
+    // without limits.
     limits.check(&json!({"a": "x", "b": [1], "c": null})).unwrap();
     let schema = json!({"type": "object", "properties": {"a": {"type": "string"}, "b": {"type": "array", "items": {"type": "integer"}}, "c": {}}});
     Limits::of(&schema).check(&Same { a: Untouched, b: Untouched, c: Untouched }).unwrap();

@@ -1,4 +1,5 @@
-//! The rate limits of end users. Each node counts by itself: by user, or by address for callers who are not signed in.
+//! The rate limits of end users. Each node counts calls independently, per user, or per address for callers who are not
+//! signed in.
 
 use crate::accounts::lock;
 use crate::accounts::quota::too_many;
@@ -36,7 +37,7 @@ enum Counted {
     SignIns(Option<IpAddr>),
 }
 
-/// The account, and what is counted.
+/// The account, and the user or address whose calls are counted.
 type Key = (Arc<str>, Counted);
 
 struct Count {
@@ -81,7 +82,7 @@ impl Limits {
             return Err(too_many(format!("an end user may have {OPEN_MAX} calls and streams open"), 1000));
         }
         counts.get(&key, now)?.spend(calls, Duration::from_secs(1), "calls a second", now)?;
-        // Signing out only deletes, and must always be possible.
+        // Signing out only deletes data, and must always be possible.
         if endpoint.service == "user" && !endpoint.reads && !endpoint.frees {
             let count = counts.get(&(account.clone(), Counted::SignIns(address)), now)?;
             count.spend(sign_ins, Duration::from_secs(60), "sign-ins and changes to users a minute", now)?;
@@ -105,7 +106,7 @@ impl Counts {
 }
 
 impl Count {
-    /// Spends one of `most` calls per `period`. All of them may come at once.
+    /// Uses up one call of an allowance of `most` calls per `period`. The whole allowance may be used in one burst.
     fn spend(&mut self, most: u64, period: Duration, what: &str, now: Instant) -> Result<(), Error> {
         let Some(cost) = period.checked_div(u32::try_from(most).unwrap_or(u32::MAX)) else { return Ok(()) };
         let refilled = self.refilled.max(now) + cost;
@@ -175,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn open_calls_are_limited_without_a_rate() {
+    fn open_calls_are_limited_even_without_a_rate_limit() {
         let (limits, get) = (Arc::<Limits>::default(), Endpoint::of::<cache::GetRequest>());
         limits.settings.replace([(CALLS_PER_SECOND.key.into(), "0".into())].into());
         let open = || limits.admit(&"shop".into(), ("ann", None), &get, Instant::now()).ok();

@@ -41,7 +41,7 @@ impl UserProof {
     }
 }
 
-/// Gives each end user a name space of request ids, so that nobody can read or block the reply of another.
+/// Gives each end user a separate namespace of request ids, so that no user can read or block another user's reply.
 pub(super) fn separate_request_id(caller: &Caller, call: Call) -> Call {
     let id = caller.is_end_user().then(|| CallId::end_user(&caller.end_user(), &call.body, &call.request_id));
     match id.flatten() {

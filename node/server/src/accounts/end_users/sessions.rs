@@ -36,7 +36,7 @@ struct Known {
 /// An access token that was valid when it was last looked up.
 pub(in crate::accounts) struct Session {
     credential: String,
-    /// The last answer, and when it was asked for.
+    /// The result of the latest lookup, and the time at which that lookup started.
     latest: Mutex<(EndUser, Instant)>,
     /// Held during a lookup, so that concurrent calls share it.
     lookup: tokio::sync::Mutex<()>,

@@ -1,10 +1,10 @@
 //! Answers the other listed nodes while this node belongs to no cluster.
 //!
-//! The first node of the list may create a cluster on the strength of the answer "I belong to no cluster". That answer
-//! is therefore given only while this node has no join request in flight. Otherwise an admission could already be on
-//! its way, and the node would join a cluster after saying that it had none. [`Turn`] is the lock that is held during a
-//! join request. Answers to the other nodes need no lock, because no cluster is created on them. The first node is
-//! never asked by a first node, so there is no deadlock.
+//! The first node of the list may create a cluster based on the answer "I belong to no cluster". That answer is
+//! therefore given only while this node has no join request in flight. Otherwise an admission could already be on its
+//! way, and the node would join a cluster after reporting that it had none. [`Turn`] is the lock that is held during a
+//! join request. Answers to the other nodes need no lock, because those nodes never create a cluster. The first node
+//! never sends a request to itself, so there is no deadlock.
 
 use super::list::{List, shown};
 use super::messages::{Answer, Ask};

@@ -35,7 +35,7 @@ pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, arriving
     match media {
         _ if bytes.is_empty() => Ok(Given::Nothing),
         Media::Multipart => multipart::parse(headers, bytes.into(), &(endpoint.request)()).await.map(Given::Form),
-        // `curl -d` declares a form whatever it sends, so JSON is recognised by its first character.
+        // `curl -d` always declares the content type of a form, so JSON is recognised by its first character.
         Media::Form => match json::text(&bytes)? {
             text if trim_json_whitespace(text).is_empty() || trim_json_whitespace(text).starts_with('{') => parse(text),
             text => query::parse(text).map(Given::Form),

@@ -180,8 +180,9 @@ impl Admitted {
         admit().map_err(|error: Error| error.at(&resolved.id))
     }
 
-    /// Applies the unknown-field policy to the query and the body together, and returns the fields that are ignored.
-    /// It first rounds the big integers that the body cannot keep, so call it before [`Admitted::prepare`].
+    /// Applies the unknown-field policy to the query and the body together, and returns the fields that are ignored. It
+    /// first rounds integers beyond 64 bits where the request does not support them, so call it before
+    /// [`Admitted::prepare`].
     pub fn check_fields(&self, given: &mut Given) -> Result<Vec<String>, Error> {
         if let Given::Json(body) = given {
             self.operation.restrict_integers(body, self.active);

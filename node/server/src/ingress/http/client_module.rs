@@ -16,7 +16,8 @@ use sha2::{Digest, Sha256};
 use std::sync::{Arc, OnceLock};
 use wire::Kind;
 
-/// Each file follows those that it imports. An import takes one line, and no two files declare the same name.
+/// The source files, each listed after the files that it imports. Every import must be on one line, and no two files
+/// may declare the same name.
 const SOURCES: [&str; 6] = [
     include_str!("../../../../../client/typescript/transport.js"),
     include_str!("../../../../../client/typescript/auth.js"),

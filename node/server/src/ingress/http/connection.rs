@@ -29,9 +29,11 @@ use tokio_rustls::TlsAcceptor;
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     pub connections: usize,
-    /// How many excess connections at a time get an error response. The rest of a flood is just closed.
+    /// The number of excess connections that can be sent an error response concurrently. Further connections are closed
+    /// without a response.
     pub refusals: usize,
-    /// The time from connecting to the end of the first request's head, and the longest that a client may not read.
+    /// The time limit from connecting to the end of the first request's headers. It also limits how long a client may
+    /// go without reading.
     pub timeout: Duration,
     /// The time from a reply to the end of the next request's head. Load balancers commonly keep connections for 60 s.
     pub idle: Duration,
@@ -180,7 +182,8 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
             let (guard, version, middleware) = (guard.clone(), request.version(), middleware.clone());
             async move {
                 let mut reply = middleware.answer(request.map(axum::body::Body::new)).await;
-                // The client's next request goes to another node before this listener closes. HTTP/2 uses GOAWAY.
+                // While the node shuts down, close the connection after this reply, so that the client's next request
+                // goes to another node. HTTP/2 uses GOAWAY instead.
                 let upgrades = reply.status() == hyper::StatusCode::SWITCHING_PROTOCOLS;
                 if version <= hyper::Version::HTTP_11 && !upgrades && guard.is_leaving() {
                     reply.headers_mut().insert(hyper::header::CONNECTION, CLOSE);

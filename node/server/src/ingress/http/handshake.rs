@@ -51,7 +51,7 @@ fn protocols(headers: &HeaderMap) -> impl Iterator<Item = &str> {
 
 /// Accepts the WebSocket. The call then continues in a task of its own, after the HTTP request has ended.
 pub fn accept(ingress: Arc<IngressState>, parts: Parts, admitted: Result<Admitted, Error>) -> Response {
-    // Only the query is known so far. If it is refused, the socket reports that.
+    // Only the query is known so far. If its fields are rejected, the error is sent later over the socket.
     let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut Given::Nothing).ok());
     let bytes_max = admitted
         .as_ref()

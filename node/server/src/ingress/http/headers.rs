@@ -20,7 +20,8 @@ const STALE: HeaderName = HeaderName::from_static("commons-stale");
 const STRICT: HeaderName = HeaderName::from_static("commons-strict");
 /// Lists the fields of the request that the endpoint does not have.
 pub const IGNORED_FIELDS: HeaderName = HeaderName::from_static("commons-ignored-fields");
-/// The longest value of that header. By default nginx answers 502 if all headers of a response exceed 4 KiB.
+/// The size limit of the `IGNORED_FIELDS` header's value. By default nginx answers 502 if the headers of a response
+/// exceed 4 KiB in total.
 const IGNORED_FIELDS_BYTES_MAX: usize = 1024;
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 

@@ -1,7 +1,7 @@
-//! The steps that apply to every request: CORS, notes about the token, counting and compression.
+//! The steps that apply to every request: CORS, hints and warnings about the token, request metrics and compression.
 //!
 //! They are plain function calls and not axum layers. Each layer boxes the request again, and four layers cost a tenth
-//! of a write.
+//! of the time of a write call.
 
 use super::compress::Compressor;
 use super::public_routes::{PublicRouter, Routes, is_apps_host};

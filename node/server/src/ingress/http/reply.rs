@@ -44,7 +44,7 @@ pub fn explain_unauthorized(response: &mut Response, credential: Credential) {
     }
 }
 
-/// Returns the JSON of an error, with its hint, for a caller whose token was accepted at first.
+/// Returns the JSON of an error, with its hint, for a caller that has already been authenticated.
 pub fn object(error: &Error) -> Value {
     object_for(error, Credential::WellFormed)
 }

@@ -31,11 +31,11 @@ enum Chunk {
     End,
 }
 
-/// Returns the response for a live stream. Its headers tell the client that the stream is live: an earlier error is an
-/// ordinary response, and a later one is the last line.
+/// Returns the response for a live stream. Its headers signal that the stream is live. An error before that point is an
+/// ordinary error response, and a later error is sent as the last line.
 ///
-/// The reader sets the pace. hyper polls for a line only when it can send one, and the channel of items holds back the
-/// rest.
+/// The reader sets the pace. hyper polls for a line only when it can send one, and the bounded channel of items applies
+/// backpressure to the service.
 pub fn reply(resolved: Arc<ResolvedEndpoint>, items: Items, guard: Option<ConnectionGuard>) -> Response {
     let (chunks, lines) = mpsc::channel(1);
     let reader = Reader { lines, taker: items.taker(), pending_items: 0 };

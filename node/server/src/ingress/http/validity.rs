@@ -37,7 +37,7 @@ impl Validity {
         Some(Validity { not_before: time(0)?, not_after: time(1)? })
     }
 
-    /// Logs a warning or an error unless the certificate is valid and far from its end.
+    /// Logs a warning or an error if the certificate is not valid now or expires soon.
     pub fn log_problem(self) {
         let [from, until] = self.times();
         match self.state(now_s()) {
@@ -48,7 +48,7 @@ impl Validity {
         }
     }
 
-    /// Returns the same problem as a finding of `commons doctor` about `node`.
+    /// Returns the problem that `log_problem` would log, as a `commons doctor` finding about `node`.
     pub fn finding(self, node: NodeId) -> Option<Finding> {
         let [from, until] = self.times();
         let renew = "renew the files of --tls-cert and --tls-key on that node; it loads them without a restart";

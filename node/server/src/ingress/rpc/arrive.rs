@@ -127,7 +127,7 @@ mod tests {
             (&[22, 3], None),
             (&[22, 3, 1], Some(true)),
             (&[22, 3, 3, 2, 0, 1], Some(true)),
-            // A hello of 790 bytes, one of 22, and a browser.
+            // The first bytes of a 790-byte hello, of a 22-byte hello, and of a browser's HTTP request.
             (&[22, 3, 0, 0], Some(false)),
             (&[22, 0], Some(false)),
             (b"GET / HTTP/1.1", Some(false)),

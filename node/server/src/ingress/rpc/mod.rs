@@ -54,7 +54,7 @@ pub struct Limits {
     pub spare: usize,
     /// The time limit from connecting to receiving the whole hello, including the TLS handshake.
     pub hello_within: Duration,
-    /// The time limit from a frame's first byte to its last, and the longest that a client may not read.
+    /// The time limit from a frame's first byte to its last. It also limits how long a client may go without reading.
     pub patience: Duration,
     /// How long a connection may be idle before it is closed. The client's session then ends too (P5).
     pub idle: Duration,
@@ -95,7 +95,7 @@ pub async fn serve_within(
     serve_with(listener, ingress, limits, None, stop).await
 }
 
-/// Serves TLS as well, and plain frames to this machine only.
+/// Serves TLS connections from any peer, and unencrypted connections only from this machine.
 ///
 /// Connections from other nodes stay open when the listener stops, because calls in flight still need their quorum. The
 /// caller that supplied [`Trust::nodes`] closes them.
@@ -139,7 +139,8 @@ pub async fn serve_with(
                 if ingress_listener.throttle.is_due(peer.ip(), std::time::Instant::now()) {
                     tracing::warn!(%peer, limit = limits.connections, "refused an RPC connection because too many are open");
                 }
-                // A refusal holds a file descriptor, so the rest of a flood is just closed.
+                // Sending a rejection holds a file descriptor, so connections beyond the limit of concurrent rejections
+                // are just closed.
                 if let Ok(refusal_slot) = refusals.clone().try_acquire_owned() {
                     connections.spawn(async move {
                         hello::turn_away(stream).await;

@@ -8,8 +8,8 @@ use tokio_rustls::server::TlsStream;
 
 /// The byte stream that a [`super::connection::Connection`] runs over.
 pub trait Socket: AsyncRead + AsyncWrite + Unpin + Send {
-    /// Splits the connection into its read and write halves. A plain connection needs no lock for that, and most calls
-    /// within a machine use one.
+    /// Splits the connection into its read and write halves. A plain TCP connection, which most local calls use, can be
+    /// split without a lock.
     fn halves(&mut self) -> (impl AsyncRead + Unpin + Send, impl AsyncWrite + Unpin + Send);
 }
 

@@ -85,12 +85,12 @@ pub enum Assessment {
     Possible(Box<Plan>),
 }
 
-/// A recovery that is possible.
+/// The plan for recovering from a lost quorum.
 pub struct Plan {
     data: PathBuf,
     folder: DataDir,
     pub me: Identity,
-    /// The newest cluster metadata that this node or any node that answered has.
+    /// The newest cluster metadata found on this node or on any node that answered the probe.
     pub meta: Meta,
     pub survivors: Vec<SurvivingReplica>,
     pub others: Vec<Other>,
@@ -249,7 +249,8 @@ impl Plan {
         let emptied = meta.topology.owners().filter(|group| self.of(*group).is_none());
         let groups = RecoveredGroups::new(stores.collect(), meta.clone(), emptied).map_err(unreadable)?;
         let (gaps, mut changes) = groups.reconcile().map_err(unreadable)?;
-        // The node audits these rows again, so a failure here must not prevent the recovery.
+        // This is only a preview. The node audits these rows again when it starts, so a failure here must not prevent
+        // the recovery.
         let mut losses = groups.preview(services, wire::Rfc3339(SystemEnv.wall_ns())).unwrap_or_else(|error| {
             vec![Loss::default().what(format!("the transfers cannot be checked before the start: {}", error.detail))]
         });

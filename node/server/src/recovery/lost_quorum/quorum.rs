@@ -11,7 +11,8 @@ use wire::ids::{GroupId, NodeId, ReplicaId};
 pub enum Left {
     /// The cluster cannot continue without the missing nodes.
     Nothing,
-    /// The meta group has a quorum, and other nodes are running. They hold rows too, and the lost nodes can be removed.
+    /// The meta group has a quorum, and other nodes are running. Those nodes also hold data, and the cluster can remove
+    /// the lost nodes normally.
     OfMeta,
     /// This node alone is a quorum of every group.
     OfAll,
@@ -28,7 +29,7 @@ pub fn left(meta: &Meta, known: &BTreeMap<GroupId, Vec<Conf>>, there: &BTreeSet<
     match (decides(GroupId::META), there.len()) {
         (false, _) => Left::Nothing,
         (true, 0 | 1) if meta.topology.owners().all(decides) => Left::OfAll,
-        // Some group has its quorum on the lost nodes, and only this node is left to create that group again.
+        // Some group lost its quorum with the lost nodes, and this is the only node left that could recreate the group.
         (true, 0 | 1) => Left::Nothing,
         (true, _) => Left::OfMeta,
     }
@@ -41,7 +42,7 @@ fn placed(meta: &Meta, group: GroupId) -> Conf {
 }
 
 fn decides(meta: &Meta, group: GroupId, conf: &Conf, there: &BTreeSet<NodeId>) -> bool {
-    // The node of a replica that meta no longer lists is unknown, so that replica counts as missing.
+    // If meta no longer lists a replica, its node is unknown, so the replica counts as missing.
     let is_there =
         |replica: &&ReplicaId| meta.topology.node_of(group, **replica).is_some_and(|node| there.contains(&node));
     let most = |voters: &[ReplicaId]| voters.iter().filter(is_there).count() * 2 > voters.len();
@@ -91,8 +92,8 @@ mod tests {
         assert_eq!(of(&meta(&[1, 2], &[1, 2]), &[1]), Left::Nothing);
         // Nodes without a replica of the meta group do not count towards its quorum.
         assert_eq!(of(&meta(&[1, 2, 3], &[3, 4, 5]), &[1, 4, 5]), Left::Nothing);
-        // Only one group is lost, not the cluster. Keeping the other nodes' rows matters more than getting that group
-        // back empty.
+        // Only one group is lost, not the cluster. Preserving the data on the other nodes matters more than recreating
+        // that group without its data.
         assert_eq!(of(&meta(&[1, 2, 3], &[3, 4, 5]), &[1, 2]), Left::OfMeta);
     }
 

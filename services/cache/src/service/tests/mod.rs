@@ -272,7 +272,7 @@ fn expiry_is_exact_whether_or_not_swept() {
 
 #[test]
 fn accounts_do_not_see_each_other() {
-    // One name is a prefix of the other, which M3O's listing sometimes got wrong.
+    // One account name is a prefix of another. M3O's listing sometimes handled this case wrongly.
     let cache = cache();
     let (other, longer) = (cache.account("other"), cache.account("local2"));
     set("k", "mine", 0).on(&cache).unwrap();

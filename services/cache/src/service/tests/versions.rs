@@ -80,7 +80,7 @@ fn the_version_of_a_deleted_key_is_kept_only_until_the_clock_passes_it() {
 
 /// This follows the recipe in the documentation of Set.
 #[test]
-fn a_lock_with_fencing() {
+fn versions_work_as_fencing_tokens_for_a_lock() {
     let cache = cache();
     let take = |owner: &str| {
         let (key, value) = ("lock".into(), owner.into());

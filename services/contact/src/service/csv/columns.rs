@@ -92,7 +92,7 @@ const HEADINGS: &[(Meaning, &str)] = &[
 /// Words that say which of several phones or addresses a column holds.
 const QUALIFIERS: &str = "home work business office other personal private primary secondary alternate billing \
     shipping privat geschaftlich domicile bureau casa trabajo";
-/// Words of a heading that belong in the label, besides the qualifiers.
+/// The words of a heading, other than the qualifiers, that become part of the label.
 const KINDS: &str = "mobile cell cellphone cellular fax pager callback isdn telex whatsapp car radio assistant company \
     main mobil mobiltelefon handy portable movil celular cellulare mobiel photo skype twitter instagram facebook \
     linkedin telegram";
@@ -135,7 +135,8 @@ impl Column {
             meaning => meaning,
         };
         let group = match meaning {
-            // Google numbers whole addresses (`Address 2 - City`). Elsewhere a number counts the lines of one address.
+            // Google numbers whole addresses (`Address 2 - City`). In other formats the number identifies a line within
+            // one address.
             AddressPart(_) | Field("addresses") if heading.contains(" - ") => {
                 format!("address{label}{}", pick(&is_number).concat())
             }

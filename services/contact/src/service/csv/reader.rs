@@ -220,7 +220,7 @@ impl Layout {
     }
 }
 
-/// Files that were joined can have a byte order mark before each header row.
+/// Concatenated files can have a byte order mark before each header row.
 fn heading_text(cell: &str) -> &str {
     cell.trim_start_matches('\u{feff}').trim()
 }

@@ -21,7 +21,8 @@ pub fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = Result<(u32, Stri
 
 /// Returns the text without spaces before opening quotes, or an error if a quote is never closed.
 ///
-/// A cell such as `"Bud" Smith` only starts with a quotation. It is quoted as a whole, so that it keeps its quotes.
+/// A cell such as `"Bud" Smith` starts with a quote but is not a quoted cell. This function quotes the whole cell, so
+/// that its own quotes are preserved.
 pub fn check_quotes(text: &str, delimiter: u8) -> Result<String, String> {
     let ends = [char::from(delimiter), '\n'];
     let (mut checked, mut rest) = (String::with_capacity(text.len()), text);

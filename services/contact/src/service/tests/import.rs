@@ -1,4 +1,5 @@
-//! Files as other programs write them. Each contact is compared in a short form: `name | field label=value | …`.
+//! Tests of importing files that other programs wrote. Each contact is compared in a short form: `name | field
+//! label=value | …`.
 
 use crate::api::*;
 use crate::service::book::{AMBIGUOUS_DATE, IN_NOTE, NO_ROOM};
@@ -112,7 +113,7 @@ fn the_headings_of_other_programs_are_understood() {
 }
 
 #[test]
-fn the_layout_of_a_spreadsheet_does_not_matter() {
+fn csv_import_accepts_different_spreadsheet_layouts() {
     for content in [
         "name;phones;note\r\nEda;0171;4, left\r\n",
         "name\tphones\tnote\rEda\t0171\t4, left",

@@ -150,7 +150,7 @@ fn upcoming_birthdays_wrap_around_the_end_of_the_year() {
 }
 
 #[test]
-fn a_card_of_another_program_is_read() {
+fn a_vcard_written_by_another_program_is_imported() {
     let card = "\u{feff}begin:vcard\nVERSION:3.0\nN:Lee;Ann\nFN:Ann\n  Lee\nitem1.TEL;type=CELL;type=pref:tel:+1-555\n\
         ADR;LABEL=\"a:b;c\";TYPE=work:;;1 Main St\\, B;Town;;12345;\nCATEGORIES:a,b\nEND:VCARD\n";
     let ann = import(&Sandbox::new(service()), Format::Vcard, card).unwrap();

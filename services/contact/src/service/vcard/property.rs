@@ -27,14 +27,14 @@ impl Escapes {
 pub struct Property {
     /// The line of the file on which the property starts.
     pub line: u32,
-    /// Ties properties together, such as `item1.TEL` and `item1.X-ABLabel`. In upper case.
+    /// The group name in upper case. It links related properties, such as `item1.TEL` and `item1.X-ABLabel`.
     pub group: String,
     /// The property's name in upper case. It is empty for a line that is not a property, and then the value is the
     /// whole line.
     pub name: String,
-    /// Names in upper case, and values without quotes.
+    /// The parameters, with their names in upper case and their values without quotes.
     pub parameters: Vec<(String, String)>,
-    /// Unfolded, but not decoded.
+    /// The value, with folded lines joined but not yet decoded.
     pub value: String,
 }
 

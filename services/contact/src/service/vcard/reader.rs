@@ -72,7 +72,8 @@ fn read_card(card: &[Property], draft: &mut Draft) {
         label.trim().trim_start_matches("_$!<").trim_end_matches(">!$_").chars().take(256).collect::<String>()
     };
     let labels: BTreeMap<_, _> = card.iter().filter(is_label).map(|it| (&it.group, label(it))).collect();
-    // A `LABEL` is an address as it is printed. It comes last, so that it can be compared with the addresses.
+    // A `LABEL` is the printed form of an address. These properties are read last, so that they can be compared with
+    // the card's addresses.
     let (printed, others): (Vec<_>, Vec<_>) = card.iter().filter(|it| !is_label(it)).partition(|it| it.name == "LABEL");
     for property in others.into_iter().chain(printed) {
         let label = labels.get(&property.group).filter(|label| !label.is_empty());
@@ -151,7 +152,8 @@ fn read_name(components: &[String], draft: &mut Draft) {
     }
 }
 
-/// Returns what a property is called in the note: `Phonetic first name` for `PHONETIC-FIRST-NAME`.
+/// Returns the label under which a property appears in the note, such as `Phonetic first name` for
+/// `PHONETIC-FIRST-NAME`.
 fn note_label(name: &str) -> String {
     let words = match name {
         "ORG" => "company".into(),

@@ -1,4 +1,4 @@
-//! Jobs with their own content, one-off jobs, and the rotation of secrets.
+//! Tests of jobs with a custom method, headers or body, of one-off jobs, and of secret rotation.
 
 use super::*;
 

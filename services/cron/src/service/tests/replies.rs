@@ -1,4 +1,4 @@
-//! What a callback's reply does to a run and to its history.
+//! Tests of how a callback's reply affects a run and its history.
 
 use super::*;
 use sdk::Format;
@@ -30,7 +30,7 @@ fn a_large_error_page_is_a_failure() {
 }
 
 #[test]
-fn a_large_reply_is_not_a_reason_to_call_again() {
+fn a_large_reply_does_not_cause_a_retry() {
     for (status, bytes, code) in [(200, 2 << 20, 200), (206, 8 << 20, 206), (200, 9 << 20, 200)] {
         let world = hourly_job_answered_by(Ok(Fetched { status, body: vec![0; bytes], ..Fetched::default() }));
         world.on.advance(MINUTE);

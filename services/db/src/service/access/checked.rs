@@ -22,7 +22,7 @@ use service_support_query::sort_key::SortKey;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How often the writes are sent to the head before the caller is told to try again.
+/// The maximum number of times that the writes are sent to the head before the caller gets an error and must retry.
 const ROUNDS_MAX: u32 = 10;
 
 pub async fn create(cx: Cx, user: EndUser, req: CreateRequest) -> Result<CreateResponse> {

@@ -67,7 +67,8 @@ pub fn condition(id: &str, query: &str, bindings: &Bindings) -> Result<Query> {
     }
 }
 
-/// Returns whether the caller may read every record. An absent reader has an ordinary token.
+/// Returns whether the caller may read every record. `reader` is `None` if the caller uses an ordinary token instead of
+/// being an end user.
 pub fn reads_all(reader: Option<&Reader>) -> Result<bool> {
     reader.map_or(Ok(true), |reader| Ok(parse(&reader.rule, &reader.user)? == ALWAYS))
 }

@@ -30,7 +30,7 @@ pub fn if_there<T>(answer: Result<T>) -> Result<Option<T>> {
     }
 }
 
-/// Refuses a canonical field that older nodes would misread, for as long as the cluster may have such nodes.
+/// Rejects a canonical field that older nodes would misinterpret, as long as the cluster may still contain such nodes.
 pub fn check_supported(cx: &Cx, field: &str) -> Result<()> {
     if field::needs_format_4(field) { need_format_4(cx, &format!("field {field}")) } else { Ok(()) }
 }

@@ -49,7 +49,7 @@ async fn read_as(cx: &Cx, user: Option<&str>, req: ReadV2Request) -> Result<Read
     shown(&if_there(page(cx, user, req).await)?.unwrap_or_default(), &order_by, direction)
 }
 
-/// Returns a page as callers see it. Its cursor is valid only for this order.
+/// Converts a page to the form that callers receive. Its cursor is valid only for this sort order.
 pub fn shown(found: &Merged, order_by: &str, direction: Direction) -> Result<ReadResponse> {
     let mut reply = ReadResponse::default();
     if let (Some((last, _)), Some(_)) = (found.hits.last_key_value(), &found.beyond) {

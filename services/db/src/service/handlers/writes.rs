@@ -142,7 +142,7 @@ pub async fn create_index(cx: Cx, req: CreateIndexRequest) -> Result<CreateIndex
 }
 
 pub async fn drop_index(cx: Cx, DropIndexRequest { table, field }: DropIndexRequest) -> Result<DropIndexResponse> {
-    // An invalid field has no index, which the head reports.
+    // An invalid field is passed on unchanged. The head then reports that the field has no index.
     let field = field::canonical(&field).unwrap_or(field);
     call(&cx, EndIndexRequest { table: pin(&cx, table).await?, field }).await.map(|_| DropIndexResponse {})
 }

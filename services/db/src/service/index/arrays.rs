@@ -19,8 +19,8 @@ use sdk::Format;
 use sdk::prelude::*;
 use service_support_query::sort_key::{SortKey, Span};
 
-/// By index number: the `created` of the last record that the scan has checked. Writes maintain the list of an index
-/// from the moment this row exists.
+/// The `created` version of the last record that the scan has checked, keyed by index number. Once this row exists,
+/// writes keep the index's list up to date.
 pub static SCANNED: Table<i64, i64> = Table::new("arrays_scanned");
 const COMPLETE: i64 = i64::MAX;
 

@@ -19,7 +19,8 @@ use service_support_query::sort_key::{SortKey, Span};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// By `created`: the words under which a record has postings. A table has at most one search index.
+/// The words under which each record has postings, keyed by the record's `created` version. A table has at most one
+/// search index.
 pub static INDEXED: Table<i64, BTreeSet<String>> = Table::new("indexed_words").large();
 
 /// The timer waits this long after a write, so that all writes in that period are indexed together.
@@ -28,7 +29,8 @@ const TIMER: &str = "words";
 const NAME_START: &str = "search[";
 /// The longest name of a search index. It equals the limit on a field name in the head's messages to other parts.
 const NAME_BYTES_MAX: usize = 256;
-/// Postings have only the start of a long word. That is enough, because every record that is found is tested.
+/// Postings store only a prefix of a long word. That is enough, because every record that is found is then tested
+/// against the search.
 const WORD_BYTES_MAX: usize = 32;
 /// One command stops at this many records, changed postings or bytes of records.
 const BATCH_ROWS: usize = if cfg!(test) { 5 } else { 500 };
@@ -73,13 +75,14 @@ fn of_word(index: &FieldIndex, word: &str) -> SortKey {
     starting(index, word).then(&SortKey(vec![0]))
 }
 
-/// The entries that lead to every record that has `term`.
+/// Returns the ranges of index entries that cover every record containing `term`.
 pub fn spans(index: &FieldIndex, term: &Term) -> Vec<Span> {
     let postings = if term.is_prefix { starting(index, &term.token) } else { of_word(index, &term.token) };
     vec![Span::under(pending(index)), Span::under(postings)]
 }
 
-/// Returns the record that an entry of [`spans`] leads to, unless it is gone or another entry leads to it too.
+/// Returns the record that an entry in [`spans`] refers to. Returns `None` if the record was deleted, or if it is
+/// returned for another entry, so that no record appears twice.
 pub fn record(view: &View, index: &FieldIndex, term: &Term, entry: &SortKey, created: i64) -> Result<Option<Record>> {
     let mark = pending(index).then(&place(created));
     if *entry != mark && view.get_at(&ENTRIES, &mark)?.is_some() {

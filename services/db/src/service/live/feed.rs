@@ -64,8 +64,9 @@ struct Examiner<'a> {
 }
 
 impl Examiner<'_> {
-    /// Whether an end user asks for a change from before their stream was opened. They must not learn content that has
-    /// been edited, hidden or deleted since, so earlier records are neither sent nor tested against their query.
+    /// Returns whether an end user is asking for a change from before their stream was opened. They must not see
+    /// content that has since been edited, hidden or deleted, so earlier record versions are neither sent nor tested
+    /// against their query.
     fn is_replay(&self, change: &Logged) -> bool {
         self.filter.bindings.reader.is_some() && change.version <= self.filter.opened
     }

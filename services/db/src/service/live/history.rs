@@ -21,7 +21,7 @@ pub static REPLACED: Table<i64, Replaced> = Table::new("replaced").expiring();
 pub const KEPT_FOR: Duration = Duration::from_secs(86_400);
 /// How often a watcher asks again for the history to be kept.
 pub const RENEW_AFTER: Duration = Duration::from_secs(3600);
-/// The size of one part's history. Tests keep little, so that old records are pruned.
+/// The size limit of one part's history. Tests use a small limit, so that old records get pruned.
 pub const HISTORY_BYTES: u64 = if cfg!(test) { 1 << 20 } else { 16 << 20 };
 /// The bytes counted for each record in addition to its size. This overhead bounds the number of records.
 const ROW_BYTES: u64 = 1 << 10;

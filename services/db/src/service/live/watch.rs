@@ -29,7 +29,7 @@ pub const SYNC_AFTER: i64 = 100;
 /// How long one wait for changes lasts.
 const WAIT: Duration = Duration::from_secs(10);
 
-/// Why a watcher stops following.
+/// The reason why a watcher stops following a table.
 enum Stop {
     Closed,
     Failed(Error),
@@ -176,7 +176,8 @@ impl Watcher {
     async fn retain_if(&mut self, needs_history: bool) {
         let now = self.cx.node_context().now();
         if needs_history && now >= self.renew_at {
-            // Without a history the stream is still right, though it may delete records that the client does not have.
+            // Errors are ignored. Without a history the stream is still correct, though it may send deletions for
+            // records that the client does not have.
             let _ = self.cx.call(RetainRequest { table: self.table.clone() }).await;
             self.renew_at = now.plus(RENEW_AFTER);
         }
@@ -212,7 +213,8 @@ impl Watcher {
         }
     }
 
-    /// Completes the effects that the head does not know. The feed is cut to the changes that every part has examined.
+    /// Asks the other parts for the effects that the head could not determine. The feed is truncated to the changes
+    /// that every part has examined.
     async fn ask_other_parts(&mut self, feed: &mut Feed, filter: &Filter) -> Result<(), Stop> {
         if feed.effects.iter().all(|effect| effect.before.is_some() && effect.after.is_some()) {
             return Ok(());

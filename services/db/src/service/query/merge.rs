@@ -73,7 +73,8 @@ async fn steps(cx: &Cx, requests: &[StepRequest], bindings: &Bindings) -> Result
             answer = next.map_err(as_own)?;
         }
         if request.way == 0 && split_id(answer.way).1 == Extra::Missing {
-            // This starts the index's scan for arrays. The answer is right without it, and the next query tries again.
+            // This call starts the index's scan for arrays. Errors are ignored, because the result is correct without
+            // the scan and the next query tries again.
             let _ = cx.call(BuildRequest { part: request.part.clone() }).await;
         }
         steps.push(answer);

@@ -23,7 +23,7 @@ use winnow::prelude::*;
 use winnow::token::one_of;
 use wire::exact;
 
-/// The most values in a list that a parameter gives.
+/// The maximum number of values in a list that is passed as a parameter.
 const LIST_MAX: usize = 2000;
 
 /// The value of `$user` for a caller who is not signed in. [`simplify`] removes every comparison with it.
@@ -38,7 +38,7 @@ pub const NEVER: Query = Expr::Any(Vec::new());
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
-    /// In canonical form.
+    /// The field in canonical form.
     pub field: String,
     pub test: Test,
 }
@@ -223,7 +223,7 @@ fn list(input: &mut &str, params: &Params) -> Parsed<Vec<Value>> {
 
 fn string(input: &mut &str) -> Parsed<Option<String>> {
     match preceded(multispace0, opt(one_of(['\'', '"', '`']))).parse_next(input)? {
-        // M3O's own tests use `""` for `"` in single quotes too.
+        // Accept `""` as an escaped `"` inside single quotes too, because M3O's own tests rely on it.
         Some('\'') => syntax::quoted(input, '\'', &['\'', '"']).map(Some),
         Some(quote) => syntax::quoted(input, quote, &[quote]).map(Some),
         None => Ok(None),

@@ -14,7 +14,8 @@ use service_support_query::sort_key::{SortKey, Span};
 use service_support_query::syntax::{Expr, Side, spelled};
 use std::collections::BTreeSet;
 
-/// If several indexes could serve, up to this many entries of each are counted. That avoids keeping statistics.
+/// If several indexes could serve a query, the planner counts up to this many entries of each to choose one. This
+/// avoids maintaining statistics.
 const PROBE_ROWS: usize = 256;
 
 /// The id of a plan that reads an index's extra records is the id of the index's own plan, combined with the [`Extra`]
@@ -45,7 +46,7 @@ pub struct Plan {
     reach: Reach,
 }
 
-/// How much a plan reads, judged by its shape alone.
+/// A rough measure of how much a plan reads: single values, ranges or all rows.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Reach {
     Points,
@@ -53,7 +54,7 @@ enum Reach {
     All,
 }
 
-/// The values that a field can have in a match.
+/// The values that a field can have in a matching record.
 pub enum Values {
     Points(BTreeSet<SortKey>),
     Ranges(Vec<Span>),

@@ -126,7 +126,7 @@ impl Step<'_> {
 
     fn examine(&mut self, record: Record) -> Result<()> {
         let document = record.document()?;
-        // A long query is as much work as a long record.
+        // Count the cost of evaluating the query too, because a long query takes as much work as a long record.
         self.bytes += query::cost(self.query, &document, record.json.len()).max(self.req.query.len());
         if !query::matches(self.query, &document) {
             return Ok(());

@@ -9,7 +9,7 @@ use service_support_text::words;
 
 /// Only this many words of a record are searched, so that one command can index it.
 const TOKENS_MAX: usize = 4000;
-/// A field of this many words needs twice the matches of a very short one for the same score.
+/// A field with this many words needs twice as many matches as a very short field to get the same score.
 const LONG_FIELD_TOKENS: f64 = 16.0;
 
 /// One word of a search.
@@ -39,7 +39,7 @@ impl Term {
 impl Wanted {
     pub fn parse(text: &str) -> Wanted {
         let mut phrases = vec![];
-        // A star ends a word, and makes a prefix of the word that it touches.
+        // A `*` ends a word, and turns the word directly before it into a prefix search.
         for piece in text.split_inclusive('*') {
             for word in words::split(piece) {
                 let term =

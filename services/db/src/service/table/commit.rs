@@ -50,7 +50,7 @@ pub fn commit(tx: &mut Tx, req: CommitRequest) -> Result<BatchResponse> {
     apply(tx, state, req.writes, None)
 }
 
-/// Makes all writes, or fails. If there is a `guard`, it must allow each of them.
+/// Applies all writes atomically, or fails. If there is a `guard`, it must allow each write.
 pub fn apply(tx: &mut Tx, state: TableState, writes: Vec<Write>, guard: Option<&Guard>) -> Result<BatchResponse> {
     let spill_to = (1 + tx.random() % PARTS) as u8;
     let recorder = if writes.iter().all(|write| write.op == Op::Create) { None } else { Recorder::if_wanted(tx)? };
@@ -66,7 +66,8 @@ pub fn apply(tx: &mut Tx, state: TableState, writes: Vec<Write>, guard: Option<&
         reply.versions.push(commit.write(tx, write).map_err(|error| of_write(error, at, count))?);
     }
     commit.recorder.map_or(Ok(()), |recorder| recorder.finish(tx))?;
-    // Messages to a part arrive in order, so it copies the records before it changes them.
+    // Messages to a part arrive in order, so the part copies the old records to its history before it applies the
+    // writes.
     for (part, changes) in commit.replaced {
         tx.send(KeepRequest { part: commit.state.other(part).part, changes })?.or_parked();
     }

@@ -41,7 +41,7 @@ pub struct Head {
 pub struct Stub {
     pub part: u8,
     pub version: i64,
-    /// What each top-level field adds to the record's size.
+    /// The number of bytes that each top-level field contributes to the record's size.
     pub sizes: BTreeMap<String, usize>,
 }
 
@@ -52,7 +52,7 @@ impl Default for Head {
     }
 }
 
-/// The state of a head: that of the whole table, and that of its own part.
+/// The state stored in a head: the state of the whole table, and the state of the head's own part.
 pub struct TableState {
     pub head: Head,
     pub own: Part,

@@ -44,7 +44,7 @@ fn a_table_without_rules_looks_like_one_that_does_not_exist() {
 }
 
 #[test]
-fn only_the_endpoints_for_records_are_open() {
+fn only_the_record_endpoints_are_open_to_end_users() {
     let service = service();
     let public = service.endpoints().filter(|endpoint| !endpoint.internal && endpoint.extends.is_none());
     let open: Vec<_> = public.map(|endpoint| endpoint.name).filter(|name| service.user_entry(name).is_some()).collect();
@@ -53,7 +53,7 @@ fn only_the_endpoints_for_records_are_open() {
 }
 
 #[test]
-fn rules_are_validated_follow_a_rename_and_end_with_a_drop() {
+fn rules_are_validated_survive_a_table_rename_and_are_removed_by_a_drop() {
     let s = Sandbox::new(service());
     s.refuses::<SetRulesRequest>(json!({"read": "true", "update": "owner =="}), BAD_RULE, "update: position 9");
     s.refuses::<SetRulesRequest>(json!({"read": "owner == $name"}), BAD_RULE, "$name");
@@ -166,7 +166,7 @@ fn a_part_that_lags_cannot_allow_a_write() {
 }
 
 #[test]
-fn a_step_under_an_old_rule_is_refused() {
+fn a_query_step_with_an_outdated_read_rule_is_rejected() {
     let s = owned(0);
     let step = json!({"part": s.call(inner::PinRequest::default()).unwrap().table});
     let bindings = json!({"reader": {"user": "ann", "rule": "true"}});

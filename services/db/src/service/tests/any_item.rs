@@ -71,7 +71,7 @@ fn a_viewer_cannot_act_as_an_owner() {
 }
 
 #[test]
-fn negation_admits_no_caller_who_is_not_signed_in() {
+fn a_negated_any_does_not_admit_anonymous_callers() {
     let sandbox = teams(0);
     for (rule, for_bob, for_anonymous) in [
         ("not any(members, id == $user)", 2, 0),

@@ -193,7 +193,7 @@ fn arrays_never_make_an_indexed_query_need_an_index() {
 }
 
 #[test]
-fn an_index_equals_a_scan_while_arrays_are_listed_and_records_change() {
+fn indexed_queries_match_a_full_scan_during_the_array_scan_and_concurrent_writes() {
     let shape = |n: usize| match n % 5 {
         0 => json!({"p": n % 3}),
         1 => json!([{"p": n % 3}, {"p": 2}]),

@@ -46,7 +46,7 @@ fn records_enter_and_leave_a_query_both_live_and_after_resuming() {
 }
 
 #[test]
-fn a_watcher_waits_for_its_table_and_a_plain_one_gets_only_changes() {
+fn a_watcher_waits_for_its_table_to_exist_and_a_plain_watcher_gets_only_changes() {
     let s = Sandbox::new(service());
     assert!(s.items(WatchRequest::default()).unwrap_err().is(&NO_TABLE));
     assert!(watch(&s, None, json!({"after": 1})).unwrap_err().is(&CHANGES_GONE));

@@ -81,7 +81,7 @@ fn tables_are_renamed_listed_and_counted() {
 }
 
 #[test]
-fn a_write_that_comes_late_does_not_bring_a_dropped_table_back() {
+fn a_late_write_does_not_recreate_a_dropped_table() {
     let s = holding(1, json!([{"id": "a"}, {"id": "b"}]));
     let table = s.call(inner::PinRequest::default()).unwrap().table;
     s.call(DropTableRequest::default()).unwrap();
@@ -138,7 +138,7 @@ fn a_watcher_receives_every_change_or_an_error_if_the_changes_have_expired() {
 }
 
 #[test]
-fn no_field_is_copied_twice() {
+fn duplicate_and_nested_paths_are_removed_from_the_selected_fields() {
     let fields = ["a.b", "a", "ab", "a", "c.d", "c.d.e"].map(String::from).to_vec();
     assert_eq!(crate::service::record::field::outermost(fields), ["a", "ab", "c.d"]);
 }

@@ -1,4 +1,4 @@
-//! Retries, lost nodes, limits and what is stored.
+//! Tests of retries, node failures, limits and stored data.
 
 use super::*;
 use sdk::fetch::NO_ANSWER;
@@ -17,7 +17,7 @@ fn wait_for_all_retries(on: &Sandbox) {
 }
 
 #[test]
-fn only_a_temporary_refusal_is_tried_again() {
+fn only_temporary_failures_are_retried() {
     for (failure, times, first, last, attempts) in [
         (PROVIDER_FAILED.refuse("451"), 5, "queued", "sent", 6),
         (PROVIDER_FAILED.refuse("451"), 6, "queued", "failed", 6),
@@ -35,7 +35,7 @@ fn only_a_temporary_refusal_is_tried_again() {
 }
 
 #[test]
-fn sendgrid_is_asked_again_only_if_it_certainly_did_not_take_the_mail() {
+fn sendgrid_is_retried_only_if_it_certainly_did_not_accept_the_mail() {
     for (status, state) in
         [(429, "queued"), (503, "queued"), (500, "unknown"), (504, "unknown"), (307, "failed"), (400, "failed")]
     {

@@ -1,4 +1,4 @@
-//! What is accepted as an address or a mail, and what the provider receives.
+//! Tests of which addresses and mails are accepted, and of what the provider receives.
 
 use super::*;
 use mail_parser::{MessageParser, MimeHeaders};

@@ -59,7 +59,8 @@ fn cost(format: Format, pause: Duration) -> (u32, u32) {
     }
     let received = consume(&events, ConsumeRequest { group: group(), manual_ack: true, ..Default::default() });
     assert_eq!(values(&received.unwrap()), "x".repeat(RELAYED as usize));
-    // The consumer's `Leave`, and its query after the counters were reset, belong to no event.
+    // Exclude the consumer's `Leave` and its query after the counters were reset, because they are not part of any
+    // event's cost.
     let (commands, queries) = COUNTS.get();
     (commands - 1, queries - 1)
 }

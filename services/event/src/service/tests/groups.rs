@@ -122,7 +122,7 @@ fn every_event_is_processed_in_key_order_even_when_consumers_are_lost() {
                     next(&events, member, &[], held, random.random_range(0..4));
                 }
                 7 if random.random_range(0..4) == 0 => {
-                    // The group is reset to the start, whatever its consumers hold.
+                    // The group is reset to the start, even if its consumers still hold events.
                     model.done.clear();
                     model.held.clear();
                     let (topic, group, member, offset) = (topic(), group(), member.to_string(), Time(1));

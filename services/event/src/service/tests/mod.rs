@@ -16,7 +16,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 
 fn events() -> Sandbox {
     let sandbox = Sandbox::new(service());
-    // Move the clock away from 1970, when no event could be seven days old.
+    // Advance the clock well past 1970, so that an event can be more than seven days old.
     sandbox.advance(DAY * 20_000);
     sandbox
 }

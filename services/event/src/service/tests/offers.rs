@@ -50,7 +50,8 @@ impl Consumer {
         reply
     }
 
-    /// Returns the value of the offered event, `?` if the consumer should ask, and otherwise nothing.
+    /// Returns the value of the offered event, `?` if the consumer should ask for events, and otherwise an empty
+    /// string.
     fn news(&mut self) -> String {
         let reply = self.read();
         reply.event.as_ref().map_or(if reply.should_ask { "?" } else { "" }.into(), value)
@@ -62,7 +63,8 @@ impl Consumer {
     }
 }
 
-/// Returns a topic whose group has read everything, and gives an event `max_attempts` without a back-off.
+/// Returns a sandbox whose group has no unread events, and tries each event up to `max_attempts` times without a
+/// back-off.
 fn queue(max_attempts: i32) -> Sandbox {
     let events = events();
     configure(&events, max_attempts, 0, 0);
@@ -132,7 +134,7 @@ fn an_event_that_must_report_a_gap_is_not_offered() {
 }
 
 #[test]
-fn an_offer_to_a_lost_consumer_goes_to_another_and_uses_no_attempt() {
+fn an_offer_to_a_lost_consumer_is_redelivered_without_counting_as_an_attempt() {
     let events = queue(1);
     Consumer::idle(&events, "lost");
     publish(&events, "a");
@@ -232,7 +234,7 @@ fn a_consumer_gets_offers_only_in_format_4_and_with_manual_acknowledgement() {
     }
 }
 
-/// Consumers act only when their query tells them to, so a missed wake-up leaves an event undelivered.
+/// Consumers act only when their offer query returns work, so a missed wake-up would leave an event undelivered.
 #[test]
 fn consumers_that_wait_for_their_query_finish_every_event_in_the_order_of_its_key() {
     for seed in 0..100 {

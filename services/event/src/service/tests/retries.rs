@@ -25,7 +25,7 @@ fn worker() -> ConsumeV2Request {
     ConsumeV2Request { topic: topic(), group: group(), manual_ack: true, offset: Time(1), ..Default::default() }
 }
 
-/// Takes what the group has ready, and returns each event's value and attempt, such as `a1 b2`.
+/// Takes the events that are ready in the group, and returns each event's value and attempt number, such as `a1 b2`.
 pub fn take(events: &Sandbox) -> String {
     let show = |event: &ConsumeV2Response| format!("{}{}", event.message.0["v"].as_str().unwrap(), event.attempt);
     events.items(worker()).unwrap().iter().map(show).collect::<Vec<_>>().join(" ")
@@ -166,7 +166,7 @@ fn a_dead_letter_names_its_origin_and_is_replayed_to_its_group_only() {
 }
 
 #[test]
-fn retries_and_dead_letters_outlive_the_topics_retention_and_then_leave_nothing() {
+fn retries_and_dead_letters_outlive_the_topics_retention_and_are_then_cleaned_up() {
     let events = events();
     let (dead, expires) = (dead_letter(&events, "a"), dead_letter(&events, "b"));
     let waits = publish(&events, "c");

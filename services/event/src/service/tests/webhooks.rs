@@ -62,7 +62,7 @@ fn an_event_is_posted_with_a_signature_whose_key_is_not_stored_in_the_clear() {
 }
 
 #[test]
-fn a_replaced_secret_signs_for_another_day() {
+fn requests_are_still_signed_with_a_replaced_secret_for_one_day() {
     let events = events();
     answer(&events, 200);
     let old = events.call(webhook()).unwrap().secret;

@@ -38,7 +38,7 @@ pub struct Webhook {
     concurrency: u32,
     /// The sealed signing key.
     key: Bytes,
-    /// The sealed key that `key` replaced, and the time until which it signs.
+    /// The previous sealed signing key, and the time until which requests are also signed with it.
     previous: Option<(Bytes, Time)>,
 }
 

@@ -55,7 +55,7 @@ fn signature(key: &[u8], id: &str, timestamp: &str, body: &str) -> String {
 
 /// Posts an event and reports the result. If the job is interrupted, it posts the event again.
 pub async fn post(job: Job, post: PostRequest) -> Result<()> {
-    // Each run of the job can have another result, so each has request ids of its own.
+    // Each run of the job can have a different result, so each run uses its own request ids.
     let cx = job.under(&format!(" post {} {}", job.id(), job.attempt()));
     let signed = cx.call(SignRequest { topic: post.topic.clone(), post: post.clone() }).await?;
     let mut result = PostedRequest { topic: post.topic.clone(), post, ..Default::default() };
@@ -71,7 +71,7 @@ pub async fn post(job: Job, post: PostRequest) -> Result<()> {
             let seconds = reply.header("retry-after").and_then(|value| value.trim().parse::<u64>().ok());
             result.retry_after = seconds.unwrap_or(0).min(RETRY_AFTER_SECS_MAX) as u32;
         }
-        // This node's load must not use up the event's attempts.
+        // An overload of this node must not count as a failed delivery attempt.
         Err(error) if error.is(&OUTBOUND_BUSY) => return Err(error),
         Err(error) => result.why = error.detail[..error.detail.floor_char_boundary(DETAIL_BYTES_MAX)].into(),
     }

@@ -34,7 +34,7 @@ fn echoing_the_user() -> Sandbox {
 }
 
 #[test]
-fn only_a_version_that_was_deployed_as_open_runs_for_users() {
+fn end_users_can_call_only_a_version_that_was_deployed_as_open_to_them() {
     let ((sandbox, _), ann) = (sandbox(), user("ann"));
     let missing = call_as(&sandbox, &ann, json!({})).unwrap_err();
     assert!(missing.is(&NOT_ALLOWED));

@@ -92,7 +92,7 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
-fn a_refused_deploy_leaves_nothing() {
+fn a_rejected_deploy_stores_nothing() {
     let (sandbox, _) = sandbox();
     let rows: [(DeployRequest, Reason, &str); 11] = [
         (script("a").name(String::new()), MISSING_NAME, "Missing name"),
@@ -126,7 +126,7 @@ fn a_token_cannot_gain_scopes_through_a_function() {
     assert!(sandbox.call(change("b").context(weak())).is_err_and(is_forbidden));
     sandbox.call(change("b").scopes(vec!["none".into()]).context(weak())).unwrap();
     assert!(sandbox.call(RollbackRequest::default().name("hello".into()).context(weak())).is_err_and(is_forbidden));
-    // An update by a stronger token does not widen the scopes by itself.
+    // An update with a more privileged token does not by itself widen the function's scopes.
     sandbox.call(change("c")).unwrap();
     assert!(described(&sandbox).scopes.is_empty());
 }
@@ -151,7 +151,7 @@ fn a_retry_gives_each_call_the_same_id_even_if_other_calls_differ() {
 }
 
 #[test]
-fn a_retried_change_is_made_once() {
+fn a_retried_change_is_applied_only_once() {
     let (sandbox, _) = sandbox();
     let under = |id: &str| Context { request_id: id.into(), ..holding(&["admin"]) };
     for _ in 0..2 {
@@ -227,7 +227,7 @@ fn an_upload_that_is_not_deployed_is_deleted() {
 }
 
 #[test]
-fn accounts_share_names_but_not_ids() {
+fn accounts_can_use_the_same_function_name_but_not_the_same_public_id() {
     let (sandbox, _) = sandbox();
     let other = sandbox.account("other");
     sandbox.call(ReserveRequest { name: "hello".into() }).unwrap();
@@ -241,7 +241,7 @@ fn accounts_share_names_but_not_ids() {
 }
 
 #[test]
-fn visitors_see_no_private_function_and_no_exception() {
+fn the_public_url_hides_private_functions_and_exceptions() {
     let (sandbox, _) = sandbox();
     sandbox.call(script("a").private(true)).unwrap();
     assert!(visit(&sandbox, "{}").unwrap_err().is(&NOT_FOUND));

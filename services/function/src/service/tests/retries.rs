@@ -81,7 +81,7 @@ impl Gateway for ChangedDebits {
 }
 
 #[test]
-fn a_failed_invocation_runs_again_and_a_different_write_is_explained() {
+fn a_failed_invocation_runs_again_and_a_changed_write_gets_an_explanatory_error() {
     let (sandbox, _) = sandbox();
     sandbox.provide(Arc::new(SharedGateway(Arc::new(ChangedDebits::default()))));
     sandbox.call(script("a")).unwrap();

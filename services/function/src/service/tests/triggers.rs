@@ -47,7 +47,7 @@ impl Both {
     }
 }
 
-/// Returns the bodies of the requests that the function has had.
+/// Returns the bodies of the requests that the function has received.
 fn requests(sandbox: &Sandbox) -> Vec<String> {
     log(sandbox).lines().filter_map(|line| line.split_once("info  ")).map(|(_, body)| body.into()).collect()
 }

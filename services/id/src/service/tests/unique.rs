@@ -27,7 +27,7 @@ fn ids_from_one_node_are_unique() {
 }
 
 #[test]
-fn sortable_types_are_made_in_order() {
+fn ids_of_sortable_types_are_generated_in_ascending_order() {
     for kind in [Kind::Ulid, Kind::UuidV7] {
         assert!(drawn(kind).is_sorted(), "{}", kind.name());
     }

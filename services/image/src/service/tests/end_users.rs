@@ -108,7 +108,7 @@ fn a_user_cannot_fetch_a_url_or_exceed_the_size_limit() {
 }
 
 #[test]
-fn a_user_lists_and_shows_private_thumbnails_for_an_hour() {
+fn a_user_can_list_private_pictures_and_view_their_thumbnails_for_an_hour() {
     let (images, ann) = (with_rules(), user("ann"));
     images.call_as_user(&user("anna"), picture("private/anna/a.png")).unwrap();
     images.call_as_user(&ann, picture("private/ann/my trip/a.png").variants(true)).unwrap();

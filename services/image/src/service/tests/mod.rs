@@ -159,7 +159,7 @@ fn variants_are_served_only_for_pictures_that_opted_in() {
 }
 
 #[test]
-fn no_variant_is_made_of_pieces_of_two_pictures() {
+fn a_variant_never_mixes_pieces_of_two_different_pictures() {
     /// Behaves as if the picture were replaced between any two reads.
     fn replaced_between_reads(_: &sdk::View, req: PieceRequest) -> Result<Piece> {
         let served = Served { size: 2, ..Served::content("image/png", vec![req.at as u8]) };

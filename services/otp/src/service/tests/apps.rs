@@ -201,7 +201,7 @@ fn an_enrolment_expires_if_no_code_is_verified_within_an_hour() {
 }
 
 #[test]
-fn unenrolling_forgets_everything() {
+fn unenrolling_deletes_all_authenticator_state() {
     let (otp, app) = in_use();
     verify(&otp, "a", "000000");
     let next = enroll(&otp, "a");
@@ -216,7 +216,7 @@ fn unenrolling_forgets_everything() {
 }
 
 #[test]
-fn ids_and_accounts_have_apps_of_their_own() {
+fn authenticator_apps_are_isolated_by_id_and_account() {
     let (otp, app) = in_use();
     let stranger = otp.account("local2");
     let theirs = enroll(&stranger, "a");

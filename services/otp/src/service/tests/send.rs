@@ -20,7 +20,7 @@ fn a_mailed_code_is_valid_for_five_minutes() {
 }
 
 #[test]
-fn a_refused_message_leaves_the_previous_code_and_an_uncertain_one_replaces_it() {
+fn a_failed_send_keeps_the_previous_code_and_an_unknown_outcome_replaces_it() {
     const PHONE: &str = "+447700900123";
     let sms = Sandbox::new(service_sms::service());
     let on = otp().beside(&sms);

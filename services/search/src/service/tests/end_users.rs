@@ -47,7 +47,7 @@ fn rules_decide_which_records_each_user_finds() {
 }
 
 #[test]
-fn any_tests_one_item_at_a_time() {
+fn any_requires_a_single_array_item_to_satisfy_the_whole_condition() {
     let sandbox = holding(json!({
         "a": {"members": [{"id": "ann", "role": "viewer", "until": "2030-01-01"}, {"id": "bob", "role": "owner"}]},
         "b": {"members": [{"id": "ann", "role": "owner", "keys": [{"n": 1, "on": false}, {"n": 2, "on": true}]}]},
@@ -79,7 +79,7 @@ fn any_tests_one_item_at_a_time() {
 }
 
 #[test]
-fn an_index_without_a_rule_is_closed_like_a_missing_one() {
+fn an_index_without_a_rule_gives_end_users_the_same_error_as_a_missing_index() {
     let sandbox = Sandbox::new(service());
     let search = || search_as(&sandbox, "ann", json!({"text": "x"}));
     let missing = search().unwrap_err();

@@ -100,7 +100,7 @@ fn a_syntax_error_reports_its_position() {
 }
 
 #[test]
-fn more_and_rarer_words_in_shorter_texts_come_first() {
+fn ranking_prefers_more_matches_rarer_words_and_shorter_texts() {
     let texts =
         [("a", "cat x y z"), ("b", "cat x"), ("c", "cat x"), ("d", "cat cat"), ("e", "emu x"), ("f", "cat emu")];
     let sandbox = holding(texts.into_iter().map(|(id, text)| (id, json!({"t": text}))).collect());
@@ -184,7 +184,7 @@ fn work_and_size_are_bounded() {
 }
 
 #[test]
-fn dots_in_a_name_count_as_depth() {
+fn dots_in_a_field_name_count_towards_the_nesting_limit() {
     let (sandbox, name) = (Sandbox::new(service()), ["a"; 20].join("."));
     let data = json!({name: 1});
     sandbox.ask::<IndexRequest>(json!({"index": "i", "data": data})).unwrap();

@@ -18,7 +18,7 @@ fn finish_reindexing(sandbox: &Sandbox) {
 }
 
 #[test]
-fn a_word_is_found_in_one_text_and_not_in_a_similar_one() {
+fn a_query_matches_the_intended_text_but_not_a_similar_text() {
     for (word, hit, other) in [
         ("creme", "Crème brûlée for two", "Apple pie"),
         ("nandu", "El ñandú", "El nando"),
@@ -123,7 +123,7 @@ fn big_integers_are_exact_numbers() {
 }
 
 #[test]
-fn an_index_of_format_3_answers_at_every_step_of_its_reindexing() {
+fn a_format_3_index_stays_searchable_at_every_step_of_reindexing() {
     let records: Value = ('a'..='g').map(|id| (id.to_string(), json!({"t": "Crème l'orange"}))).collect();
     let sandbox = Sandbox::new(service());
     sandbox.set_format(Format::V3);

@@ -225,7 +225,7 @@ fn valid_calls_return_and_store_the_expected_values() {
 }
 
 #[test]
-fn a_path_of_a_new_key_starts_from_an_empty_object() {
+fn setting_a_path_on_a_new_key_starts_from_an_empty_object() {
     let secrets = secrets();
     set("new", "bar/baz", "cat").on(&secrets).unwrap();
     assert_eq!(read(&secrets, "new").value, r#"{"bar":{"baz":"cat"}}"#);
@@ -281,7 +281,7 @@ fn a_secret_expires_to_the_nanosecond_and_a_change_at_a_path_keeps_the_expiry() 
 
 #[test]
 fn accounts_do_not_see_each_other() {
-    // One name is a prefix of the other.
+    // One account's name is a prefix of the other's.
     let secrets = secrets();
     set("k", "", "mine").on(&secrets).unwrap();
     for stranger in [secrets.account("other"), secrets.account("local2"), secrets.account("")] {

@@ -88,7 +88,7 @@ fn each_endpoint_follows_the_rules_and_a_refusal_changes_and_reveals_nothing() {
 }
 
 #[test]
-fn without_rules_everything_is_closed() {
+fn without_rules_end_users_have_no_access() {
     let space = with_rules();
     create(&space, "source/a", b"old", "public").unwrap();
     assert!(space.call(SetRulesRequest::default().rules(vec![rule("a", "", "")])).unwrap_err().is(&BAD_RULE));
@@ -114,7 +114,7 @@ fn a_name_cannot_leave_its_folder_or_reach_the_rules() {
 }
 
 #[test]
-fn a_listing_stays_below_its_prefix_whatever_the_cursor() {
+fn a_listing_returns_only_names_under_its_prefix_for_any_cursor() {
     let space = with_rules();
     for name in ["private/al/1", "private/al/2", "private/ann/1", "private/anna/1", "private/bob/1"] {
         create(&space, name, b"", "").unwrap();
@@ -159,7 +159,7 @@ fn an_object_is_public_only_where_anybody_may_read() {
 }
 
 #[test]
-fn every_way_to_write_keeps_to_the_size_limit() {
+fn every_kind_of_write_enforces_the_size_limit() {
     let (space, ann, name) = (with_rules(), user("ann"), || "team/a".to_string());
     create(&space, "source/a", b"12345", "").unwrap();
     let link = |max_bytes| space.call_as_user(&ann, UploadRequest { name: name(), max_bytes, ..Default::default() });

@@ -49,7 +49,7 @@ fn refused<T>(what: Result<T>, endpoint: &str, reason: Reason) {
 }
 
 #[test]
-fn every_endpoint_refuses_the_same_names() {
+fn every_endpoint_rejects_the_same_invalid_names() {
     let (space, long) = (space(), "x".repeat(513));
     create(&space, "fine", b"", "").unwrap();
     for name in ["", "/a", "a/", "a//b", ".", "a/../b", "..\\b", "a\0", "a\nb", "a\u{85}", &long] {

@@ -27,7 +27,7 @@ pub static CONTENT: Blobs<u32> = Blobs::new("pieces", "uploads");
 pub static LOG: Log = Table::new("log");
 /// The log of the deployments.
 pub static BUILD_LOG: Log = Table::new("build_log");
-/// The row of a public id, which is a shared entity.
+/// The row that maps a public id to its guest. Each id is an entity that all accounts share.
 pub static ID: Row<Entry> = Row::new("id").expiring();
 
 /// How many versions are kept.
@@ -103,7 +103,8 @@ pub trait Deployed: Stored {
         previous.ok_or_else(|| NOT_FOUND.because(format!("the {} has no earlier version", Self::NOUN)))
     }
 
-    /// Reads the record for a change, if it still has the revision that the caller was authorised against.
+    /// Reads the record in order to change it. Fails if its revision is no longer the one that the caller was
+    /// authorised against.
     fn unchanged(tx: &Tx, revision: &str) -> Result<Self> {
         let mut record = Self::read(tx)?;
         if let Some(detail) = record.in_progress() {
@@ -166,7 +167,7 @@ pub trait Deployed: Stored {
         tx.put(Self::ROW, self)
     }
 
-    /// Returns the log that a request names as text.
+    /// Returns the text of the log that `logs_type` selects.
     fn read_log(rows: &impl Read, logs_type: &str) -> Result<String> {
         let log = match normal(logs_type).as_str() {
             "" | "runtime" => &LOG,

@@ -104,7 +104,7 @@ pub fn code(typed: &str) -> Option<String> {
     (code.len() == 3 && code.bytes().all(|byte| byte.is_ascii_uppercase())).then_some(code)
 }
 
-/// Returns the newest rates that can be had. Built-in ones are marked as stale.
+/// Returns the newest available rates. Built-in rates are marked as stale.
 pub async fn latest(cx: &Cx) -> Result<Table> {
     let failure = match fetch(cx, request().cache(HOUR, 2 * DAY)).await? {
         Ok(table) => return Ok(table),
@@ -182,7 +182,7 @@ fn read(records: Vec<Record>) -> Result<(BTreeMap<String, Rate>, Day)> {
         let day = day.ok_or_else(|| bad_reply("frankfurter", "has a wrong date or base"))?;
         rates.insert(record.quote, Rate { value: record.rate.0, day });
     }
-    // A new server has no rates until it has imported them.
+    // A newly installed Frankfurter server has no rates until it has imported them.
     let day = rates.values().map(|rate| rate.day).max();
     Ok((rates, day.ok_or_else(|| PROVIDER_NOT_FOUND.refuse("frankfurter has no rates for this day"))?))
 }

@@ -124,7 +124,8 @@ fn jpeg(file: &[u8]) -> Option<Header<'_>> {
     }
 }
 
-/// Unless its first scan is its only one, a JPEG is held as coefficients of up to four bytes until the last scan.
+/// Returns the decoder's buffer size per pixel. For a JPEG with several scans, the decoder buffers coefficients of up
+/// to four bytes each until the last scan.
 fn jpeg_buffer_bytes(frame: &[u8], first_scan: &[u8]) -> u64 {
     let is_progressive = frame.get(1) == Some(&0xc2);
     if !is_progressive && frame.get(9) == first_scan.first() {

@@ -56,8 +56,8 @@ impl Picture {
         Picture::of(image)
     }
 
-    /// Crops the picture to at most this size. `anchor` says how many halves of the excess are cut from the left and
-    /// from the top.
+    /// Crops the picture to at most this size. `anchor` selects the part to keep on each axis: 0 for the left or top, 1
+    /// for the centre, and 2 for the right or bottom.
     pub fn crop(self, width: u32, height: u32, anchor: (u32, u32)) -> Picture {
         let (width, height) = (width.clamp(1, self.width), height.clamp(1, self.height));
         if (width, height) == (self.width, self.height) {

@@ -58,7 +58,8 @@ impl Conversion {
         self.transform.transform(&source, pixels.as_flattened_mut()).expect("both buffers hold the same pixels");
     }
 
-    /// Returns false for the many variants of sRGB itself, which would only add rounding errors.
+    /// Returns whether the profile differs from sRGB. Converting from one of the many variants of sRGB would only add
+    /// rounding errors.
     fn changes_colors(&self) -> bool {
         let sample = |n: u8| if self.is_gray { [n, n, n] } else { [n / 36, n / 6 % 6, n % 6].map(|step| 51 * step) };
         let before: Vec<_> = (0..216).map(sample).map(|[red, green, blue]| [red, green, blue, 255]).collect();

@@ -23,7 +23,7 @@ pub const DOCUMENT_BYTES_MAX: usize = 5 << 20;
 /// The `Accept` header for a feed.
 pub const ACCEPT: &str = "application/atom+xml, application/rss+xml, application/feed+json, application/xml, */*;q=0.5";
 const TITLE_BYTES_MAX: usize = 1024;
-/// The most HTML in an item's summary and content together, not counting their last end tags.
+/// The maximum bytes of HTML in an item's summary and content together, excluding the end tags that close them.
 const HTML_BYTES_MAX: usize = 54 << 10;
 /// The summary's share of [`HTML_BYTES_MAX`] if the item also has content.
 const SUMMARY_BYTES_MAX: usize = 8 << 10;

@@ -144,7 +144,8 @@ impl Rewriter<'_> {
             }
             _ => return,
         };
-        // The last element wins in `feed-rs`, but an extension must not replace the format's own element.
+        // `feed-rs` keeps the last of repeated elements, but an element from an extension namespace must not replace
+        // the standard element.
         let is_repeated = self.written.contains(&name);
         if inner.trim().is_empty() || (is_repeated && !matches!(prefix, "" | "content")) {
             return;

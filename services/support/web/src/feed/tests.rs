@@ -41,7 +41,7 @@ fn every_format_gives_the_same_item() {
 }
 
 #[test]
-fn the_encoding_is_found_also_when_it_is_named_wrongly() {
+fn the_encoding_is_detected_even_if_it_is_declared_wrongly() {
     let title = "Новости дня и погода на завтра";
     let xml = |label: &str| format!("<?xml version='1.0' encoding='{label}'?>\r\n<rss><title>{title}</title></rss>");
     let legacy = |label: &str| encoding_rs::WINDOWS_1251.encode(&xml(label)).0.into_owned();

@@ -4,7 +4,7 @@ use super::*;
 use crate::service::abbreviations::{AMBIGUOUS, KNOWN};
 
 #[test]
-fn noon_utc_in_each_kind_of_zone() {
+fn noon_utc_is_converted_correctly_for_each_kind_of_zone_name() {
     for (to, day, time, timezone, abbreviation) in [
         ("UTC+5:45", "01-15", "17:45", "UTC+05:45", "+0545"),
         ("utc + 2", "01-15", "14:00", "UTC+02:00", "+02"),
@@ -70,7 +70,7 @@ fn every_abbreviation_in_use_has_the_offset_of_a_zone_that_uses_it() {
     in_use.retain(|(name, _), _| !AMBIGUOUS.iter().any(|(ambiguous, _)| ambiguous == name));
     // CET and EET are zones with daylight saving, and a few African zones show these letters in July too.
     in_use.retain(|(name, at), _| !(["CET", "EET"].contains(&name.as_str()) && at.contains("-07-")));
-    // In July only the Philippines show PST, which is not its dominant meaning.
+    // In July only the Philippines use the abbreviation PST, and that is not its dominant meaning.
     in_use.remove(&("PST".to_string(), "2026-07-15T12:00:00Z"));
     for ((name, at), offsets) in in_use {
         assert!(offsets.contains(&zone_at(&name, at).expect(&name).offset_seconds), "{name} at {at}");

@@ -1,4 +1,4 @@
-//! Tests of which place a location finds.
+//! Tests of which place each location string resolves to.
 
 use super::*;
 
@@ -89,7 +89,7 @@ fn a_city_has_its_own_coordinates() {
 
 /// Every zone that `List` returns is accepted as a location.
 #[test]
-fn every_zone_is_a_location() {
+fn every_listed_zone_is_accepted_as_a_location() {
     for zone in listed("", "2026-07-01T12:00:00Z").unwrap() {
         let found = zone_of(&zone.timezone);
         assert_eq!((&found.timezone, found.offset_seconds), (&zone.timezone, zone.offset_seconds));

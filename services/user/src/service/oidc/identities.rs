@@ -33,7 +33,8 @@ pub fn link(tx: &mut Tx, req: LinkRequest) -> Result<Done> {
             "a user has this email address and has not verified it: sign in with a password and verify it first",
         ));
     }
-    // A mail scanner can verify an address, so whoever chose the password need not be the owner of the address.
+    // A user who has a password must also be signed in. A mail scanner can verify an address by following the link, so
+    // the person who chose the password may not own the address.
     let has_password = tx.get(&passwords::PASSWORD)?.is_some_and(|password| !password.hash.is_empty());
     if has_password && sessions::end_of(tx, &req.session)?.is_none() {
         return Err(EMAIL_TAKEN.because(

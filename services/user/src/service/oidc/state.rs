@@ -15,7 +15,7 @@ use sha2::{Digest, Sha256};
 use std::time::Duration;
 
 pub const LIFETIME: Duration = Duration::from_secs(10 * 60);
-/// The minimum of RFC 7636.
+/// The minimum length of a PKCE verifier (RFC 7636).
 const VERIFIER_CHARS_MIN: usize = 43;
 
 pub fn start(view: &View, req: StartOidcRequest) -> Result<StartOidcResponse> {

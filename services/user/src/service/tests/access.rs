@@ -16,7 +16,7 @@ fn an_access_token_names_its_user_session_and_token() {
 }
 
 #[test]
-fn a_changed_token_or_that_of_another_account_is_refused() {
+fn tampered_access_tokens_and_tokens_of_other_accounts_are_rejected() {
     let on = with_joe(service());
     let token = sign_in(&on, PASSWORD).unwrap().access_token;
     let prefix = "cmn_local_user_";
@@ -48,7 +48,7 @@ fn a_token_lasts_fifteen_minutes_and_is_renewed_until_the_session_ends() {
 }
 
 #[test]
-fn whatever_ends_a_session_ends_its_access_token() {
+fn ending_a_session_in_any_way_invalidates_its_access_token() {
     let endings: [fn(&Sandbox, &str) -> Result<Done>; 6] = [
         |on, session| on.call_as_user(&visitor(), LogoutRequest { session_id: session.into() }),
         |on, _| on.call(LogoutAllRequest { user_id: "1".into() }),

@@ -54,7 +54,7 @@ fn an_unknown_users_login_costs_no_second_hash() {
 }
 
 #[test]
-fn a_new_password_ends_sessions_links_and_logins_in_progress() {
+fn a_new_password_invalidates_sessions_mailed_links_and_logins_in_progress() {
     let on = with_joe(service());
     let (session, token, in_progress) = (login(&on, "joe", PASSWORD).unwrap(), magic_token(&on), checked(&on));
     refused(change_password(&on, "", "Password2", "Password2"), MISSING_FIELD);

@@ -164,7 +164,7 @@ fn a_mail_that_cannot_be_sent_is_refused() {
 }
 
 #[test]
-fn a_token_works_only_if_the_provider_took_its_mail() {
+fn a_token_works_only_if_the_provider_accepted_its_mail() {
     static PROVIDER: LazyLock<MailProvider> = LazyLock::new(|| MailProvider::SendGrid {
         url: "https://mail.example/send".into(),
         key: "KEY".into(),

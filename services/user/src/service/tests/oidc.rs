@@ -74,7 +74,7 @@ fn reset_password(on: &Sandbox, email: &str) {
 }
 
 #[test]
-fn the_first_sign_in_creates_a_verified_user_whom_the_subject_identifies_afterwards() {
+fn the_first_sign_in_creates_a_verified_user_and_later_ones_match_by_subject() {
     let (on, provider) = with_provider();
     let request = visit(&on, &provider, json!({}));
     let first = finish(&on, request.clone()).unwrap();
@@ -214,7 +214,7 @@ fn a_sign_in_starts_only_with_a_listed_redirect_url() {
 }
 
 #[test]
-fn an_address_that_the_id_token_lacks_comes_from_userinfo_of_the_same_subject() {
+fn an_email_missing_from_the_id_token_is_read_from_userinfo_if_the_subject_matches() {
     let (on, provider) = with_provider();
     let with_userinfo = |subject: &str| {
         provider.pages.lock().unwrap().insert("/me", json!({"sub": subject, "email": JOE, "email_verified": true}));

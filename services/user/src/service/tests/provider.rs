@@ -87,7 +87,7 @@ fn with_email_service() -> (Sandbox, Sandbox) {
 }
 
 #[test]
-fn the_settings_take_over_from_the_flags_in_format_4() {
+fn mail_settings_override_the_command_line_flags_in_format_4() {
     let (on, email) = with_email_service();
     email.answer_fetches(|_| answer(202, URL));
     let send = || {
@@ -103,7 +103,7 @@ fn the_settings_take_over_from_the_flags_in_format_4() {
 }
 
 #[test]
-fn the_email_service_tries_a_code_once_and_a_certain_failure_cancels_it() {
+fn the_email_service_makes_one_attempt_and_a_definite_failure_cancels_the_code() {
     for (status, failure) in [(202, None), (503, Some(Outcome::Ran)), (504, Some(Outcome::Unknown))] {
         let (on, email) = with_email_service();
         email.answer_fetches(move |_| answer(status, URL));

@@ -68,7 +68,7 @@ fn a_user_verifies_their_own_address_with_the_accounts_template() {
 }
 
 #[test]
-fn a_server_gives_both_subject_and_text_or_uses_the_template() {
+fn a_backend_caller_must_supply_both_subject_and_text_or_use_the_template() {
     let on = with_joe(service());
     let send = |request| on.call_json("SendPasswordResetEmail", request);
     assert_eq!(refused(send(json!({"email": JOE, "subject": "Hi"})), MISSING_FIELD), "missing text_content");

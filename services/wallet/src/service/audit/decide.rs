@@ -20,12 +20,13 @@ use std::time::Duration;
 pub const DELETION_KEPT: Duration = Duration::from_secs(7 * 86_400);
 /// The clocks of two groups differ by much less than this.
 const CLOCK_MARGIN: Duration = Duration::from_secs(10);
-/// A missing half that a deletion may explain is reported only if the transfer is at most this much older than the
-/// account's newest. Otherwise every transfer of every wallet that was ever deleted would be reported.
+/// If one half of a transfer is missing and a wallet's deletion could explain that, the transfer is reported only if it
+/// is at most this much older than the account's newest transfer. Otherwise every transfer of every wallet that was
+/// ever deleted would be reported.
 const UNCERTAIN_WITHIN: Duration = Duration::from_secs(3 * 86_400);
 
-/// Returns the id of a new transfer, which is a UUID. Since format 5 its last eight digits repeat its first eight. This
-/// marks the transfers after which every deletion was recorded, and costs no row.
+/// Returns the id of a new transfer, which is a UUID. Since format 5 its last eight digits repeat its first eight.
+/// Without needing an extra row, this marks the transfers that were made after wallet deletions began to be recorded.
 pub fn new_transfer_id(tx: &mut Tx) -> String {
     let id = tx.new_id();
     if tx.is_active(Format::V5) { [&id[..28], &id[..8]].concat() } else { id }
@@ -48,7 +49,8 @@ impl Context {
         wire::slot::owner(self.request.groups, &self.account, "wallet", wallet).0 as u16
     }
 
-    /// Whether the loss can have separated the halves of this transfer. Within one group it cannot.
+    /// Returns whether the lost writes could include only one half of this transfer. That is impossible if both wallets
+    /// are in the same Raft group.
     pub fn is_affected(&self, half: &Half) -> bool {
         let (from, to, lost) = (self.group_of(&half.from_id), self.group_of(&half.to_id), &self.request.lost);
         from != to && (lost.is_empty() || lost.contains(&from) || lost.contains(&to))
@@ -59,7 +61,7 @@ impl Context {
     }
 }
 
-/// A transfer as its two wallets know it.
+/// A transfer as recorded by its two wallets.
 #[derive(Default)]
 pub struct Transfer {
     pub payer: Side,
@@ -76,7 +78,7 @@ pub struct Side {
     pub history: History,
 }
 
-/// The times that determine from when on a wallet's list of transactions is complete.
+/// The timestamps that determine how far back a wallet's list of transactions is complete.
 #[derive(Clone, Copy, Default)]
 pub struct History {
     pub first_entry: Option<Time>,

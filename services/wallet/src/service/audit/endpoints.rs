@@ -60,7 +60,7 @@ pub fn repair(tx: &mut Tx, req: RepairRequest) -> Result<RepairResponse> {
     Ok(RepairResponse {})
 }
 
-/// Returns the transaction as a half, if it belongs to a transfer.
+/// Converts a transaction to one half (the debit or the credit) of a transfer, if it belongs to a transfer.
 fn half(rows: &impl Read, number: u64, entry: &Entry) -> Result<Option<Half>> {
     let Some(transfer_id) = entry.metadata.get("transfer_id") else { return Ok(None) };
     let end = |name: &str| entry.metadata.get(name).map_or(rows.key(), String::as_str).to_string();

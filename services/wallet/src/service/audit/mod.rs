@@ -53,7 +53,8 @@ pub async fn audit_lost_writes(cx: Cx, req: AuditLostWritesRequest) -> Result<Au
     Ok(AuditLostWritesResponse::default().findings(findings))
 }
 
-/// Step 1, for the ids from `first_id` on. It also returns the first id that did not fit into memory, if any.
+/// Step 1 of the audit: finds the candidate transfers with ids from `first_id` on. It also returns the first id that
+/// did not fit into memory, if any.
 async fn find_candidates(cx: &Cx, context: &mut Context, first_id: &str) -> Result<(Candidates, Option<String>)> {
     struct Sum {
         wallets: [String; 2],
@@ -112,7 +113,8 @@ async fn observe(cx: &Cx, candidates: &Candidates) -> Result<BTreeMap<String, Tr
     Ok(transfers)
 }
 
-/// Steps 3 and 4. `before` is what step 2 has read.
+/// Runs steps 3 and 4 of the audit (see the module documentation) and applies the remedies. `before` is the state that
+/// step 2 read.
 async fn apply_remedies(
     cx: &Cx,
     context: &Context,
@@ -148,8 +150,8 @@ async fn apply_remedies(
     Ok(())
 }
 
-/// Passes every half of these wallets to `visit`. A wallet's history is read with its last page, so that it shows any
-/// deletion between the pages.
+/// Calls `visit` for every transfer half in these wallets. A wallet's `History` is read together with its last page, so
+/// that it shows any deletion that happened between pages.
 async fn read_wallets(
     cx: &Cx,
     ids: Vec<String>,

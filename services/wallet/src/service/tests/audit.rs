@@ -44,13 +44,13 @@ fn interrupted(on: &Sandbox, to: &str, amount: i64, delivered: usize) -> String 
     in_flight(on, "a").into_iter().find(|sent| !before.contains(sent)).unwrap().transfer_id
 }
 
-/// `a` has paid 4 and finished the transfer, and the payee has lost the credit.
+/// Simulates a lost credit: `a` has paid 4 and finished the transfer, but the payee has no record of it.
 fn lose_credit(on: &Sandbox, to: &str) {
     let transfer_id = interrupted(on, to, 4, 0);
     on.call(FinishRequest { from_id: "a".into(), transfer_id }).unwrap();
 }
 
-/// `b` has received 4, and the payer has lost the debit.
+/// Simulates a lost debit: `b` has received 4, but the payer has no record of it.
 fn lose_debit(on: &Sandbox, from: &str) {
     let (to_id, from_id, transfer_id) = ("b".into(), from.into(), LOST_ID.into());
     on.call(AcceptRequest { to_id, from_id, transfer_id, amount: 4, ..Default::default() }).unwrap();
@@ -146,7 +146,7 @@ fn a_credit_of_a_transfer_that_was_also_refunded_is_reversed() {
 }
 
 #[test]
-fn a_credit_that_is_spent_or_held_is_reported_and_never_repaired_later() {
+fn a_credit_that_is_already_spent_or_held_is_reported_and_never_reversed_later() {
     let (spent, held) = (two(), two());
     [&spent, &held].into_iter().for_each(|on| lose_debit(on, "a"));
     debit(&spent, "b", 1).unwrap();
@@ -169,7 +169,7 @@ fn a_deleted_wallet_is_not_treated_as_lost_writes() {
         }
         let before = balances(&on);
         assert_eq!(audit_with(&on, after_losing(&["a", "b"])), []);
-        // Once the deletion is forgotten, the transfer is too old to be repaired or reported.
+        // Once the record of the deletion expires, the transfer is too old to be repaired or reported.
         on.advance(7 * DAY);
         credit(&on, "default", 1).unwrap();
         create(&on, "c").unwrap();
@@ -197,7 +197,7 @@ fn no_money_moves_for_a_group_that_lost_all_rows() {
 }
 
 #[test]
-fn transfers_of_format_4_are_ended_and_reported_but_move_no_money() {
+fn auditing_format_4_transfers_ends_and_reports_them_without_moving_money() {
     let audit = |lose: &dyn Fn(&Sandbox), expected, repaired, words| {
         let on = two();
         on.set_format(Format::V4);

@@ -18,7 +18,8 @@ fn funded() -> Sandbox {
     on
 }
 
-/// Returns the balance as each open endpoint shows it. For `Transactions` that is the sum of the visible ones.
+/// Returns the balance according to each endpoint that end users may call. For `Transactions` it is the sum of the
+/// visible transactions.
 fn balances(on: &Sandbox, user: &EndUser, id: &str) -> [Result<i64>; 4] {
     let sum = |page: TransactionsResponse| page.transactions.iter().map(|transaction| transaction.amount).sum();
     let statement = StatementRequest { id: id.into(), ..Default::default() };
@@ -61,7 +62,7 @@ fn other_wallets_and_hidden_transactions_are_refused() {
 }
 
 #[test]
-fn only_four_queries_are_open() {
+fn end_users_can_call_only_four_read_endpoints() {
     let service = service();
     let open = endpoints().into_iter().map(|endpoint| endpoint.name).filter(|name| service.user_entry(name).is_some());
     assert_eq!(open.collect::<Vec<_>>(), ["Read", "Balance", "Transactions", "Statement"]);

@@ -126,7 +126,7 @@ fn an_empty_wallet_has_an_empty_statement() {
 }
 
 #[test]
-fn periods_begin_at_midnight_on_mondays_and_on_the_first() {
+fn days_start_at_midnight_weeks_on_monday_and_months_on_the_first() {
     let wallets = wallets();
     let start = moment("2026-01-30T12:00:00Z");
     wallets.advance(Rfc3339(0).until(start));

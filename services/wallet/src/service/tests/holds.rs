@@ -43,7 +43,7 @@ fn held_money_cannot_be_spent_and_a_hold_does_not_change_the_balance() {
 }
 
 #[test]
-fn a_capture_takes_a_part_and_frees_the_rest() {
+fn a_partial_capture_releases_the_rest_of_the_hold() {
     for (amount, taken) in [(0, 7), (7, 7), (2, 2)] {
         let wallets = wallets();
         credit(&wallets, "", 10).unwrap();

@@ -23,20 +23,21 @@ fn the_layouts_of_rows_are_frozen() {
     let hold: String = hold.bytes().map(|byte| format!("{byte:02x}")).collect();
     let held = format!("{head}686f6c6473{default}{hold}0001");
     let golden = [
-        // hidden 1: id, created, amount -1, reference, no metadata, balance 299, credited 300
+        // Row `hidden` 1: id, created, amount -1, reference, no metadata, balance 299, credited 300.
         format!("{head}68696464656e{default}0000000000000001 {never_due}24{}0001036f757400fb5602fb2c01", ids[1]),
-        // hold, due in a second: amount 2, reference, visible, no metadata, created, expires
+        // The hold's row, which expires in a second: amount 2, reference, visible, no metadata, created, expires.
         format!("{held} 0101000000003b9aca00010404686f6c64010000fc00943577"),
-        // keys (credit, k), due in 7 days: amount 300, reference, no ttl, metadata or payee; answered 300, no hold
+        // Row `keys` (credit, k), which expires in 7 days. The request has amount 300, a reference, and no ttl,
+        // metadata or payee. The result is 300, with no hold.
         format!("{key} 01020002260ff929000001fb580202696e00000001fb580200"),
-        // shown 0: id, created, amount 300, reference, no metadata, balance 300, credited 300
+        // Row `shown` 0: id, created, amount 300, reference, no metadata, balance 300, credited 300.
         format!("{head}73686f776e{default}0000000000000000 {never_due}24{}00fb580202696e00fb5802fb2c01", ids[0]),
-        // wallet: name, no description, currency or overdraft, balance 299, credited 300, 2 entries, holds until a second,
-        // nothing in flight
+        // Row `wallet`: name, no description, currency or overdraft, balance 299, credited 300, 2 entries, the last
+        // hold expires in a second, nothing in flight.
         format!(
             "{head}77616c6c6574{default} 01020000000000000000010f44656661756c74206163636f756e74000000fb5602fb2c0102fc009435770000"
         ),
-        // the hold's and the key's places in the due index
+        // The entries of the hold and the idempotency key in the expiry index.
         format!("0277616c6c657400000000003b9aca00{held} "),
         format!("0277616c6c6574000002260ff9290000{key} "),
     ];
@@ -53,9 +54,10 @@ fn the_row_layouts_of_a_transfer_in_flight_are_frozen() {
     let id: String = id.bytes().map(|byte| format!("{byte:02x}")).collect();
     let (head, default) = ("016c6f63616c000177616c6c657400", "0064656661756c740001");
     let golden = [
-        // keys (transfer, t), never due: amount 1, reference, no ttl or metadata, payee; no answer yet
+        // Row `keys` (transfer, t), which never expires. The request has amount 1, a reference, no ttl or metadata, and
+        // a payee. There is no result yet.
         format!("{head}6b657973{default}7472616e736665720001740001 0102000000000000000001020472656e740000016200"),
-        // sent: payee, amount 1, reference, visible, created, key
+        // Row `sent`: payee, amount 1, reference, visible, created, idempotency key.
         format!("{head}73656e74{default}{id}0001 01010000000000000000010162020472656e7401000174"),
     ];
     let dump = wallets.dump();
@@ -80,7 +82,7 @@ impl Model {
 }
 
 #[test]
-fn random_calls_add_up_as_the_model_does() {
+fn balances_after_random_calls_match_the_model() {
     for seed in 0..100 {
         let mut random = SmallRng::seed_from_u64(seed);
         let (wallets, mut now) = (wallets(), 0_u64);

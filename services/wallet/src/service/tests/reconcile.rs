@@ -54,7 +54,7 @@ fn duplicated_mismatched_and_never_debited_transfers_are_detected() {
 }
 
 #[test]
-fn a_wallet_that_does_not_add_up_is_found() {
+fn a_balance_that_differs_from_the_sum_of_transactions_is_detected() {
     let mut wallet = seen(&[IN, IN]);
     wallet[1].balance += 1;
     let fault = reconcile([("a", wallet.as_slice())]).unwrap_err();

@@ -1,4 +1,5 @@
-//! Tests that an idempotency key counts once within seven days, for each wallet and operation.
+//! Tests that a request with an idempotency key takes effect only once within seven days, for each wallet and
+//! operation.
 
 use super::*;
 use std::time::Duration;
@@ -16,7 +17,7 @@ fn a_repeated_request_gets_the_same_reply_and_writes_nothing() {
 }
 
 #[test]
-fn another_body_under_the_same_key_is_refused() {
+fn reusing_an_idempotency_key_for_a_different_request_is_rejected() {
     let wallets = wallets();
     keyed_credit(&wallets, "", 5, "r", "k").unwrap();
     assert!(keyed_credit(&wallets, "", 6, "r", "k").unwrap_err().is(&KEY_REUSED));
@@ -59,7 +60,7 @@ fn keys_are_kept_for_seven_days_and_no_longer() {
 }
 
 #[test]
-fn keys_outlive_their_wallet() {
+fn idempotency_keys_survive_the_deletion_of_their_wallet() {
     let wallets = wallets();
     keyed_credit(&wallets, "", 5, "r", "k").unwrap();
     delete(&wallets, "default").unwrap();

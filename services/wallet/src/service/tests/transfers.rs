@@ -207,7 +207,7 @@ fn repeating_a_transfer_that_is_in_flight_gets_a_conflict_and_changes_nothing() 
 }
 
 #[test]
-fn a_refund_frees_the_key() {
+fn a_refunded_transfers_idempotency_key_can_be_reused() {
     let wallets = two();
     assert!(wallets.call(request("a", "c", 4, "k")).unwrap_err().is(&INVALID_ACCOUNT));
     create(&wallets, "c").unwrap();

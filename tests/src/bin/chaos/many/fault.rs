@@ -13,7 +13,7 @@ use tests::faults::Cut;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
     Node(usize),
-    /// The node that leads this group at that moment.
+    /// The node that leads this group when the fault is injected.
     LeaderOf(u64),
 }
 
@@ -102,7 +102,7 @@ impl Fault {
             (What::Pause, 0) => ms(random, 8_000..40_000),
             (What::Pause, _) => ms(random, 1_000..8_000),
             (What::Restart | What::KillAll, _) => ms(random, 0..500),
-            // The node returns either before the others have noticed, or well after.
+            // The fault ends either before the other nodes have noticed it, or well after.
             (_, 0..2) => ms(random, 0..300),
             _ => ms(random, 300..5_000),
         };

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use std::fmt;
 use std::time::Duration;
 
-/// The most nodes that the cluster may gain over its initial size.
+/// The maximum number of nodes that the cluster may have beyond its initial size.
 const EXTRA_NODES_MAX: usize = 2;
-/// The fewest nodes. A group has three replicas, so with fewer nodes every drain would be rejected.
+/// The minimum number of nodes. A group has three replicas, so with fewer nodes every drain would be rejected.
 const NODES_MIN: usize = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

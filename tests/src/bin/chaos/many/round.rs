@@ -158,7 +158,8 @@ impl Many {
         Ok(())
     }
 
-    /// Checks that the data of all earlier eras is still there, and that every node stops cleanly.
+    /// Checks that the data of all earlier eras (runs of rounds that share wallets) is still there, and that every node
+    /// stops cleanly.
     pub async fn end(&mut self) -> Result<String> {
         for one in &self.kept {
             check::kept(&self.listeners[0].client, one).await?;

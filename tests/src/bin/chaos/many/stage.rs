@@ -1,4 +1,4 @@
-//! The cluster of one round. It injects the round's fault while the round is waiting for something else.
+//! Wraps the cluster for one round, and injects the round's fault on schedule while the round waits for other things.
 
 use super::fault::{Fault, What, check_graceful_exit};
 use super::sabotage;

@@ -5,10 +5,11 @@ use sdk::describe::{DescribedEndpoint, Field};
 use wire::Endpoint;
 use wire::unknown::has_destructive_verb;
 
-/// Returns whether the endpoint has the `destructive` flag, takes a verb such as `delete` as an operation, as `db.Batch`
-/// does, or has a name such as `Pop` or `KVDelete`.
+/// Returns whether the endpoint is destructive. That is the case if it has the `destructive` flag, if it accepts an
+/// operation such as `delete` (as `db.Batch` does), or if it has a name such as `Pop` or `KVDelete`.
 ///
-/// The last two do not set the flag, because the flag would refuse unknown fields that released versions ignore.
+/// Endpoints of the last two kinds do not set the flag, because they would then refuse unknown fields that released
+/// versions ignore.
 pub fn is_destructive(endpoint: &Endpoint, described: &DescribedEndpoint) -> bool {
     let starts = endpoint.name.match_indices(char::is_uppercase).map(|(at, _)| &endpoint.name[at..]);
     let mut words = starts.map(|rest| &rest[..rest[1..].find(char::is_uppercase).map_or(rest.len(), |end| end + 1)]);

@@ -7,7 +7,7 @@ use axum::http::{HeaderMap, HeaderName, header};
 use service_file::{CHANGED, NOT_FOUND};
 use wire::Error;
 
-/// The values of the service's `if_version` that are not versions.
+/// The special values of the service's `if_version` field, which mean "any version" and "the file does not exist".
 const ANY_VERSION: i64 = 0;
 const ABSENT: i64 = -1;
 
@@ -53,7 +53,8 @@ impl Conditions {
             return Ok(());
         }
         match self.check_current(ingress, target).await {
-            // A token that may only write cannot look first. The write itself still enforces the condition.
+            // A write-only token cannot read the current version in advance. The write itself still enforces the
+            // condition.
             Err(error) if error.is(&FORBIDDEN) && self.as_if_version().is_some() => Ok(()),
             checked => checked.map(drop),
         }

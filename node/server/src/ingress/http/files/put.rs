@@ -93,7 +93,8 @@ async fn take(
     let resolved =
         if is_named || at > 0 { upload.send(upload.request(), RequestId::None).await? } else { <_>::default() };
     upload.digest.clone_from(&resolved.digest);
-    // The retry of a finished upload returns its first reply, although that upload has made the conditions false.
+    // Skip the early check for a retry of a finished upload. The retry must return the original reply, even though the
+    // upload itself has made the preconditions false.
     if resolved.version == 0 {
         upload
             .conditions
@@ -184,7 +185,7 @@ impl Pieces<'_> {
     }
 
     fn end(&mut self) -> Result<(), Error> {
-        // An HTTP/2 request that its client cancels looks like one that has ended.
+        // An HTTP/2 request that the client cancels looks like a complete request, so check the length.
         if self.length.is_some_and(|length| length != self.arrived) {
             return Err(bad(&format!("the body ended after {} bytes: Content-Length says more", self.arrived)));
         }

@@ -218,7 +218,7 @@ async fn conditions_accept_lists_of_tags_and_the_wildcard() {
 }
 
 #[tokio::test]
-async fn a_false_condition_is_refused_before_the_body_is_read_but_a_retry_is_not() {
+async fn a_failed_precondition_rejects_an_upload_before_its_body_is_read_except_on_retry() {
     let (ingress, path) = (files(), "/v1/file/site/a");
     let create = [("if-none-match", "*"), ("expect", "100-continue"), ("idempotency-key", "first")];
     let first = send(&ingress, "PUT", path, &create, "x").await;

@@ -74,7 +74,8 @@ struct OpenStream {
     task: AbortHandle,
     /// It is set once the stream is live.
     taker: Option<Taker>,
-    /// The share of the stream's window that each item holds until it is taken.
+    /// For each item that the client has not acknowledged yet, the part of the stream's flow control window that it
+    /// occupies.
     untaken: VecDeque<OwnedSemaphorePermit>,
 }
 
@@ -139,7 +140,8 @@ impl Connection {
         self.streams.values().any(|stream| stream.taker.is_some())
     }
 
-    /// Returns the frame to answer with, if any. An error breaks the protocol and closes the socket.
+    /// Returns the frame to answer with, if any. An error means that the client violated the protocol, and closes the
+    /// socket.
     fn handle_message(&mut self, message: Message) -> Result<Option<String>, Error> {
         let frame = match message {
             Message::Text(text) => serde_json::from_value(json::parse(&text)?)

@@ -14,7 +14,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 use wire::{Error, Kind, Rfc3339, error::reasons};
 
-/// The window is the most bytes of items that are sent and not yet taken. A single larger item is allowed.
+/// The flow control window: the most bytes of items that have been sent but not yet acknowledged. A single larger item
+/// is allowed.
 const WINDOW_BYTES: usize = 1 << 20;
 /// The most items in the window.
 const WINDOW_ITEMS: usize = 256;
@@ -64,7 +65,7 @@ pub async fn run(
     let _ = events.send((id, last)).await;
 }
 
-/// Turns the handshake into the request that the stream would be on a socket of its own.
+/// Turns the handshake into the request that the client would have sent to open this stream on a dedicated socket.
 fn set_headers(parts: &mut Parts, opening: &Opening) -> Result<(), Error> {
     if let Some(token) = &opening.token {
         let value = HeaderValue::try_from(format!("Bearer {token}"));
@@ -105,7 +106,8 @@ async fn forward(
     let mut event = Event::Live { taker: items.taker(), time, ignored };
     let window = Arc::new(Semaphore::new(WINDOW_BYTES));
     while events.send((id, event)).await.is_ok() {
-        // The smallest share is reserved first, so that the token is checked after the usual wait for the client.
+        // Reserve the minimum share of the window before receiving an item. Receiving checks the token, so that check
+        // then comes after most of the wait for a slow client.
         let mut share = reserve(&window, WINDOW_BYTES / WINDOW_ITEMS).await.map_err(named)?;
         let Some(item) = items.recv().await else { break };
         let json = json::print(&resolved.shown(&item.map_err(named)?)?);

@@ -25,7 +25,7 @@ const CHANGED: Reason = Reason { code: 412, word: "content_changed" };
 const CHUNK_BYTES_MAX: usize = 32 << 10;
 
 pub async fn get(mut route_call: RouteCall, parts: &Parts, held: &Arc<Semaphore>) -> Result<Response, Error> {
-    // Do not retry, because a visit may be counted or use something up.
+    // Do not retry, because the request may have side effects, such as counting a visit or using up a limited link.
     let served = route_call.ask(RequestId::None).await?;
     if !served.location.is_empty() {
         return redirect(&served.location);

@@ -31,7 +31,8 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, Source};
 
-/// The most pieces that wait for readers. It is separate from admission, so slow visitors displace no call.
+/// The most pieces of content that are buffered for readers. This limit is separate from the admission limiter, so slow
+/// visitors take no capacity from calls.
 const PIECES_HELD_MAX: usize = 1024;
 
 /// All public routes of a node.
@@ -155,7 +156,8 @@ async fn answer(
     let (route, service) = (found.routed.route, found.resolved.endpoint.service);
     let allowed = if route.is_upload() { "PUT, HEAD, OPTIONS" } else { "GET, HEAD, OPTIONS" };
     let answered = async {
-        // Links are dated by the cluster's time, and must not last longer while that is ahead of the wall clock.
+        // Links expire by the cluster's time. They must not stay valid for longer when that time is ahead of the wall
+        // clock.
         let lead = ingress.dispatch.clock_lead().map(|lead| lead.0).unwrap_or_default();
         let (account, visit) = routes.site.open(&route, &found.rest, sdk::Time(SystemEnv.wall_ns()).plus(lead))?;
         let mut route_call = RouteCall { ingress, found, account, visit };

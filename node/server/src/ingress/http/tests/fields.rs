@@ -61,7 +61,7 @@ fn each_way(name: &str, value: &str) -> [Request<Body>; 3] {
 }
 
 #[tokio::test]
-async fn a_new_field_chooses_the_extension_once_its_format_is_active() {
+async fn a_request_with_a_new_field_uses_the_extension_once_its_format_is_active() {
     for (gift, active, endpoint, fee) in [
         ("false", Format::V3, "Order", Value::Null),
         ("false", Format::V4, "Order", Value::Null),
@@ -91,7 +91,7 @@ async fn an_extension_has_no_route_and_shares_the_released_scope() {
 }
 
 #[tokio::test]
-async fn a_harmless_field_is_reported_unless_strict_mode_refuses_it() {
+async fn a_harmless_unknown_field_is_reported_unless_strict_mode_refuses_it() {
     let fake = Fake::echo();
     let ingress = shop(fake.clone(), Format::V4);
     for request in each_way("comment", "hi") {
@@ -108,7 +108,8 @@ async fn a_harmless_field_is_reported_unless_strict_mode_refuses_it() {
         let reply = send(&ingress, request).await;
         assert_eq!((reply.code, reply.header("commons-ignored-fields")), (200, "comment"));
     }
-    // The target is given in the query, so the field in the body cannot be meant as one.
+    // The query already gives the target `id`, so the unknown `shop_id` in the body is not treated as an attempt to
+    // name the target.
     let reply = send(&ingress, post("/v1/shop/Order?id=ada", r#"{"shop_id":"ada","amount":"x"}"#)).await;
     assert_eq!((&reply.json()["reason"], reply.header("commons-ignored-fields")), (&json!("bad_body"), "shop_id"));
 }
@@ -121,7 +122,7 @@ async fn the_ignored_fields_header_stays_within_proxy_size_limits() {
 }
 
 #[tokio::test]
-async fn a_tool_call_follows_the_same_rules() {
+async fn mcp_tool_calls_follow_the_unknown_field_policy() {
     let ingress = shop(Fake::echo(), Format::V4);
     let call = async |arguments: Value| {
         let params = json!({"name": "shop_Order", "arguments": arguments});

@@ -1,4 +1,4 @@
-//! Tests of what a developer is told about tokens, and of the list of allowed origins.
+//! Tests the hints and warnings about tokens, and the list of allowed origins.
 
 use super::*;
 

@@ -180,7 +180,7 @@ async fn a_client_that_sends_endless_headers_is_disconnected() {
     let server = ingress(Fake::echo(), |_| {});
     let (mut pipe, _held) = raw(&server).await;
     pipe.write_all(&frame(HEADERS, END_STREAM, 1, GET)).await.unwrap();
-    // A literal header, `a: xxx…`, a kilobyte each.
+    // Each frame holds one literal header of about a kilobyte, `a: xxx…`.
     let more = [b"\x00\x01a\x7f\x81\x07", &[b'x'; 1024][..]].concat();
     let written = write_until_hung_up(pipe, 10_000, |_| frame(CONTINUATION, 0, 1, &more)).await;
     assert!(written < 1_000, "{written} KiB of one head were taken");

@@ -63,7 +63,7 @@ async fn a_stream_is_live_then_sends_its_items_and_ends() {
 }
 
 #[tokio::test]
-async fn each_stream_is_admitted_by_itself_and_a_refusal_ends_only_that_stream() {
+async fn streams_are_admitted_separately_and_a_rejection_ends_only_that_stream() {
     let fake = endless(0);
     let ingress = ingress(fake.clone(), |_| {});
     let mut client = Client::connect(&ingress, &[("commons-strict", "true")]).await;
@@ -110,7 +110,7 @@ async fn the_streams_of_a_socket_are_limited() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stream_whose_items_are_not_taken_pauses_alone_and_then_fails() {
+async fn an_unacknowledged_stream_pauses_without_affecting_others_and_then_fails() {
     let mut client = Client::connect(&ingress(endless(300), |_| {}), &[]).await;
     for id in [1, 2] {
         assert_eq!(client.watch(id).await["live"], true);
@@ -126,7 +126,7 @@ async fn a_stream_whose_items_are_not_taken_pauses_alone_and_then_fails() {
     assert!(paused.elapsed() >= TAKES_WITHIN);
 }
 
-/// A service whose one stream the test writes itself.
+/// A fake service with one stream, whose items the test sends by hand.
 #[derive(Default)]
 struct Manual(Mutex<Option<RawSink>>);
 
@@ -139,7 +139,7 @@ impl Dispatch for Manual {
 }
 
 #[tokio::test]
-async fn only_the_items_that_the_client_reports_count_as_taken() {
+async fn only_items_that_the_client_acknowledges_count_as_consumed() {
     let service = Arc::new(Manual::default());
     let ingress = ingress(Fake::echo(), |ingress| ingress.dispatch = service.clone());
     let mut client = Client::connect(&ingress, &[]).await;

@@ -137,7 +137,7 @@ async fn search_ranks_names_before_endpoints_before_descriptions() {
 }
 
 #[tokio::test]
-async fn a_services_documents_are_json_in_strings() {
+async fn the_catalogue_returns_service_documents_as_json_encoded_strings() {
     let api = explore("API", r#"{"name":"Wallet"}"#).await;
     assert_eq!((&api["summary"]["name"], &api["api"]["id"]), (&json!("wallet"), &json!("wallet")));
     let inside = |name: &str| serde_json::from_str::<Value>(api["api"][name].as_str().unwrap()).unwrap();

@@ -50,7 +50,7 @@ async fn slow_and_silent_clients_are_disconnected() {
 }
 
 #[tokio::test]
-async fn an_idle_connection_is_closed_by_its_own_limit() {
+async fn an_idle_connection_is_closed_after_the_idle_timeout() {
     let edit =
         |limits: &mut Limits| (limits.timeout, limits.idle) = (Duration::from_secs(3600), Duration::from_millis(300));
     let node = run(Fake::echo(), edit).await;

@@ -145,7 +145,7 @@ fn any_headers_get_an_answer() {
 }
 
 #[test]
-fn any_query_is_an_object_or_an_error() {
+fn any_query_parses_to_an_object_or_an_error() {
     runner(3_000)
         .run(
             &prop_oneof![any::<String>(), malformed().prop_map(|bytes| String::from_utf8_lossy(&bytes).into())],
@@ -176,7 +176,7 @@ fn an_object_of_strings_survives_a_round_trip_through_a_query() {
 }
 
 #[test]
-fn any_multipart_body_is_a_form_or_an_error() {
+fn any_multipart_body_parses_to_a_form_or_an_error() {
     let mut headers = HeaderMap::new();
     headers.insert(header::CONTENT_TYPE, "multipart/form-data; boundary=b".parse().unwrap());
     each(1_500, malformed(), async |body| {
@@ -190,7 +190,7 @@ fn any_multipart_body_is_a_form_or_an_error() {
 }
 
 #[test]
-fn any_first_frame_is_answered_and_closed() {
+fn any_first_frame_gets_an_answer_and_the_socket_is_then_closed() {
     let frame = prop_oneof![
         malformed().prop_map(|bytes| Message::text(String::from_utf8_lossy(&bytes).into_owned())),
         malformed().prop_map(Message::binary),

@@ -87,7 +87,7 @@ pub fn counting(items: i64) -> Arc<Fake> {
 }
 
 #[tokio::test]
-async fn each_item_is_a_text_frame_and_the_end_a_close() {
+async fn each_item_is_a_text_frame_and_the_stream_ends_with_a_close_frame() {
     let (texts, code) = talk(&ingress(counting(3), |_| {}), "/v1/demo/Watch", r#"{"messages":"3"}"#).await;
     assert_eq!(
         (texts, code),
@@ -278,7 +278,7 @@ async fn a_client_that_disconnects_ends_its_stream() {
 }
 
 #[tokio::test]
-async fn a_stopping_node_closes_as_going_away() {
+async fn a_stopping_node_closes_sockets_with_the_going_away_code() {
     let server = ingress(endless(), |_| {});
     let token = format!("Bearer {TOKEN}");
     for asked in [true, false] {

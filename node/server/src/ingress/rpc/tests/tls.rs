@@ -206,7 +206,7 @@ async fn nodes_can_connect_when_the_client_connection_limit_is_reached() {
 }
 
 #[tokio::test]
-async fn a_node_link_outlives_the_listener() {
+async fn a_connection_from_another_node_stays_open_after_the_listener_stops() {
     let ours = keyring();
     let node = run_trusting(Fake::echo(), &ours, |_| {}).await;
     let stream = TcpStream::connect(node.at).await.unwrap();

@@ -3,7 +3,7 @@
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
 
-/// Returns a test file with `lie` written `offset` bytes after the start of `mark`.
+/// Returns a test file in which the bytes at `offset` from the start of `mark` are overwritten with `lie`.
 fn forged(name: &str, mark: &[u8], offset: usize, lie: &[u8]) -> Vec<u8> {
     let mut file = file(name);
     let at = file.windows(mark.len()).position(|bytes| bytes == mark).expect(name) + offset;
@@ -70,7 +70,7 @@ fn a_webp_frame_cannot_hide_data_from_the_header_check() {
 }
 
 #[test]
-fn work_is_bounded_before_it_begins() {
+fn excessive_work_is_rejected_before_it_begins() {
     let wide = Picture::from_fn(60_000, 8, &|_, _| [0; 4]);
     assert!(wide.encode(Format::Webp, QUALITY).unwrap_err().is(&TOO_LARGE));
     assert!(wide.clone().resize(10_000, 10_000).unwrap_err().detail.contains("megapixels"));

@@ -16,7 +16,7 @@ fn metadata_records_and_appended_data_are_removed() {
 }
 
 #[test]
-fn the_pixels_the_orientation_and_the_format_stay() {
+fn stripping_metadata_preserves_pixels_orientation_and_format() {
     for (name, file) in FILES {
         let (picture, format) = Picture::decode(file).unwrap();
         let expected = (picture, if format == "tiff" { "png" } else { format });

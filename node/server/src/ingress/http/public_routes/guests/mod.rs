@@ -31,7 +31,7 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, error::reasons};
 
-/// The longest time limit of a guest, plus a margin for the reply.
+/// The longest time limit of a function or app, plus a margin for the reply.
 const TIME: Duration = Duration::from_secs(31);
 const ID_BYTES_MAX: usize = 63;
 
@@ -48,7 +48,7 @@ const HOP_BY_HOP: &[&str] = &[
     "upgrade",
 ];
 
-/// The endpoints behind one prefix.
+/// The endpoints that serve one URL prefix.
 pub(super) struct GuestRoute {
     prefix: &'static str,
     resolve: Arc<ResolvedEndpoint>,
@@ -57,7 +57,7 @@ pub(super) struct GuestRoute {
     content: Option<Arc<ResolvedEndpoint>>,
 }
 
-/// A request for a guest.
+/// The function or app that a request addresses.
 #[derive(Clone)]
 pub(super) struct Target {
     route: Arc<GuestRoute>,
@@ -88,7 +88,7 @@ pub(super) fn find(routes: &[Arc<GuestRoute>], parts: &Parts) -> Option<Target> 
     Some(Target { route, id: id.into(), rest, origin: Origin::Node })
 }
 
-/// Returns the target of a request to the own host of the app `id`.
+/// Returns the target of a request that was sent to the dedicated host of the app `id`.
 pub(super) fn at_host(routes: &[Arc<GuestRoute>], id: &str, parts: &Parts) -> Option<Target> {
     let route = routes.iter().find(|route| route.serve.endpoint.service == "app")?.clone();
     let target = parts.uri.path_and_query().map_or("", |target| target.as_str());
@@ -152,7 +152,7 @@ async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, sent
     Ok(response)
 }
 
-/// Returns a body that reads each piece when the visitor has taken the one before.
+/// Returns a body that reads each stored piece only after the client has consumed the previous piece.
 fn stored_body(ingress: Arc<IngressState>, account: String, read: Arc<ResolvedEndpoint>, span: Span) -> Body {
     Body::from_stream(futures::stream::try_unfold(span, move |span| {
         let (ingress, account, read) = (ingress.clone(), account.clone(), read.clone());
