@@ -45,11 +45,23 @@ pub async fn create<C: Cluster>(
     // No chunk is pruned while the marker exists, so the marker is written before earlier backups are examined.
     let marker = format!("{RUNNING}/{}", options.name);
     store.put(&marker, "This backup is being written, or was interrupted.\n".into()).await?;
-    let created = copy_and_commit(cluster, store, options, progress, &marker).await;
+    let mut may_have_manifest = false;
+    let created = copy_and_commit(cluster, store, options, progress, &marker, &mut may_have_manifest).await;
+    // The chunks of a failed backup could fill the store. Once a manifest may have named them, another backup may have
+    // reused them, and only pruning can tell whether they are needed.
+    if !may_have_manifest && let Err(error) = delete_chunks(store, &options.name).await {
+        tracing::warn!(%error, "could not delete the chunks of a failed backup");
+    }
     if let Err(error) = store.delete(&marker).await {
         tracing::warn!(%error, "could not delete the marker of a backup");
     }
     created
+}
+
+async fn delete_chunks(store: &dyn Store, name: &str) -> Result<(), Error> {
+    let deletes = stream::iter(store.list(&format!("{CHUNKS}/{name}")).await?);
+    let deletes = deletes.map(|file| async move { store.delete(&file.path).await });
+    deletes.buffer_unordered(CONCURRENCY).try_collect().await
 }
 
 async fn copy_and_commit<C: Cluster>(
@@ -58,6 +70,7 @@ async fn copy_and_commit<C: Cluster>(
     options: &Options,
     progress: Progress<'_>,
     marker: &str,
+    may_have_manifest: &mut bool,
 ) -> Result<Created, Error> {
     let stored = if options.full { BTreeMap::new() } else { store.sizes(CHUNKS).await? };
     let copier = Copier { cluster, store, options, progress, known: Mutex::default(), done: AtomicU64::new(0) };
@@ -68,6 +81,7 @@ async fn copy_and_commit<C: Cluster>(
         let end = EndBackupRequest::default().cut(cut.cut.clone());
         let committed = async {
             let manifest = copier.copy(cut, &stored).await?;
+            *may_have_manifest = true;
             commit(store, &manifest, marker).await.map(|()| manifest)
         };
         match committed.await {

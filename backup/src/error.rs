@@ -13,6 +13,15 @@ pub enum Error {
     Empty(String),
     #[error("{store} holds no backup named {name}; `commons backup list` shows the names")]
     Unknown { store: String, name: String },
+    #[error("{store} holds no complete backup of the cluster {cluster}; `commons backup list` shows the clusters")]
+    UnknownCluster { store: String, cluster: String },
+    #[error("{store} holds backups of several clusters. Name a backup, or choose a cluster with --cluster: {clusters}")]
+    SeveralClusters { store: String, clusters: String },
+    #[error(
+        "backup {0} is dated in the future, so it may not be the newest. Check this machine's clock, or name the backup \
+         to restore; `commons backup list` shows the names"
+    )]
+    Future(String),
     #[error("backup {0} is incomplete: it was interrupted, or is still being written")]
     Incomplete(String),
     #[error("backup {name} is damaged: {why}")]

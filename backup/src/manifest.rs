@@ -18,6 +18,9 @@ pub(crate) const RUNNING: &str = "running";
 const MAGIC: &str = "commons-backup";
 const VERSION: u32 = 1;
 
+/// How far the clock that dated a backup may be ahead of the clock that reads it.
+const CLOCK_TOLERANCE_NS: i64 = 600 * 1_000_000_000;
+
 /// The description of a complete backup. It can be read without the secret.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
@@ -118,6 +121,11 @@ impl Manifest {
 pub fn new_name(now_ns: i64, random: u32) -> String {
     let second = wire::Rfc3339(now_ns - now_ns.rem_euclid(1_000_000_000)).to_string();
     format!("{}-{:06x}", second.replace(['-', ':'], ""), random & 0xff_ffff)
+}
+
+/// Whether a backup is dated in the future, so that its real age is unknown. One of the two clocks is or was wrong.
+pub fn is_future(taken_ns: i64, now_ns: i64) -> bool {
+    taken_ns.saturating_sub(now_ns) > CLOCK_TOLERANCE_NS
 }
 
 /// Whether `text` can be the name of a backup or a chunk. Other files in a store are left alone.

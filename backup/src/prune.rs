@@ -1,6 +1,6 @@
 //! Removes old backups, and the chunks that no remaining backup needs. It is safe while backups are being written.
 
-use crate::manifest::{CHUNKS, MANIFESTS, RUNNING, is_name};
+use crate::manifest::{CHUNKS, MANIFESTS, RUNNING, is_future, is_name};
 use crate::store::Store;
 use crate::{Error, read};
 use futures::{StreamExt, TryStreamExt, stream};
@@ -32,6 +32,8 @@ pub struct Pruned {
     pub freed_bytes: u64,
     /// Backups that may still be running. If there is one, no chunk was deleted.
     pub running: Vec<String>,
+    /// Backups that are dated in the future. They stay, and do not count among those to keep.
+    pub future: Vec<String>,
 }
 
 /// Removes old backups and unused chunks. It removes nothing if a manifest is unreadable, or if a backup that would be
@@ -43,7 +45,7 @@ pub async fn prune(store: &dyn Store, options: &Options) -> Result<Pruned, Error
     // listed chunks.
     let mut unused = store.sizes(CHUNKS).await?;
     unused.retain(|path, _| is_chunk(path));
-    let mut pruned = Pruned { removed: expired(store, &names, &unused, options).await?, ..Pruned::default() };
+    let mut pruned = expired(store, &names, &unused, options).await?;
     for name in &pruned.removed {
         store.delete(&format!("{MANIFESTS}/{name}")).await?;
     }
@@ -80,13 +82,14 @@ async fn spare(
     Ok(())
 }
 
-/// Returns the backups that are older than those to keep. `stored` has the size of each chunk in the store.
+/// Finds the backups that are older than those to keep, and those that are dated in the future. `stored` has the size
+/// of each chunk in the store.
 async fn expired(
     store: &dyn Store,
     names: &BTreeSet<String>,
     stored: &BTreeMap<String, u64>,
     options: &Options,
-) -> Result<Vec<String>, Error> {
+) -> Result<Pruned, Error> {
     let mut clusters: BTreeMap<String, Vec<_>> = BTreeMap::new();
     for name in names {
         let manifest = read::manifest(store, name).await?;
@@ -95,16 +98,18 @@ async fn expired(
         clusters.entry(manifest.cluster).or_default().push((manifest.taken_ns, manifest.name, missing));
     }
     clusters.retain(|cluster, _| options.cluster.as_ref().is_none_or(|only| only == cluster));
-    let mut expired = Vec::new();
+    let mut pruned = Pruned::default();
     for mut backups in clusters.into_values() {
         backups.sort();
+        let future = backups.split_off(backups.partition_point(|(taken_ns, ..)| !is_future(*taken_ns, options.now_ns)));
+        pruned.future.extend(future.into_iter().map(|(_, name, _)| name));
         let kept = backups.split_off(backups.len().saturating_sub(options.keep.get()));
         if let Some((_, name, Some(path))) = kept.iter().find(|(.., missing)| missing.is_some()) {
             return Err(Error::damaged(name, format!("{path} is missing or has the wrong size")));
         }
-        expired.extend(backups.into_iter().map(|(_, name, _)| name));
+        pruned.removed.extend(backups.into_iter().map(|(_, name, _)| name));
     }
-    Ok(expired)
+    Ok(pruned)
 }
 
 /// Whether a backup wrote this file. An interrupted write leaves a suffix after the hash.

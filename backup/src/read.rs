@@ -2,13 +2,13 @@
 
 use crate::chunk::{self, Row};
 use crate::keys::{Content, Keys, hash};
-use crate::manifest::{Chunk, Header, MANIFESTS, Manifest, RUNNING, is_name};
+use crate::manifest::{Chunk, Header, MANIFESTS, Manifest, RUNNING, is_future, is_name};
 use crate::store::Store;
 use crate::{Error, Progress};
 use bytes::Bytes;
 use cluster::trust::Secret;
 use futures::{Stream, StreamExt, TryStreamExt, stream};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How many chunks are fetched at a time.
 const CONCURRENCY: usize = 8;
@@ -45,24 +45,36 @@ pub async fn manifest(store: &dyn Store, name: &str) -> Result<Manifest, Error> 
     }
 }
 
-/// Reads the manifest of the newest complete backup. If a damaged manifest may be the newest, this fails instead of
-/// silently returning older data.
-pub async fn newest(store: &dyn Store) -> Result<Manifest, Error> {
-    let mut newest: Option<Manifest> = None;
+/// Reads the manifest of the newest complete backup of the cluster whose id begins with `cluster`.
+///
+/// It fails instead of guessing if several clusters match, if a damaged manifest may be the newest, or if the newest
+/// is dated in the future.
+pub async fn newest(store: &dyn Store, cluster: &str, now_ns: i64) -> Result<Manifest, Error> {
+    let mut by_cluster: BTreeMap<String, Manifest> = BTreeMap::new();
     let second = |name: &str| name.split('-').next().map(String::from);
-    for name in complete(store).await?.iter().rev() {
+    let names = complete(store).await?;
+    for name in names.iter().rev() {
         match manifest(store, name).await {
-            Ok(found) if newest.as_ref().is_none_or(|newest| found.taken_ns > newest.taken_ns) => newest = Some(found),
+            Ok(found) if found.cluster.starts_with(cluster) => {
+                if by_cluster.get(&found.cluster).is_none_or(|newest| found.taken_ns > newest.taken_ns) {
+                    by_cluster.insert(found.cluster.clone(), found);
+                }
+            }
             Ok(_) => {}
             Err(error @ Error::Store(_)) => return Err(error),
-            Err(error) if newest.as_ref().is_none_or(|newest| second(&newest.name) <= second(name)) => {
-                return Err(error);
-            }
+            Err(error) if by_cluster.values().all(|newest| second(&newest.name) <= second(name)) => return Err(error),
             Err(_) => {}
         }
     }
-    match newest {
+    if by_cluster.len() > 1 {
+        let listed = by_cluster.iter().map(|(cluster, newest)| format!("{cluster} (newest backup {})", newest.name));
+        let clusters = listed.collect::<Vec<_>>().join(", ");
+        return Err(Error::SeveralClusters { store: store.to_string(), clusters });
+    }
+    match by_cluster.into_values().next() {
+        Some(newest) if is_future(newest.taken_ns, now_ns) => Err(Error::Future(newest.name)),
         Some(newest) => Ok(newest),
+        None if !names.is_empty() => Err(Error::UnknownCluster { store: store.to_string(), cluster: cluster.into() }),
         None => Err(all(store).await?.pop_last().map_or_else(|| Error::Empty(store.to_string()), Error::Incomplete)),
     }
 }

@@ -59,7 +59,10 @@ pub fn open(
 ) -> Result<Box<dyn Store>, Error> {
     match location.split_once("://") {
         Some((scheme, rest)) if scheme.eq_ignore_ascii_case("s3") => Ok(Box::new(S3::new(rest, s3, http)?)),
-        None if !location.is_empty() => Ok(Box::new(Directory::new(location))),
+        // A mistyped bucket, such as `s3:/bucket`, must not become a directory on this machine.
+        None if !location.is_empty() && !location.to_ascii_lowercase().starts_with("s3:") => {
+            Ok(Box::new(Directory::new(location)))
+        }
         _ => Err(Error::Store(format!("{location:?} is neither a directory nor of the form s3://BUCKET/PREFIX"))),
     }
 }

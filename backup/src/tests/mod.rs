@@ -1,5 +1,6 @@
 //! Tests of the stored format and of one node's part in a cut. The simulator tests cuts across nodes.
 
+mod choosing;
 mod fixture;
 mod pruning;
 
@@ -33,7 +34,7 @@ async fn a_second_backup_copies_only_the_chunks_that_changed() {
     assert!(first.new_bytes() > 3_000_000 && second.new_bytes() < 300_000, "{}", second.new_bytes());
     assert_eq!(restored(&store, "1").await.unwrap(), before);
     assert_eq!(restored(&store, "2").await.unwrap(), node.rows());
-    assert_eq!(read::newest(&store).await.unwrap(), second);
+    assert_eq!(read::newest(&store, "", 0).await.unwrap(), second);
     let recorded = cluster::meta::read(&node.groups[0].0.store).unwrap().backups.last.unwrap();
     assert_eq!((recorded.name, recorded.taken_ns), (second.name, second.taken_ns));
 }
@@ -110,7 +111,7 @@ async fn a_damaged_chunk_is_not_reused_and_a_damaged_newest_backup_is_not_skippe
     node.back_up(&store, "2").await.unwrap();
     assert_eq!(restored(&store, "2").await.unwrap(), node.rows());
     store.put("manifests/2", "junk".into()).await.unwrap();
-    assert!(matches!(read::newest(&store).await, Err(Error::Damaged { name, .. }) if name == "2"));
+    assert!(matches!(read::newest(&store, "", 0).await, Err(Error::Damaged { name, .. }) if name == "2"));
 }
 
 #[tokio::test(start_paused = true)]

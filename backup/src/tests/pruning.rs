@@ -18,6 +18,8 @@ fn keep_one(incomplete: bool) -> Options {
 enum Event {
     /// This and all later changes fail, as if the process had been killed.
     Kill,
+    /// This write alone fails, as if the store were full.
+    Full,
     Prune {
         incomplete: bool,
     },
@@ -43,6 +45,7 @@ impl Eventful<'_> {
         let write = self.writes.fetch_add(1, Ordering::Relaxed);
         match self.event {
             Event::Kill if write >= self.before_write => Err(Error::Store("killed".into())),
+            Event::Full if write == self.before_write => Err(Error::Store("full".into())),
             Event::Prune { incomplete } if write == self.before_write => {
                 prune(self.store, &keep_one(incomplete)).await.map(drop)
             }
@@ -89,7 +92,7 @@ async fn a_kill_or_prune_at_any_write_never_leaves_a_broken_backup_listed_as_com
             node.put(2, "wallet of bob", "new");
             let eventful = Eventful::new(&store, write, event);
             let made = node.back_up(&eventful, "2").await;
-            let newest = read::newest(&store).await.unwrap().name;
+            let newest = read::newest(&store, "", 0).await.unwrap().name;
             assert_eq!(newest, if made.is_ok() { "2" } else { "1" }, "write {write}");
             assert_eq!(restored(&store, &newest).await.unwrap() == node.rows(), made.is_ok());
             if matches!(event, Event::Kill) && made.is_err() && write > 0 {
@@ -102,6 +105,16 @@ async fn a_kill_or_prune_at_any_write_never_leaves_a_broken_backup_listed_as_com
         }
         assert_eq!(failures == 0, matches!(event, Event::Prune { incomplete: false }));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backup_that_does_not_fit_leaves_the_store_as_it_was() {
+    let (node, store) = (small(), Memory::default());
+    node.back_up(&store, "10").await.unwrap();
+    let before = store.files().clone();
+    node.fill(2, 3000);
+    node.back_up(&Eventful::new(&store, 5, Event::Full), "1").await.unwrap_err();
+    assert_eq!(*store.files(), before);
 }
 
 #[tokio::test(start_paused = true)]
@@ -128,7 +141,7 @@ async fn pruning_leaves_exactly_what_the_newest_backups_need() {
     assert_eq!(prune(&store, &other).await.unwrap(), Pruned { running: vec!["4".into()], ..Pruned::default() });
     let pruned = prune(&store, &Options { now_ns: i64::MAX, ..keep_one(false) }).await.unwrap();
     assert!(pruned.removed == ["1", "2", "4"] && pruned.freed_bytes > 0, "{pruned:?}");
-    let mut needed: Vec<_> = read::newest(&store).await.unwrap().chunks().map(|chunk| chunk.path()).collect();
+    let mut needed: Vec<_> = read::newest(&store, "", 0).await.unwrap().chunks().map(|chunk| chunk.path()).collect();
     needed.extend(["chunks/notes.txt".into(), "manifests/3".into()]);
     needed.sort();
     assert_eq!(store.files().keys().cloned().collect::<Vec<_>>(), needed);

@@ -6,7 +6,7 @@ use actors::system::hot::HotEntities;
 use cluster::gossip::{Gossip, Liveness};
 use cluster::group::Group;
 use cluster::member::{Member, RegistrationBlocker};
-use cluster::meta::{LastBackup, Meta, Services};
+use cluster::meta::{Meta, Services};
 use cluster::runtime::{GroupHandle, ReplicaCell};
 use cluster::skew::SkewStatus;
 use cluster::topology::ReplicaStage;
@@ -92,7 +92,7 @@ impl Status for NodeStatus {
             "clock": self.member.clock().describe(),
             "stopping": self.member.is_stopping(),
             "paused": meta.backups.paused,
-            "last_backup": meta.backups.last.as_ref().map(|last| json!({ "name": last.name, "age_seconds": backup_age(last).as_secs() })),
+            "last_backup": meta.backups.last.as_ref().and_then(|last| Some(json!({ "name": last.name, "age_seconds": backup_age(last.taken_ns)?.as_secs() }))),
             "rows": engine.rows,
             "hottest": self.hot.busiest(Instant::now()),
             "disk": json!({ "level": format!("{:?}", room.level()).to_lowercase(), "free_bytes": room.free_bytes() }),
@@ -257,12 +257,8 @@ impl NodeStatus {
     }
 }
 
-/// Returns how long ago a backup was taken.
-pub(crate) fn backup_age(backup: &LastBackup) -> Duration {
-    since(backup.taken_ns)
-}
-
-/// Returns the time that has elapsed since `ns`, a timestamp in nanoseconds since 1970.
-pub(crate) fn since(ns: i64) -> Duration {
-    Rfc3339(ns).until(Rfc3339(SystemEnv.wall_ns()))
+/// Returns the age of a backup that was taken at `taken_ns`, or `None` if that time is in the future.
+pub(crate) fn backup_age(taken_ns: i64) -> Option<Duration> {
+    let now_ns = SystemEnv.wall_ns();
+    (!backup::manifest::is_future(taken_ns, now_ns)).then(|| Rfc3339(taken_ns).until(Rfc3339(now_ns)))
 }

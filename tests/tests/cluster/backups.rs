@@ -111,6 +111,43 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
     [restored, joined].iter().try_for_each(Node::check_no_panic)
 }
 
+#[tokio::test]
+async fn backups_go_only_where_they_were_sent_and_a_shared_place_needs_a_choice() -> Result<()> {
+    let (place, mut production) = (Place::new()?, setup()?.start().await?);
+    let [mount, first, second] = ["mount", "mount/first", "second"].map(|name| place.path().join(name));
+    let mistyped = operate(&production, &["backup", "create", "--to", "s3:/bucket"])?;
+    ensure!(mistyped.code == Some(2) && mistyped.err.contains("s3://BUCKET/PREFIX"), "{mistyped:?}");
+
+    let logs = |text: &'static str, times: usize| {
+        let node = &production;
+        wait::until(text, SOON, move || async move { Ok((node.said().matches(text).count() >= times).then_some(())) })
+    };
+    run(&production, &["config", "set", "backup.to", &text(&first)])?;
+    logs("this node has no directory", 1).await?;
+    ensure!(!mount.exists(), "the schedule created the mount point");
+    std::fs::create_dir(&mount)?;
+    logs("made a backup", 1).await?;
+    // The next backup is due in a day, but the new place has none.
+    run(&production, &["config", "set", "backup.to", &text(&second)])?;
+    logs("made a backup", 2).await?;
+    ensure!(first.join("manifests").is_dir() && second.join("manifests").is_dir());
+
+    // A copy inherits the schedule, and so backs up into the same place once it is resumed.
+    let (secret, id) = (production.path("secret"), production.status().await?["cluster_id"].clone());
+    production.kill()?;
+    let copy = restore(&second, &secret, setup()?).await?;
+    run(&copy, &["resume"])?;
+    wait::until("the copy's backup", SOON, || async { Ok(copy.said().contains("made a backup").then_some(())) })
+        .await?;
+    let [from, data, secret] = [&second, &place.path().join("data"), &secret].map(|path| text(path));
+    let args = ["restore", "--from", &from, "--data", &data, "--secret-file", &secret, "--output", "json"];
+    let (refused, id) = (cli::commons(args)?, id.as_str().context("the cluster's id")?);
+    ensure!(refused.code == Some(1) && refused.err.contains(id) && !Path::new(&data).exists(), "{refused:?}");
+    let restored = cli::commons(args.into_iter().chain(["--cluster", &id[..8]]))?.json()?;
+    ensure!(restored["backup"]["cluster"] == id, "{restored}");
+    copy.check_no_panic()
+}
+
 fn recorded() -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("released/backup-1")
 }

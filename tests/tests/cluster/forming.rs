@@ -143,7 +143,7 @@ async fn different_join_lists_are_rejected_with_an_error_that_shows_both() -> Re
         for list in [&ours, &theirs] {
             says(node, &list.join(", ")).await?;
         }
-        ensure!(!node.path("identity").exists(), "it is a node now");
+        ensure!(!node.path("identity").exists(), "the node created an identity although the join lists differ");
         if !node.is_running() {
             let exit = node.ended(SOON).await?;
             ensure!(exit.code() == Some(1) && exit.said.contains("different lists"), "{}: {}", exit.status, exit.said);

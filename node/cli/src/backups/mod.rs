@@ -152,6 +152,9 @@ async fn prune(store: &dyn Store, options: &prune::Options, format: Format) -> R
         let removed = pruned.removed.iter().map(|name| format!("removed {name}\n"));
         format!("{}freed {}", removed.collect::<String>(), HumanBytes(pruned.freed_bytes))
     })?;
+    for name in &pruned.future {
+        output::remark(&format!("warning: backup {name} is dated in the future, so it stays and was not counted"));
+    }
     if !pruned.running.is_empty() {
         let running = pruned.running.join(", ");
         output::remark(&format!(

@@ -5,6 +5,7 @@ use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use crate::table::plain;
+use actors::env::{Env, SystemEnv};
 use backup::api::ResumeRequest;
 use backup::read::{self, Unlocked};
 use node_server::recovery::restore::{self, RestoreError, Restored};
@@ -17,6 +18,9 @@ pub struct Restore {
     source: Source,
     /// The backup to restore [default: the newest complete one]
     name: Option<String>,
+    /// The cluster whose newest backup to restore, if the place has several; the start of its id is enough
+    #[arg(long, value_name = "ID", conflicts_with = "name")]
+    cluster: Option<String>,
     /// The data directory to create; it must not exist, or be empty
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
@@ -30,7 +34,7 @@ pub async fn restore(asked: &Restore, format: Format) -> Result<(), Failure> {
     let restored = async {
         let manifest = match &asked.name {
             Some(name) => read::manifest(&*store, name).await?,
-            None => read::newest(&*store).await?,
+            None => read::newest(&*store, asked.cluster.as_deref().unwrap_or_default(), SystemEnv.wall_ns()).await?,
         };
         let backup = Unlocked::new(manifest, &secrets)?;
         restore::check_empty(&asked.data)?;

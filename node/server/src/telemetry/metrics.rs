@@ -180,8 +180,8 @@ impl Observer {
     fn backups(&self, sheet: &mut Sheet) {
         let state = self.status.member.meta().borrow().backups.clone();
         sheet.gauge("paused", "1 from a restore until `commons resume`", state.paused.into());
-        if let Some(last) = state.last {
-            sheet.gauge("backup_age_seconds", "The age of the last complete backup", backup_age(&last).as_secs());
+        if let Some(age) = state.last.and_then(|last| backup_age(last.taken_ns)) {
+            sheet.gauge("backup_age_seconds", "The age of the last complete backup", age.as_secs());
         }
     }
 

@@ -118,7 +118,9 @@ async fn open(
     };
     match items.recv().await {
         Some(first) => Ok((wire::endpoint::decode(&first.map_err(|error| error.at(&resolved.id))?)?, items)),
-        None => Err(reasons::STORAGE.refuse("the file has no beginning").at(&resolved.id)),
+        None => Err(reasons::STORAGE
+            .refuse("the download ended before the first piece of the file arrived")
+            .at(&resolved.id)),
     }
 }
 
