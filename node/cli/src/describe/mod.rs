@@ -52,7 +52,9 @@ async fn catalogue(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
 
 /// Fetches the catalogue from the node.
 pub async fn of_node(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
-    let services = target.connect().await?.call_json("_", "Services", &json!({})).await?;
+    // The node builds the schemas of all services for the first such call, which is slow when it is busy.
+    let client = target.connect().await?.with_deadline(node_server::deadline::DEADLINE_MAX);
+    let services = client.call_json("_", "Services", &json!({})).await?;
     serde_json::from_value(services).map_err(|why| Failure::Run(format!("the node's catalogue cannot be read: {why}")))
 }
 
