@@ -68,8 +68,8 @@ const STEPS: &[Step] = &[
     ("prune", Level::Fast, prune::stale),
 ];
 
-/// The steps that run one after another while the step `tests` runs, because each leaves a processor idle.
-const BESIDE_TESTS: [&str; 5] = ["schemathesis", "doc-tests", "released", "simulate", "chaos"];
+/// The steps that run one after another while Schemathesis runs, because it uses only one processor.
+const BESIDE_SCHEMATHESIS: [&str; 4] = ["doc-tests", "released", "simulate", "chaos"];
 
 /// How a step ended, as a line of the summary.
 struct Outcome {
@@ -87,12 +87,12 @@ pub fn run(args: &[String]) -> Result<()> {
     let (started, selected) = (Instant::now(), select(args)?);
     let has = |wanted: &str| selected.iter().any(|(name, ..)| *name == wanted);
     let (beside, in_order): (Vec<&Step>, Vec<&Step>) =
-        selected.iter().copied().partition(|(name, ..)| has("tests") && BESIDE_TESTS.contains(name));
+        selected.iter().copied().partition(|(name, ..)| has("schemathesis") && BESIDE_SCHEMATHESIS.contains(name));
     let mut outcomes = Vec::new();
     for (name, level, step) in in_order {
         eprintln!("== {name}");
         match *name {
-            "tests" => outcomes.extend(run_tests(*step, &beside)),
+            "schemathesis" => outcomes.extend(run_together(name, *step, &beside)),
             _ if *level == Level::Full && has("prune") => outcomes.push(measure(name, || prune::after(*step))),
             _ => outcomes.push(measure(name, step)),
         }
@@ -119,13 +119,13 @@ fn measure(name: &'static str, step: impl FnOnce() -> Result<()>) -> Outcome {
     Outcome { name, line, failed }
 }
 
-/// Runs the `tests` step, while the steps in `beside` run on another thread.
-fn run_tests(tests: fn() -> Result<()>, beside: &[&Step]) -> Vec<Outcome> {
+/// Runs a step, while the steps in `beside` run on another thread.
+fn run_together(name: &'static str, step: fn() -> Result<()>, beside: &[&Step]) -> Vec<Outcome> {
     std::thread::scope(|scope| {
         let in_turn = || beside.iter().map(|(name, ..)| measure(name, || run_quietly(name))).collect::<Vec<_>>();
         let others = scope.spawn(in_turn);
-        let tests = measure("tests", tests);
-        std::iter::once(tests).chain(others.join().expect("steps return their errors")).collect()
+        let outcome = measure(name, step);
+        std::iter::once(outcome).chain(others.join().expect("steps return their errors")).collect()
     })
 }
 

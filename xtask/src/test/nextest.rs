@@ -21,7 +21,7 @@ pub fn run(node: &Path, targets: &[&str], filters: &[&str]) -> Result<()> {
         command.env("PATH", std::env::join_paths(std::env::split_paths(&path).chain([installed]))?);
     }
     command.env("COMMONS_BIN", node).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
-    let threads = (2 * std::thread::available_parallelism()?.get() + 1).to_string();
+    let threads = (2 * std::thread::available_parallelism()?.get()).to_string();
     // Fix the seeds. Under plain `cargo test`, property tests and tests of real nodes use random seeds instead.
     for (name, default) in [("PROPTEST_RNG_SEED", "1"), ("COMMONS_TEST_SEED", "1"), ("NEXTEST_TEST_THREADS", &threads)]
     {
