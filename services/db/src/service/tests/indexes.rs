@@ -44,7 +44,7 @@ fn the_planner_reads_no_more_than_it_must() {
 #[test]
 fn a_table_with_several_parts_is_indexed_in_every_part() {
     let s = sixty(10);
-    s.refuses::<CreateIndexRequest>(json!({"field": "n", "unique": true}), SPREAD, "spread");
+    s.refuses::<CreateIndexRequest>(json!({"field": "n", "unique": true}), SPREAD, "several parts");
     s.ask::<CreateIndexRequest>(json!({"field": "n"})).unwrap();
     finish_builds(&s);
     let table = described(&s);
