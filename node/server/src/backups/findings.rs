@@ -13,14 +13,14 @@ impl Backups {
     pub(crate) fn finding(&self) -> Option<Finding> {
         let state = self.meta.borrow().backups.clone();
         let age = state.last.as_ref().and_then(|last| backup_age(last.taken_ns));
-        let (what, mend) = match state.last {
+        let (what, remedy) = match state.last {
             Some(last) if age.is_none() && !state.paused => (
                 format!("the last backup, {}, is dated in the future, so its age is unknown", last.name),
                 "check the nodes' clocks, then run commons backup create",
             ),
             _ => finding(state.paused, age, schedule::interval(&self.settings), self.started.elapsed())?,
         };
-        Some(Finding { severity: "warning".into(), what, mend: mend.into() })
+        Some(Finding { severity: "warning".into(), what, mend: remedy.into() })
     }
 }
 
