@@ -90,6 +90,8 @@ impl Forwarder {
                 continue;
             };
             let until = match kind {
+                // An internal stream answers a visitor, and is live only once its response is ready.
+                Kind::Stream if call.endpoint.internal => call.deadline,
                 Kind::Local | Kind::Stream => retries.attempt_deadline(READ_ATTEMPT),
                 _ => call.deadline,
             };
