@@ -91,7 +91,7 @@ impl Forwarder {
             };
             let until = match kind {
                 // An internal stream answers a visitor, and is live only once its response is ready.
-                Kind::Stream if call.endpoint.internal => call.deadline,
+                Kind::Stream if call.endpoint.name.starts_with('~') => call.deadline,
                 Kind::Local | Kind::Stream => retries.attempt_deadline(READ_ATTEMPT),
                 _ => call.deadline,
             };
