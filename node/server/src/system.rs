@@ -3,6 +3,7 @@
 //! One table lists its endpoints, the part of the node that answers each, and what the audit log keeps of a call. The RPC
 //! listener also answers `Status`, `Topology` and `Services`, which are JSON only and in no catalogue.
 
+use crate::accounts::api::RecentCallsRequest;
 use crate::accounts::restores::api::{
     CheckNewAccountRequest, RecordDrillRequest, RecordRestoreRequest, RestoreStepRequest, RestoresRequest,
 };
@@ -204,7 +205,7 @@ pub struct SystemParts {
     pub restore_steps: Vec<Endpoint>,
 }
 
-/// Answers the calls of `_`, and passes every other call to the router.
+/// Answers the calls of `_` and `account.RecentCalls`, and passes every other call to the router.
 pub struct SystemDispatch(pub Arc<SystemParts>);
 
 impl Dispatch for SystemDispatch {
@@ -222,6 +223,10 @@ impl Dispatch for SystemDispatch {
     fn call(&self, call: Call) -> Pending {
         if call.endpoint.service == SERVICE {
             return Box::pin(answer(self.0.clone(), call));
+        }
+        if (call.endpoint.service, call.endpoint.name) == (RecentCallsRequest::SERVICE, RecentCallsRequest::ENDPOINT) {
+            let observer = self.0.observer.clone();
+            return Box::pin(async move { reply(observer.calls_of_account(decode(&call.body)?).await) });
         }
         let reads_settings = matches!(call.endpoint.kind, Kind::Handler | Kind::Stream);
         if reads_settings && !self.0.settings.replica().is_loaded() {

@@ -554,6 +554,7 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "db.listdatabases",
     "db.exportdatabase",
     "db.validaterecords",
+    "db.tryrule",
     "db.deletewhere",
     "db.dropdatabase",
     "emoji.demojize",

@@ -9,6 +9,7 @@ use super::tenant::{LOOKUP_TIMEOUT, Snapshot, TRUSTED, TRUSTED_STALE, Tenant, un
 use super::{interceptor, scope};
 use actors::call::Call;
 use sdk::EndUser;
+use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
@@ -133,6 +134,18 @@ impl Caller {
             Proof::EndUser { user, .. } => (user.token.id.as_str(), user.scopes(), user.token.expires),
         };
         Actor { account: self.account().to_string(), token: token.into(), scopes, expires }
+    }
+
+    /// Returns the caller's token as [`Caller::actor`] names it, and the id of the user who is signed in, if any.
+    pub(crate) fn names(&self) -> (Cow<'static, str>, String) {
+        let token = match &self.0 {
+            Proof::Root { .. } => ROOT.into(),
+            Proof::Token { token, .. } => token.id.clone().into(),
+            Proof::Anonymous { .. } => "public".into(),
+            Proof::Guest { guest, .. } => guest.name.clone().into(),
+            Proof::EndUser { user, .. } => user.token.id.clone().into(),
+        };
+        (token, self.session().map(Session::user_id).unwrap_or_default())
     }
 
     /// Fails with 403 unless the caller's scopes allow the endpoint.

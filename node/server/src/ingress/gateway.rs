@@ -62,7 +62,7 @@ async fn enter(ingress: &IngressState, call: GuestCall) -> Result<String, Error>
     let deadline = Instant::now() + time_for(Some(call.time));
     let caller = ingress.access.guest(&call).await?;
     let found = ingress.catalogue.find(&call.service, &call.endpoint)?;
-    caller.may(&found.endpoint)?;
+    caller.may(&found.endpoint).inspect_err(|error| ingress.calls.refused(&caller, &found.endpoint, error))?;
     if found.endpoint.kind == Kind::Stream {
         return Err(reasons::BAD_BODY.refuse("deployed code cannot call a stream").at(&found.id));
     }

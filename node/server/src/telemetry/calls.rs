@@ -6,9 +6,13 @@
 use super::Settings;
 use super::api::EndpointLoad;
 use super::metrics::{Labels, seconds};
+use super::recent::{Finished, Recent};
+use super::refusal::{self, Refusal};
+use crate::accounts::{self, Caller};
 use crate::request::IngressRequest;
 use actors::ring::Ring;
 use actors::trace::{ABANDONED, Span, Tracer, is_on};
+use bytes::Bytes;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
@@ -34,12 +38,14 @@ const ABANDONED_CODE: u16 = 499;
 
 /// A service name and an endpoint name.
 type Name = (&'static str, &'static str);
+type ToJson = fn(&[u8]) -> Result<serde_json::Value, Error>;
 
 /// The call statistics that all listeners of a node share.
 pub struct Calls {
     pub(super) tracer: Arc<Tracer>,
     /// Calls that were slow or failed. They are stored separately from other spans, so that they are retained longer.
     pub(super) slow: Ring<Span>,
+    pub(super) recent: Recent,
     slow_from: Duration,
     sampled: PerSecond,
     asked: PerSecond,
@@ -66,6 +72,11 @@ pub struct Observed {
     name: Name,
     account: Arc<str>,
     client: Option<std::net::IpAddr>,
+    token: Cow<'static, str>,
+    user: String,
+    /// An end user's request, which is read if a rule refuses it.
+    request: Option<(ToJson, Bytes)>,
+    refusal: Option<Box<Refusal>>,
     request_id: Option<String>,
     began: Instant,
     deadline: Instant,
@@ -85,6 +96,7 @@ impl Calls {
         Calls {
             tracer,
             slow: Ring::new(SLOW_CALLS_KEPT),
+            recent: Recent::default(),
             slow_from: Duration::from_millis(settings.slow_call_ms),
             sampled: PerSecond::new(settings.traces_per_second),
             asked: PerSecond::new(ASKED_PER_SECOND),
@@ -111,16 +123,36 @@ impl Calls {
         let span = parent.map(|parent| Box::new(self.span(parent, name, call.caller.account(), began)));
         call.trace = span.as_ref().map(|span| span.context).unwrap_or_default();
         let (account, deadline) = (call.caller.account().clone(), call.deadline);
+        let (token, user) = call.caller.names();
+        let keeps_request = call.caller.is_end_user() && refusal::needs_request(endpoint);
         Observed {
             calls: self.clone(),
             name,
             account,
             client: call.caller.address(),
+            token,
+            user,
+            request: keeps_request.then(|| (endpoint.request_to_json, call.body.clone())),
+            refusal: None,
             request_id,
             began,
             deadline,
             span,
             ended: None,
+        }
+    }
+
+    /// Adds a request that was refused before it became a call, for its scopes or its body, to the recent calls.
+    pub(crate) fn refused(&self, caller: &Caller, endpoint: &Endpoint, error: &Error) {
+        let (name, (token, user)) = ((endpoint.service, endpoint.public_name()), caller.names());
+        let (began, took, code, reason) = (Instant::now(), Duration::ZERO, error.code, error.reason.clone());
+        self.remember(caller.account(), Finished { name, token, user, began, took, code, reason, refusal: None });
+    }
+
+    /// Leaves out the calls that manage accounts and the cluster, as the usage counts do.
+    fn remember(&self, account: &Arc<str>, call: Finished) {
+        if !is_own(call.name) && call.name.0 != accounts::SERVICE {
+            self.recent.push(account, call);
         }
     }
 
@@ -200,6 +232,8 @@ impl Tally {
 impl Observed {
     /// Records the result of the call.
     pub fn end(mut self, error: Option<&Error>) {
+        let request = || self.request.as_ref().and_then(|(to_json, body)| to_json(body).ok());
+        self.refusal = error.and_then(|error| refusal::of(self.name, error, request)).map(Box::new);
         self.ended = Some(error.map_or((200, "".into()), |error| (error.code, error.reason.clone())));
     }
 
@@ -229,6 +263,17 @@ impl Drop for Observed {
             false => (reasons::DEADLINE.code, reasons::DEADLINE.word.into()),
         });
         calls.count(self.name, code, &reason, took);
+        let finished = Finished {
+            name: self.name,
+            token: std::mem::take(&mut self.token),
+            user: std::mem::take(&mut self.user),
+            began: self.began,
+            took,
+            code,
+            reason: reason.clone(),
+            refusal: self.refusal.take(),
+        };
+        calls.remember(&self.account, finished);
         let is_logged = (took >= calls.slow_from || code >= 500) && !is_own(self.name) && calls.logged.take(now);
         let mut span = match self.span.take() {
             Some(span) => *span,

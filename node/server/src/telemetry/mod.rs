@@ -12,6 +12,8 @@ mod metrics;
 mod otlp;
 mod process;
 mod providers;
+mod recent;
+mod refusal;
 mod spans;
 
 pub use calls::Calls;
@@ -19,6 +21,7 @@ pub(crate) use certificates::CertificateCheck;
 pub use logs::{LEVELS, Logs};
 pub(crate) use metrics::NodeGauge;
 
+use crate::accounts::api::RecentCallsRequest;
 use crate::assembly::Assembled;
 use crate::limiter::{AdmissionLimiter, Bounds};
 use crate::status::NodeStatus;
@@ -103,6 +106,8 @@ enum Question {
     Certificate,
     /// These entries carried traced commands: record the fsyncs that made them durable.
     Traced(Vec<fsyncs::Traced>),
+    /// An older node refuses this question.
+    RecentCalls(RecentCallsRequest),
 }
 
 /// The endpoints, for the catalogue.
@@ -183,6 +188,7 @@ impl Observer {
             Question::Trace(id) => json(&self.spans_of(id)),
             Question::Traces(asked) => json(&self.recent_calls(&asked)),
             Question::Logs(asked) => json(&self.logs.select(self.status.node, &asked)?),
+            Question::RecentCalls(asked) => json(&self.calls.recent.select(self.status.node, &asked)),
             Question::Load => json(&[self.load()]),
             Question::Certificate => json(&self.own_certificate().as_slice()),
             Question::Traced(entries) => {

@@ -115,6 +115,7 @@ endpoints! { db:
         Query ExportDatabase(ExportDatabaseRequest)       -> ExportDatabaseResponse, key(of_database, "database");
         Query ValidateRecords(ValidateRecordsRequest)
             -> ValidateRecordsResponse, key(of_table, "the table's database");
+        Query TryRule(TryRuleRequest)                     -> TryRuleResponse, key(of_table, "the table's database");
         frees Command DeleteWhere(DeleteWhereRequest)     -> DeleteWhereResponse, key(of_table, "the table's database");
         frees Command DropDatabase(DropDatabaseRequest)   -> DropDatabaseResponse, key(of_database, "database");
 

@@ -2,6 +2,8 @@
 
 use super::*;
 
+const TRIED: Bound = Bound::items(1, WRITES_MAX).each(&RECORD);
+
 api_types! {
     /// Set what end users may do with the records of a table. The table is created if it does not exist.
     ///
@@ -40,6 +42,36 @@ api_types! {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
         pub table: String,
+    }
+
+    /// Test whether a rule admits records for a given user. Nothing is written.
+    ///
+    /// The rule need not be stored, so it can be tried before it is set. In a database it can use `$user.email` and the
+    /// lookups, which are read from the current records.
+    pub struct TryRuleRequest {
+        /// The name of the table.
+        #[schemars(transform = NAMED.on())]
+        pub table: String,
+        /// The rule. An empty rule admits nothing.
+        #[schemars(transform = QUERY.on())]
+        pub rule: String,
+        /// The user's id, or empty for a caller who is not signed in.
+        #[schemars(transform = USER.on())]
+        pub user: String,
+        /// The address that the user has proved, or empty.
+        #[schemars(transform = USER.on())]
+        pub email: String,
+        /// The records to test, as `Read` returns them. They need not exist.
+        #[schemars(transform = TRIED.on())]
+        pub records: Vec<JsonObject>,
+        /// Whether the records first get their defaults and the fields that `db` sets, as when the user creates them.
+        pub is_new: bool,
+    }
+
+    /// The result of the rule.
+    pub struct TryRuleResponse {
+        /// Whether the rule admits each record, in the order of the request.
+        pub allowed: Vec<bool>,
     }
 
     /// The rules of a table. An empty rule allows nobody.

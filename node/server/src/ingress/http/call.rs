@@ -93,8 +93,10 @@ pub(super) async fn answer(
             .await
             .map_err(|error| error.at(&newest.id))?,
     };
-    let ignored = admitted.check_fields(&mut given)?;
-    let prepared = admitted.prepare(given, arrived);
+    let (caller, operation) = (admitted.caller.clone(), admitted.operation.clone());
+    let refused = |error: &Error| ingress.calls.refused(&caller, &operation.released().endpoint, error);
+    let ignored = admitted.check_fields(&mut given).inspect_err(refused)?;
+    let prepared = admitted.prepare(given, arrived).inspect_err(refused);
     drop(arriving);
     let response = async { respond(ingress, &parts, prepared?).await };
     let mut response = response.await.unwrap_or_else(|error| reply::error(&error));
@@ -163,7 +165,8 @@ impl Admitted {
         let caller = origin::enter(ingress, parts, found.as_ref().ok().map(|resolved| resolved.endpoint.kind)).await?;
         let resolved = found?;
         // Scopes are checked before the body is read.
-        ingress.authorize(&caller, &resolved.endpoint)?;
+        let refused = |error: &Error| ingress.calls.refused(&caller, &resolved.endpoint, error);
+        ingress.authorize(&caller, &resolved.endpoint).inspect_err(refused)?;
         let admit = || {
             Ok(Admitted {
                 operation: ingress.catalogue.operation(&resolved).clone(),

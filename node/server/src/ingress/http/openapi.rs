@@ -19,8 +19,10 @@ const SERVER: &str = "http://the-address-asked.invalid";
 /// Describes the public endpoints of `account`, which is part of the node and so is not among the services.
 pub fn account() -> &'static [Described] {
     static DESCRIBED: LazyLock<Vec<Described>> = LazyLock::new(|| {
-        // The interceptor answers `Whoami`, so the registry lacks it. This function is only described and never runs.
-        let registry = accounts::service().local(|_, _: api::WhoamiRequest| Ok(api::Actor::default()));
+        // The node answers these itself, so the registry lacks them. The functions are only described and never run.
+        let registry = accounts::service()
+            .local(|_, _: api::WhoamiRequest| Ok(api::Actor::default()))
+            .local(|_, _: api::RecentCallsRequest| Ok(api::RecentCallsResponse::default()));
         let (mut described, public) = (describe(&[registry]), api::endpoints());
         let endpoints = &mut described[0].endpoints;
         endpoints.retain(|endpoint| public.iter().any(|known| known.name == endpoint.name));

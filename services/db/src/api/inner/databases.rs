@@ -83,6 +83,7 @@ macro_rules! addressed {
 addressed! {
     table: ClearRequest AddIndexRequest EndIndexRequest LimitRequest ChangesRequest InspectRequest FeedRequest;
     table: RetainRequest EditTableRequest AccessRequest CheckRecordsRequest ValidateRecordsRequest DeleteWhereRequest;
+    table: TryRuleRequest;
     part: BuildRequest LookRequest StepRequest IndexWordsRequest;
     step.part: BoundStepRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;

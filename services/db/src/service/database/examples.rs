@@ -42,6 +42,10 @@ pub fn of_databases(mut service: Service) -> Service {
     service = example::<ExportDatabaseRequest>(service, "Export the first page of records", shop.clone(), response);
     service = example::<ValidateRecordsRequest>(service, "Find the records that do not fit", orders, json!({}));
 
+    let records = json!([{"buyer": "ann"}, {"buyer": "bob"}]);
+    let request = json!({"table": "shop/orders", "rule": "buyer == $user", "user": "ann", "records": records});
+    service = example::<TryRuleRequest>(service, "Try a rule as a user", request, json!({"allowed": [true, false]}));
+
     let request = json!({"table": "shop/orders", "query": "item == $item", "params": {"item": "jam"}});
     let response = json!({"deleted": 1, "done": true});
     service = example::<DeleteWhereRequest>(service, "Delete the orders of an item", request, response);

@@ -10,7 +10,7 @@
 //! | [`catalog`] | Stores the schema, and brings the tables in line with it. |
 //! | [`routing`] | Runs the requests of standalone tables in a section. |
 //! | [`transaction`] | Decides and makes writes, with [`fields`], [`references`], [`checks`] and [`events`]. |
-//! | [`permissions`] | Evaluates rules and lookups for one end user. |
+//! | [`permissions`], [`trial`] | Evaluate rules and lookups for one end user. |
 //! | [`reads`] | Runs queries under the read rule, and expands references. |
 //! | [`misfits`], [`deletion`], [`survey`] | Check and delete records in the background. |
 //! | [`admin`] | Describes, exports, drops and restores databases. |
@@ -30,6 +30,7 @@ pub mod routing;
 pub mod schema;
 mod survey;
 pub mod transaction;
+mod trial;
 pub mod validator;
 
 use crate::api::*;
@@ -78,6 +79,7 @@ pub fn register(service: Service) -> Service {
         .gather(admin::list())
         .query(admin::export)
         .query(misfits::validate_records)
+        .query(trial::try_rule)
         .command(deletion::delete_where)
         .command(admin::drop_database)
         .command(transaction::apply)
@@ -96,6 +98,7 @@ pub fn register(service: Service) -> Service {
         .refuses::<DescribeDatabaseRequest>(MISSING)
         .refuses::<ExportDatabaseRequest>(&[BAD_CURSOR, NO_DATABASE, RESTORING])
         .refuses::<ValidateRecordsRequest>(&[BAD_CURSOR, BAD_TABLE, NO_DATABASE, NO_TABLE, RESTORING])
+        .refuses::<TryRuleRequest>(&[BAD_RULE, BAD_TABLE, NO_DATABASE, NO_TABLE, RESTORING, TRANSACTION_TOO_LARGE])
         .refuses::<DeleteWhereRequest>(&[
             BAD_QUERY,
             BAD_TABLE,

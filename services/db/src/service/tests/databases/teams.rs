@@ -67,6 +67,36 @@ fn found(s: &Sandbox, user: &str) -> (usize, i32, f64, i32) {
 }
 
 #[test]
+fn a_tried_rule_gives_the_verdict_that_the_user_would_get() {
+    let s = teams();
+    let tried = |request: Value| s.ask::<TryRuleRequest>(request).map(|reply| reply.allowed);
+    let tasks = records(&s, None, "tasks");
+    for user in ["ann", "bob", "eve", "nobody", ""] {
+        let seen = records(&s, Some(user), "tasks");
+        let request = json!({"table": "app/tasks", "rule": "team in $joined", "user": user, "records": tasks});
+        assert_eq!(tried(request).unwrap(), Vec::from_iter(tasks.iter().map(|task| seen.contains(task))), "{user}");
+    }
+    for is_new in [false, true] {
+        let (table, rule) = ("app/teams", "founder == $user");
+        let request = json!({"table": table, "rule": rule, "user": "zoe", "records": [{}], "is_new": is_new});
+        assert_eq!(tried(request).unwrap(), [is_new]);
+    }
+    write(&s, [create("invites", "i", json!({"team": "e", "email": "zoe@example.com"}))]);
+    let (table, rule) = ("app/tasks", "team in $invited");
+    let request = json!({"table": table, "rule": rule, "user": "zoe", "email": "Zoe@example.com", "records": tasks});
+    assert_eq!(tried(request).unwrap(), [false, true]);
+
+    // Only the rules of a database are strict about types.
+    let ask = |table: &str, rule: &str| tried(json!({"table": table, "rule": rule, "records": [{"n": "18"}]}));
+    assert_eq!([ask("app/tasks", "n == 18").unwrap(), ask("notes", "n == 18").unwrap()], [[false], [true]]);
+    for table in ["app/tasks", "notes"] {
+        assert_eq!(ask(table, " ").unwrap(), [false]);
+        refused(ask(table, "team in $unknown"), BAD_RULE, "rule");
+    }
+    refused(ask("app/missing", "true"), NO_TABLE, "missing");
+}
+
+#[test]
 fn an_editor_cannot_make_himself_the_owner() {
     let s = teams();
     let attempt = |writes: &[Value]| transact(&s, Some("bob"), writes);

@@ -1,5 +1,9 @@
 //! The public endpoints of the `account` service, with their request and response types.
 
+mod recent;
+
+pub use recent::*;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
@@ -19,6 +23,7 @@ endpoints! { account:
     extends(ListTokensRequest) Query ListTokensV2(ListTokensV2Request) -> ListTokensV2Response, key account;
     frees Command RevokeToken(RevokeTokenRequest) -> Done, key account;
     Query   Usage(UsageRequest)   -> UsageResponse, key account;
+    Local   RecentCalls(RecentCallsRequest) -> RecentCallsResponse;
     Query   Audit(AuditRequest)   -> AuditResponse, key(audit_log, "the audit log");
     extends(AuditRequest) Query AuditV2(AuditV2Request) -> AuditV2Response, key(audit_log, "the audit log");
 }
