@@ -54,6 +54,12 @@ pub enum Command {
     /// Manage accounts and quotas; show usage and the audit log
     #[command(subcommand)]
     Account(super::operate::AccountVerb),
+    /// Import and export a table's records as CSV or JSON
+    #[command(subcommand)]
+    Db(super::records::DbVerb),
+    /// Import users from another system
+    #[command(subcommand)]
+    User(super::records::UserVerb),
     /// Create, list and revoke an account's tokens
     Token(super::operate::Tokens),
     /// Load data sets, such as an IP database, for the services

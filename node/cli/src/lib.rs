@@ -7,6 +7,7 @@ mod account_data;
 mod app;
 mod args;
 mod backups;
+mod bundle;
 mod call;
 mod command;
 mod complete;
@@ -32,6 +33,7 @@ mod operate;
 mod outcome;
 mod output;
 mod owner;
+mod records;
 mod recover;
 mod report;
 mod rotate;
@@ -88,6 +90,8 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Outcome(asked) => on_runtime(outcome::run(&target, &asked, format)),
         Command::Function(verb) => on_runtime(function::run(&target, verb, format)),
         Command::App(verb) => on_runtime(app::run(&target, verb, format)),
+        Command::Db(verb) => on_runtime(records::db(&target, verb, format)),
+        Command::User(verb) => on_runtime(records::user(&target, verb, format)),
         Command::Account(verb) => on_runtime(operate::account(&target, verb, format)),
         Command::Token(asked) => on_runtime(operate::token(&target, asked, format)),
         Command::Data(verb) => on_runtime(data::run(&target, verb, format)),

@@ -75,8 +75,8 @@ impl Deploy {
         let usage = |why: String| Failure::Usage(format!("{}: {why}", self.file.display()));
         let part = |part: Option<&std::ffi::OsStr>| part.unwrap_or_default().to_string_lossy().to_lowercase();
         let by_extension = match part(self.file.extension()).as_str() {
-            "js" | "mjs" | "cjs" => Some("js"),
-            "ts" | "mts" | "cts" => Some("ts"),
+            "js" | "mjs" | "cjs" | "jsx" => Some("js"),
+            "ts" | "mts" | "cts" | "tsx" => Some("ts"),
             "wasm" | "wat" => Some("wasm"),
             // The node rejects these languages with a message that explains how to build them.
             "py" => Some("python"),
@@ -93,8 +93,13 @@ impl Deploy {
             _ => {}
         }
         let runtime = self.runtime.as_deref().or(by_extension);
-        let runtime =
+        let mut runtime =
             runtime.ok_or_else(|| usage("the extension is not .js, .ts, .wasm or .wat: pass --runtime".into()))?;
+        if matches!(runtime, "js" | "ts")
+            && let Some(bundle) = crate::bundle::bundle(&self.file, &code)?
+        {
+            (code, runtime) = (bundle, "js");
+        }
         let (source, upload) = match runtime != "wasm" && code.len() <= INLINE_BYTES_MAX {
             true => {
                 (Some(String::from_utf8(code).map_err(|why| usage(format!("the script is not UTF-8: {why}")))?), None)

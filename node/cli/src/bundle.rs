@@ -1,0 +1,185 @@
+//! Bundles a script with the files and packages that it imports, using the project's esbuild.
+
+use crate::failure::Failure;
+use crate::output;
+use service_support_guest::code::CODE_BYTES_MAX;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+const INSTALL: &str = "install esbuild in its project with `npm install --save-dev esbuild`";
+
+/// Packages get their build for web workers, which is the platform that functions have. The node reads the source map
+/// to name source lines in stack traces.
+const OPTIONS: [&str; 12] = [
+    "--bundle",
+    "--platform=browser",
+    "--conditions=worker,module",
+    "--target=es2023",
+    "--jsx=automatic",
+    "--define:process.env.NODE_ENV=\"production\"",
+    "--define:global=globalThis",
+    "--sourcemap=inline",
+    "--sources-content=false",
+    "--log-level=error",
+    "--log-limit=3",
+    "--color=false",
+];
+
+/// Returns the JavaScript bundle of `file`, whose content is `code`, or `None` if the script is to be deployed as it is.
+pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
+    let extension = file.extension().unwrap_or_default().to_string_lossy().to_lowercase();
+    let syntax = Syntax::of(&String::from_utf8_lossy(code));
+    // TypeScript may import only types, and a finished bundle may have a `require` that never runs. Both work unbundled.
+    let is_needed = extension.ends_with('x') || (syntax.imports && !extension.ends_with("ts"));
+    if !is_needed && !syntax.imports && !syntax.requires {
+        return Ok(None);
+    }
+    let refuse = |why: String| Failure::Usage(format!("{}: {why}", file.display()));
+    let path = std::path::absolute(file).map_err(|why| refuse(why.to_string()))?;
+    let project = path.ancestors().find(|dir| dir.join("node_modules/.bin/esbuild").exists());
+    let program = project.map_or(PathBuf::from("esbuild"), |dir| dir.join("node_modules/.bin/esbuild"));
+    let mut esbuild = Command::new(program);
+    esbuild.current_dir(project.or(path.parent()).unwrap_or(&path)).stdin(Stdio::null()).arg(&path).args(OPTIONS);
+    // An ES bundle of a CommonJS script would have only a default export.
+    let is_module = syntax.imports || syntax.exports;
+    let (why, is_fatal) = match esbuild.arg(if is_module { "--format=esm" } else { "--format=cjs" }).output() {
+        Ok(ran) if ran.stdout.len() as u64 > CODE_BYTES_MAX => {
+            (format!("the bundle is over the limit of {} MiB", CODE_BYTES_MAX >> 20), true)
+        }
+        Ok(ran) if ran.status.success() => return Ok(Some(ran.stdout)),
+        Ok(ran) => (errors(&String::from_utf8_lossy(&ran.stderr)), is_needed || syntax.imports),
+        Err(why) if why.kind() == std::io::ErrorKind::NotFound => (format!("to bundle it, {INSTALL}"), is_needed),
+        Err(why) => (format!("cannot run esbuild: {why}"), is_needed),
+    };
+    if is_fatal {
+        return Err(refuse(why));
+    }
+    output::remark(&output::one_line(&format!("{} is deployed without what it imports: {why}", file.display())));
+    Ok(None)
+}
+
+/// Shortens esbuild's report to each error and its place.
+fn errors(report: &str) -> String {
+    let mut found: Vec<String> = vec![];
+    for line in report.lines().map(str::trim) {
+        let place = line.strip_suffix(':').filter(|place| place.ends_with(|last: char| last.is_ascii_digit()));
+        match (line.split_once("[ERROR] "), place, found.last_mut()) {
+            (Some((_, error)), ..) => found.push(error.into()),
+            (_, Some(place), Some(error)) => *error += &format!(" at {place}"),
+            (_, _, Some(error)) if line.contains("is built into node") => *error += " (functions lack Node's modules)",
+            _ => {}
+        }
+    }
+    format!("esbuild failed: {}", if found.is_empty() { report.trim().into() } else { found.join("; ") })
+}
+
+/// The kinds of module syntax in a script.
+#[derive(Debug, Default, PartialEq)]
+struct Syntax {
+    /// `import … from` or `export … from`.
+    imports: bool,
+    /// `require("…")` or `import("…")`.
+    requires: bool,
+    exports: bool,
+}
+
+impl Syntax {
+    fn of(script: &str) -> Syntax {
+        let (tokens, mut syntax) = (tokens(script), Syntax::default());
+        let mut is_type = false;
+        for at in (0..tokens.len()).filter(|at| *at == 0 || tokens[at - 1] != ".") {
+            match tokens[at..] {
+                ["require" | "import", "(", "\"", ")", ..] => syntax.requires = true,
+                ["import", "\"", ..] => syntax.imports = true,
+                ["from", "\"", ..] => syntax.imports |= !is_type,
+                [keyword @ ("import" | "export"), next, ..] if ![":", "(", "."].contains(&next) => {
+                    is_type = next == "type";
+                    syntax.exports |= keyword == "export";
+                }
+                _ => {}
+            }
+        }
+        syntax
+    }
+}
+
+/// Splits a script into words and punctuation. Comments are left out, and a string, a template or a regular expression
+/// becomes its opening character, so that their text is never taken for code.
+fn tokens(script: &str) -> Vec<&str> {
+    let is_word = |letter: char| letter.is_alphanumeric() || "_$".contains(letter);
+    let (mut tokens, mut rest): (Vec<&str>, _) = (vec![], script.trim_start());
+    // There is one entry for each open brace. It is true if the brace interrupts a template.
+    let mut braces = vec![];
+    while let Some(first) = rest.chars().next() {
+        let until = |end: &str| rest[2..].find(end).map_or(rest.len(), |at| 2 + at + end.len());
+        let follows_value = tokens.last().is_some_and(|last| {
+            *last != "return" && last.ends_with(|letter| is_word(letter) || ")]\"`".contains(letter))
+        });
+        let (token, length) = match first {
+            '/' if rest.starts_with("//") => ("", until("\n")),
+            '/' if rest.starts_with("/*") => ("", until("*/")),
+            '/' if !follows_value => ("/", literal_length(rest, &["/", "\n"])),
+            '"' | '\'' => ("\"", literal_length(rest, &[&rest[..1], "\n"])),
+            '`' | '}' if first == '`' || braces.pop() == Some(true) => {
+                let length = literal_length(rest, &["`", "${"]);
+                braces.extend(rest[..length].ends_with("${").then_some(true));
+                ("`", length)
+            }
+            _ => {
+                braces.extend((first == '{').then_some(false));
+                let length = rest.find(|letter| !is_word(letter)).unwrap_or(rest.len()).max(first.len_utf8());
+                (&rest[..length], length)
+            }
+        };
+        tokens.extend(Some(token).filter(|token| !token.is_empty()));
+        rest = rest[length..].trim_start();
+    }
+    tokens
+}
+
+/// Returns the length of the literal at the start of `text`, up to and with the first of `ends` that is not escaped.
+fn literal_length(text: &str, ends: &[&str]) -> usize {
+    let mut letters = text.char_indices().skip(1);
+    while let Some((at, letter)) = letters.next() {
+        if let Some(end) = ends.iter().find(|end| text[at..].starts_with(**end)) {
+            return at + end.len();
+        }
+        if letter == '\\' {
+            letters.next();
+        }
+    }
+    text.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_code_counts_as_module_syntax() {
+        for (script, imports, requires, exports) in [
+            ("import { Hono } from 'hono'\nexport default new Hono()", true, false, true),
+            ("import{a}from\"./a.js\";", true, false, false),
+            ("import './polyfill.js'", true, false, false),
+            ("export * from \"./é.js\"", true, false, true),
+            ("import type { A } from './a'\nexport const a = 1", false, false, true),
+            ("const z = require('zod'); exports.a = 1", false, true, false),
+            ("export default async () => await import('./a.js')", false, true, true),
+            ("// import a from 'a'\n/* require('b') */ exports.a = \"import 'c'\"", false, false, false),
+            ("exports.a = `<script>${{ a: `x` }.a}\nimport a from 'a'</script>`", false, false, false),
+            ("const quote = /[`']/; import a from 'a'", true, false, false),
+            ("exports.a = { export: Array.from('a'), b: a.require('b'), c: 1 / 2 }", false, false, false),
+            ("`${", false, false, false),
+        ] {
+            assert_eq!(Syntax::of(script), Syntax { imports, requires, exports }, "{script}");
+        }
+    }
+
+    #[test]
+    fn a_report_is_shortened_to_its_errors_and_places() {
+        let report = "✘ [ERROR] Could not resolve \"fs\"\n\n    a.js:1:15:\n      1 │ import fs from \"fs\"\n\n  \
+            The package \"fs\" wasn't found on the file system but is built into node. Are you trying\n\n1 error\n";
+        let expected = "esbuild failed: Could not resolve \"fs\" at a.js:1:15 (functions lack Node's modules)";
+        assert_eq!(errors(report), expected);
+    }
+}

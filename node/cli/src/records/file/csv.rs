@@ -1,0 +1,143 @@
+//! Splits a CSV file into rows, and finds its delimiter and header.
+//!
+//! The `csv` crate accepts every input, so a quote that is never closed would silently swallow the rest of the file.
+
+use super::text::{ROW_BYTES_MAX, Text};
+
+const DELIMITERS: [u8; 4] = *b",;\t|";
+/// The header is looked for among this many rows.
+const HEAD_ROWS: usize = 20;
+pub const COLUMNS_MAX: usize = 1000;
+/// A spreadsheet runs a cell that begins with one of these as a formula, so an export puts an apostrophe before it. The
+/// apostrophe is in the list too, so that an import can tell that guard from an apostrophe in the text.
+const GUARDED: [char; 11] = ['=', '+', '-', '@', '＝', '＋', '－', '＠', '\t', '\r', '\''];
+
+pub struct Cell {
+    /// The text, without the spaces around an unquoted cell and without a guard.
+    pub text: String,
+    pub is_quoted: bool,
+}
+
+pub struct Row {
+    pub line: u64,
+    pub cells: Vec<Cell>,
+}
+
+impl Row {
+    pub fn filled(&self) -> impl Iterator<Item = &str> {
+        self.cells.iter().map(|cell| cell.text.trim()).filter(|text| !text.is_empty())
+    }
+}
+
+pub fn needs_guard(text: &str) -> bool {
+    text.starts_with(GUARDED) || text.trim_start().starts_with(GUARDED)
+}
+
+/// Reads the next row that is not blank.
+pub fn row(text: &mut Text, delimiter: u8) -> Result<Option<Row>, String> {
+    while text.peek()?.is_some() {
+        let (mut row, mut room) = (Row { line: text.line, cells: vec![] }, ROW_BYTES_MAX);
+        loop {
+            let (cell, end) = cell(text, delimiter, &mut room)?;
+            row.cells.push(cell);
+            if row.cells.len() > COLUMNS_MAX {
+                return Err(format!("line {}: a row has at most {COLUMNS_MAX} cells", row.line));
+            }
+            if end != Some(delimiter) {
+                break;
+            }
+        }
+        if row.filled().next().is_some() {
+            return Ok(Some(row));
+        }
+    }
+    Ok(None)
+}
+
+/// Reads a cell and the byte that ends it.
+fn cell(text: &mut Text, delimiter: u8, room: &mut usize) -> Result<(Cell, Option<u8>), String> {
+    let (line, mut bytes) = (text.line, vec![]);
+    let never_closed = || format!("line {line}: a quote is never closed");
+    while text.peek()? == Some(b' ') {
+        text.take()?;
+    }
+    let mut quoted = None;
+    if text.peek()? == Some(b'"') {
+        text.take()?;
+        loop {
+            let byte = text.take()?.filter(|_| bytes.len() < *room).ok_or_else(never_closed)?;
+            if byte == b'"' {
+                if text.peek()? != Some(b'"') {
+                    break;
+                }
+                text.take()?;
+            }
+            bytes.push(byte);
+        }
+        quoted = Some((bytes.len(), text.line));
+    }
+    let end = loop {
+        match text.take()? {
+            Some(byte) if byte != delimiter && byte != b'\n' && byte != b'\r' => bytes.push(byte),
+            end => break end,
+        }
+        if bytes.len() > *room {
+            return Err(format!("line {line}: the row is longer than {} MiB", ROW_BYTES_MAX >> 20));
+        }
+    };
+    *room = room.saturating_sub(bytes.len());
+    let whole = String::from_utf8(bytes).map_err(|why| why.to_string())?;
+    let mut content = match quoted {
+        None => whole.trim().to_string(),
+        Some((length, _)) if whole[length..].trim().is_empty() => whole[..length].to_string(),
+        Some((_, last_line)) if last_line > line => return Err(never_closed()),
+        // A cell such as `"Bud" Smith` starts with a quote, but is not a quoted cell.
+        Some((length, _)) => format!("\"{}\"{}", &whole[..length], whole[length..].trim_end()),
+    };
+    if content.strip_prefix('\'').is_some_and(needs_guard) {
+        content.remove(0);
+    }
+    Ok((Cell { text: content, is_quoted: quoted.is_some() }, end))
+}
+
+/// The delimiter of a file, and the row that names its columns.
+pub struct Header {
+    pub delimiter: u8,
+    pub row: Row,
+    /// The lines of the rows above it, such as a title.
+    pub above: Vec<u64>,
+}
+
+/// Finds the header: the row with the most known names, or else the first row that is more than half filled.
+pub fn header(open: impl Fn() -> Result<Text, String>, is_known: impl Fn(&str) -> bool) -> Result<Header, String> {
+    let (mut best, mut first_error) = (None, None);
+    for delimiter in DELIMITERS {
+        let (mut text, mut rows) = (open()?, vec![]);
+        while rows.len() < HEAD_ROWS {
+            match row(&mut text, delimiter) {
+                Ok(Some(row)) => rows.push(row),
+                // A file that is broken under the chosen delimiter is refused when it is read as a whole.
+                end => {
+                    first_error = first_error.or(end.err());
+                    break;
+                }
+            }
+        }
+        // Excel reads a first line `sep=;` as the name of the delimiter.
+        let named = rows.first().and_then(|row| row.cells[0].text.strip_prefix("sep=")).map(str::is_empty);
+        rows.drain(..usize::from(named.is_some()));
+        let widths = || rows.iter().map(|row| row.cells.len());
+        let counted = widths().map(|width| (widths().filter(|other| *other == width).count(), width));
+        let Some((alike, width)) = counted.max() else { continue };
+        let known = |row: &Row| row.filled().filter(|name| is_known(name)).count();
+        let most = rows.iter().map(known).max().unwrap_or(0);
+        let is_header = |row: &Row| if most > 1 { known(row) == most } else { row.filled().count() * 2 > width };
+        let at = rows.iter().position(is_header).unwrap_or(0);
+        let rank = (named == Some(true), known(&rows[at]), width > 1, alike, width);
+        if best.as_ref().is_none_or(|(best, _)| rank > *best) {
+            let above = rows[..at].iter().map(|row| row.line).collect();
+            best = Some((rank, Header { delimiter, row: rows.swap_remove(at), above }));
+        }
+    }
+    best.map(|(_, header)| header).ok_or_else(|| first_error.unwrap_or_else(|| "the file is empty".into()))
+}

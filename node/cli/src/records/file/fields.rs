@@ -1,0 +1,157 @@
+//! The fields of a table, as far as an import needs to know them: their names and types.
+
+use serde_json::Value;
+
+/// `$ref` and `anyOf` are followed this deep.
+const DEPTH_MAX: usize = 8;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Kind {
+    Text,
+    /// The id of a record. It is text, and cannot be empty.
+    Id,
+    Integer,
+    Number,
+    Boolean,
+    Date,
+    Instant,
+    /// A list or an object.
+    Json,
+}
+
+impl Kind {
+    pub fn name(self) -> &'static str {
+        match self {
+            Kind::Text | Kind::Id => "text",
+            Kind::Integer => "integer",
+            Kind::Number => "number",
+            Kind::Boolean => "boolean",
+            Kind::Date => "date",
+            Kind::Instant => "time",
+            Kind::Json => "JSON",
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct Field {
+    pub name: String,
+    /// The type, if the schema gives the field exactly one apart from null.
+    pub kind: Option<Kind>,
+    pub allows_null: bool,
+    pub is_required: bool,
+}
+
+impl Field {
+    pub fn new(name: &str, kind: Option<Kind>) -> Field {
+        Field { name: name.into(), kind, allows_null: kind.is_none(), is_required: false }
+    }
+}
+
+#[derive(Clone)]
+pub struct Fields {
+    all: Vec<Field>,
+    /// Whether a record can have no other fields.
+    pub is_closed: bool,
+    /// The columns that go to a field of another name. An empty name leaves the column out.
+    renamed: Vec<(String, String)>,
+}
+
+impl Fields {
+    /// Reads a table's definition, as `db.SetSchema` takes it. That of a standalone table is null.
+    pub fn of(table: &Value, renamed: Vec<(String, String)>) -> Fields {
+        let root = &table["schema"];
+        let schema = resolve(root, root);
+        let entries = |object: &Value| object.as_object().cloned().unwrap_or_default();
+        let required: Vec<&str> =
+            schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+        let mut all = vec![Field::new("id", Some(Kind::Id))];
+        all.extend(entries(&table["references"]).keys().map(|name| Field::new(name, Some(Kind::Id))));
+        let setters = entries(&table["fields"]);
+        all.extend(setters.iter().filter_map(|(name, setter)| match setter.as_str()? {
+            "creator" => Some(Field::new(name, Some(Kind::Id))),
+            "created_at" | "updated_at" => Some(Field::new(name, Some(Kind::Instant))),
+            _ => None,
+        }));
+        for (name, property) in entries(&schema["properties"]) {
+            let mut kinds = vec![];
+            collect(root, &property, 0, &mut kinds);
+            let allows_null = kinds.is_empty() || kinds.contains(&None);
+            let kind = kinds.into_iter().flatten().map(Some).reduce(|one, other| match (one?, other?) {
+                (Kind::Integer, Kind::Number) | (Kind::Number, Kind::Integer) => Some(Kind::Number),
+                (one, other) => (one == other).then_some(one),
+            });
+            all.push(Field { allows_null, ..Field::new(&name, kind.flatten()) });
+        }
+        all.extend(
+            required.iter().copied().chain(setters.keys().map(String::as_str)).map(|name| Field::new(name, None)),
+        );
+        all.iter_mut().for_each(|field| field.is_required = required.contains(&field.name.as_str()));
+        let is_closed = schema["additionalProperties"] == false && schema["patternProperties"].is_null();
+        Fields { all, is_closed, renamed }
+    }
+
+    /// Returns whether the table names a field besides `id`.
+    pub fn has_schema(&self) -> bool {
+        self.all.len() > 1
+    }
+
+    /// Returns the name that `column` was given, which is empty if it is left out.
+    pub fn renamed(&self, column: &str) -> Option<&str> {
+        self.renamed.iter().find(|(from, _)| is_alike(from, column)).map(|(_, to)| to.as_str())
+    }
+
+    /// Returns the field of this name, or else one whose name differs only in case, spaces, `_` and `-`.
+    pub fn find(&self, name: &str) -> Option<&Field> {
+        let exact = self.all.iter().find(|field| field.name == name);
+        exact.or_else(|| self.all.iter().find(|field| name != "_id" && is_alike(&field.name, name)))
+    }
+}
+
+fn is_alike(one: &str, other: &str) -> bool {
+    fn letters(name: &str) -> impl Iterator<Item = char> {
+        name.chars().filter(|letter| !letter.is_whitespace() && !"_-".contains(*letter)).flat_map(char::to_lowercase)
+    }
+    letters(one).eq(letters(other))
+}
+
+fn resolve<'a>(root: &'a Value, schema: &'a Value) -> &'a Value {
+    schema["$ref"].as_str().and_then(|target| root.pointer(target.strip_prefix('#')?)).unwrap_or(schema)
+}
+
+/// Adds the types that `schema` allows to `kinds`, with `None` for null.
+fn collect(root: &Value, schema: &Value, depth: usize, kinds: &mut Vec<Option<Kind>>) {
+    let list = |keyword: &str| match &schema[keyword] {
+        Value::Array(items) => &items[..],
+        Value::Null => &[],
+        one => std::slice::from_ref(one),
+    };
+    let text = match schema["format"].as_str() {
+        Some("date") => Kind::Date,
+        Some("date-time") => Kind::Instant,
+        _ => Kind::Text,
+    };
+    kinds.extend(list("type").iter().map(|name| match name.as_str()? {
+        "string" => Some(text),
+        "integer" => Some(Kind::Integer),
+        "number" => Some(Kind::Number),
+        "boolean" => Some(Kind::Boolean),
+        "array" | "object" => Some(Kind::Json),
+        _ => None,
+    }));
+    if !list("type").is_empty() || depth == DEPTH_MAX {
+        return;
+    }
+    kinds.extend(list("enum").iter().chain(schema.get("const")).map(|value| match value {
+        Value::Null => None,
+        Value::String(_) => Some(Kind::Text),
+        Value::Number(_) => Some(Kind::Number),
+        Value::Bool(_) => Some(Kind::Boolean),
+        _ => Some(Kind::Json),
+    }));
+    kinds.extend((text != Kind::Text).then_some(Some(text)));
+    let target = schema.get("$ref").map(|_| resolve(root, schema));
+    for inner in ["anyOf", "oneOf", "allOf"].into_iter().flat_map(list).chain(target) {
+        collect(root, inner, depth + 1, kinds);
+    }
+}

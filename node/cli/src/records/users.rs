@@ -1,0 +1,134 @@
+//! `commons user import FILE` creates a user for each row of a file. It also knows the names of PocketBase's and
+//! Supabase's columns.
+
+use super::batches::{self, Batch, Row};
+use super::file::FileArgs;
+use super::file::fields::Fields;
+use crate::failure::Failure;
+use crate::function::text;
+use crate::output::{self, Format};
+use client::Client;
+use jiff::Timestamp;
+use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
+
+/// The columns, by their type.
+const COLUMNS: [(&str, &[&str]); 4] = [
+    ("string", &["email", "username", "name", "password_hash", "password", "encrypted_password"]),
+    ("boolean", &["verified", "suspended"]),
+    ("object", &["profile", "raw_user_meta_data"]),
+    ("date-time", &["created", "created_at", "email_confirmed_at", "banned_until", "deleted_at"]),
+];
+
+pub async fn import(client: &Client, source: FileArgs, format: Format) -> Result<(), Failure> {
+    let fields = Fields::of(&columns(), source.map.clone());
+    let (mut batches, mut progress) = batches::read(source, fields)?;
+    let mut unused = BTreeSet::new();
+    let ended = async {
+        while let Some(batch) = batches.receiver.recv().await {
+            let (Batch { rows, mut tally }, mut users) = (batch?, vec![]);
+            for row in rows {
+                let line = row.line;
+                match user(row, Timestamp::now(), &mut unused) {
+                    Ok(user) => users.push((line, user)),
+                    Err(why) => tally.fail(line, why),
+                }
+            }
+            if !users.is_empty() {
+                let request = json!({ "users": users.iter().map(|(_, user)| user).collect::<Vec<_>>() });
+                let reply = client.call_json("user", "Import", &request).await?;
+                for ((line, _), result) in users.iter().zip(reply["results"].as_array().into_iter().flatten()) {
+                    match result["status"].as_str() {
+                        Some("created") => tally.imported += 1,
+                        Some("exists") => tally.existing += 1,
+                        _ => tally.fail(*line, text(result, "detail")),
+                    }
+                }
+            }
+            progress.add(tally);
+        }
+        Ok(())
+    };
+    let ended = ended.await;
+    if !unused.is_empty() {
+        let names = unused.into_iter().collect::<Vec<_>>().join(", ");
+        output::remark(&output::one_line(&format!("left out: {names}; to keep one, pass --map COLUMN=profile.NAME")));
+    }
+    progress.finish(format, ended)
+}
+
+/// Describes the columns like a table.
+fn columns() -> Value {
+    let schema = |kind: &str| if kind == "date-time" { json!({ "format": kind }) } else { json!({ "type": kind }) };
+    let properties = COLUMNS.iter().flat_map(|(kind, names)| names.iter().map(|name| (name.to_string(), schema(kind))));
+    json!({ "schema": { "properties": properties.collect::<Map<_, _>>() } })
+}
+
+/// Turns a row into a user of `user.Import`, and adds the columns that it has no use for to `unused`.
+fn user(row: Row, now: Timestamp, unused: &mut BTreeSet<String>) -> Result<Value, String> {
+    // The service derives a missing id from the address, so that it does not depend on the file.
+    let (mut user, mut profile) = (json!({ "id": if row.has_own_id { &row.id } else { "" } }), Map::new());
+    for (name, value) in row.record {
+        let time = || {
+            let time =
+                value.as_i64().map_or_else(|| value.as_str()?.parse().ok(), |at| Timestamp::from_second(at).ok());
+            time.ok_or_else(|| format!("{name}: must be a time, or the seconds since 1970"))
+        };
+        match (name.as_str(), &value) {
+            ("id", _) | (_, Value::Null) => {}
+            ("email" | "username", Value::String(_)) | ("verified", Value::Bool(_)) => user[&name] = value,
+            ("password_hash" | "password" | "encrypted_password", Value::String(_)) => user["password_hash"] = value,
+            ("created" | "created_at", _) => user["created"] = time()?.as_second().into(),
+            ("email_confirmed_at", _) => user["verified"] = time().map(|_| true)?.into(),
+            ("suspended", Value::Bool(false)) => {}
+            ("suspended", Value::Bool(true)) => user["suspended"] = true.into(),
+            ("banned_until", _) if time()? <= now => {}
+            ("banned_until", _) => user["suspended"] = true.into(),
+            ("deleted_at", _) => return Err("the user has been deleted".into()),
+            ("profile" | "raw_user_meta_data", Value::Object(entries)) => profile.extend(entries.clone()),
+            ("name", _) => profile.extend([(name, value)]),
+            (known, _) if COLUMNS.iter().any(|(_, names)| names.contains(&known)) => {
+                return Err(format!("{name}: the value has the wrong type"));
+            }
+            _ => match name.strip_prefix("profile.") {
+                Some(entry) => profile.extend([(entry.into(), value)]),
+                None if unused.len() < super::file::csv::COLUMNS_MAX => unused.extend([name]),
+                None => {}
+            },
+        }
+    }
+    let as_text = |value: Value| value.as_str().map_or_else(|| wire::exact::print(value.to_string()), String::from);
+    let filled = profile.into_iter().filter(|(_, value)| !value.is_null() && value != "");
+    user["profile"] = filled.map(|(name, value)| (name, as_text(value))).collect();
+    Ok(user)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_of_supabase_keeps_its_proof_and_ban_but_not_its_tokens() {
+        let record = json!({
+            "id": "u1", "email": "a@example.com", "encrypted_password": "$2a$10$x", "recovery_token": "secret",
+            "email_confirmed_at": "2024-01-01T00:00:00Z", "created_at": "2024-01-01T00:00:01.5+00:00",
+            "banned_until": "2030-01-01T00:00:00Z", "raw_user_meta_data": { "age": 3, "none": null }, "profile.zip": "01",
+        });
+        let row = |record: &Value| Row {
+            line: 2,
+            id: "u1".into(),
+            has_own_id: true,
+            record: record.as_object().unwrap().clone(),
+        };
+        let (mut unused, now) = (BTreeSet::new(), "2029-01-01T00:00:00Z".parse().unwrap());
+        let expected = json!({
+            "id": "u1", "email": "a@example.com", "password_hash": "$2a$10$x", "verified": true, "created": 1704067201,
+            "suspended": true, "profile": { "age": "3", "zip": "01" },
+        });
+        assert_eq!(user(row(&record), now, &mut unused), Ok(expected));
+        assert_eq!(Vec::from_iter(unused.clone()), ["recovery_token"]);
+        assert_eq!(user(row(&record), Timestamp::MAX, &mut unused).unwrap()["suspended"], Value::Null);
+        assert!(user(row(&json!({ "deleted_at": "2024-01-01T00:00:00Z" })), now, &mut unused).is_err());
+        assert!(user(row(&json!({ "verified": 2 })), now, &mut unused).is_err());
+    }
+}
