@@ -50,6 +50,7 @@ pub fn data_sets() -> Vec<&'static service_support_data::DataSet> {
 }
 
 catalogue! {
+    "actor" => service_actor as actor,
     "address" => service_address as address,
     "ai" => service_ai as ai,
     "analytics" => service_analytics as analytics,

@@ -5,6 +5,7 @@
 // are still set are dropped.
 
 import { runTransaction } from "../../client/typescript/transaction.js";
+import { ACTOR_ENTRYPOINT, answerActorRequest } from "./actor.js";
 import { console, describe } from "./console.js";
 import { crypto, random } from "./crypto.js";
 import { TextDecoder, TextEncoder, decode, structuredClone, wellFormed } from "./encoding.js";
@@ -100,6 +101,9 @@ async function invoke(evaluated) {
   if (typeof evaluated === "function") evaluated.call(module.exports, module.exports, module, require);
   else module.exports = await evaluated;
   const { request: head, entrypoint, env } = invocation();
+  if (entrypoint === ACTOR_ENTRYPOINT) {
+    return void (response = new Response(await answerActorRequest(module.exports, decode(host("body")), env)));
+  }
   const handler = findHandler(module.exports, entrypoint);
   if (!head) return void (response = new Response());
   /** @type {ArrayBuffer} */

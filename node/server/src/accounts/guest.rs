@@ -22,7 +22,7 @@ pub(super) struct Guest {
 pub(super) fn takes_context(endpoint: &Endpoint) -> bool {
     endpoint.kind == Kind::Handler
         && endpoint.name != "Serve"
-        && SERVICES.iter().any(|(name, _)| *name == endpoint.service)
+        && (endpoint.service == "actor" || SERVICES.iter().any(|(name, _)| *name == endpoint.service))
 }
 
 /// Overwrites the request's `context`, whatever the client sent. A request without that field stays as it is.

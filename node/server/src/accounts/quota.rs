@@ -33,6 +33,8 @@ pub struct Quotas {
     window: Window,
     /// A separate window for calls of `account`, so that slow calls of other services do not delay them.
     registry_window: Window,
+    /// A separate window for the calls of actors' workers, because calls that wait for a worker may fill the first one.
+    worker_window: Window,
     /// The permits for the smaller window that applies while the account yields to other accounts (see `fairness`).
     turns: Arc<Semaphore>,
     /// The budget of each service. The empty name stands for all services together.
@@ -42,7 +44,8 @@ pub struct Quotas {
 impl Quotas {
     pub fn new(lane: &'static str) -> Quotas {
         let turns = Arc::new(Semaphore::new(TURNS));
-        Quotas { lane, window: Window::default(), registry_window: Window::default(), turns, budgets: Mutex::default() }
+        let [window, registry_window, worker_window]: [Window; 3] = Default::default();
+        Quotas { lane, window, registry_window, worker_window, turns, budgets: Mutex::default() }
     }
 }
 
@@ -112,7 +115,11 @@ impl Share {
                 budget.spend(tenant, quotas.lane, quota, deadline).await?;
             }
         }
-        let window = if endpoint.service == SERVICE { &quotas.registry_window } else { &quotas.window };
+        let window = match (endpoint.service, endpoint.name) {
+            (SERVICE, _) => &quotas.registry_window,
+            ("actor", "Take" | "Commit" | "Rows") => &quotas.worker_window,
+            _ => &quotas.window,
+        };
         let in_flight = quota("").filter(|_| endpoint.service != SERVICE).map_or(0, |quota| quota.in_flight);
         let place = timeout_at(deadline.min(Instant::now() + WAIT).into(), window.sized_for(in_flight).acquire_owned());
         share.window =

@@ -5,6 +5,7 @@ use crate::accounts::api::BAD_SCOPE;
 use crate::accounts::scope;
 use crate::deadline::time_for;
 use crate::request::IngressRequest;
+use actors::call::Call;
 use actors::call_id::{CallId, Origin};
 use futures::future::BoxFuture;
 use service_support_guest::gateway::{Gateway, GuestCall, Invoker, SharedGateway};
@@ -35,6 +36,11 @@ impl Gateway for IngressGateway {
         Box::pin(async move { enter(&*ingress?, call).await })
     }
 
+    fn admit(&self, call: GuestCall) -> BoxFuture<'static, Result<(), Error>> {
+        let ingress = self.ingress();
+        Box::pin(async move { admit(&*ingress?, call).await })
+    }
+
     fn writes(&self, service: &str, endpoint: &str) -> bool {
         self.ingress()
             .is_ok_and(|ingress| ingress.catalogue.find(service, endpoint).is_ok_and(|found| !found.endpoint.reads))
@@ -56,6 +62,20 @@ impl Gateway for IngressGateway {
             }
         })
     }
+}
+
+async fn admit(ingress: &IngressState, call: GuestCall) -> Result<(), Error> {
+    let caller = ingress.access.guest(&call).await?;
+    let call = Call {
+        account: caller.account().clone(),
+        endpoint: ingress.catalogue.find(&call.service, &call.endpoint)?.endpoint.clone(),
+        request_id: RequestId::None,
+        deadline: Instant::now() + time_for(Some(call.time)),
+        trace: Trace::default(),
+        body: bytes::Bytes::new(),
+        stale_ok: false,
+    };
+    caller.admit(&call).await.map(drop)
 }
 
 async fn enter(ingress: &IngressState, call: GuestCall) -> Result<String, Error> {

@@ -12,8 +12,8 @@ pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
 
 /// What the server knows about a call.
 ///
-/// The server overwrites the JSON field `context` in the request of every public handler of [`SERVICES`], so a client
-/// cannot choose it. Declare the field so that it stays out of the API description:
+/// The server overwrites the JSON field `context` in the request of every public handler of [`SERVICES`] and of
+/// `actor`, so a client cannot choose it. Declare the field so that it stays out of the API description:
 ///
 /// ```text
 /// #[serde(skip_serializing_if = "Context::is_empty")]
@@ -98,6 +98,10 @@ pub trait Gateway: Send + Sync {
     /// having taken effect, so the default lists them all.
     fn writes(&self, _service: &str, _endpoint: &str) -> bool {
         true
+    }
+    /// Counts work that has no caller against the account's quotas, as if it were `call`. The call is not made.
+    fn admit(&self, _call: GuestCall) -> BoxFuture<'static, Result<(), Error>> {
+        Box::pin(async { Ok(()) })
     }
     /// Refuses unless every scope of `wanted` is valid and is allowed by those of `held`.
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error>;

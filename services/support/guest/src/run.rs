@@ -54,7 +54,7 @@ pub struct Ran {
 impl Guest<'_> {
     /// Compiles the guest on this node, and checks that it has its handler.
     pub async fn check(&self, cx: &Cx, context: &Context) -> Result<()> {
-        match self.invoke(cx, context, None, &Effects::default()).await?.result {
+        match self.invoke(cx, context, None, &Effects::default(), None).await?.result {
             Ok(_) => Ok(()),
             Err(Failure::Threw(why) | Failure::Limit(why) | Failure::Time(why)) => Err(BAD_CODE.because(why)),
             Err(failure) => Err(failure.into()),
@@ -68,7 +68,7 @@ impl Guest<'_> {
 
     /// Passes a request to the guest, and adds the writes that it makes to `effects`.
     pub async fn run_recording(&self, cx: &Cx, context: &Context, request: HttpRequest, effects: &Effects) -> Ran {
-        let (mut result, mut logged) = match self.invoke(cx, context, Some(request), effects).await {
+        let (mut result, mut logged) = match self.invoke(cx, context, Some(request), effects, None).await {
             Ok(Report { result, logs }) => (result.map_err(Error::from), logs),
             Err(error) => (Err(error), vec![]),
         };
@@ -88,12 +88,18 @@ impl Guest<'_> {
         Ran { result, logs: logs::lines(logged) }
     }
 
+    /// Passes a request to a guest that can reach nothing but `host`.
+    pub async fn run_confined(&self, cx: &Cx, request: HttpRequest, host: &dyn Host) -> Result<Report> {
+        self.invoke(cx, &Context::default(), Some(request), &Effects::default(), Some(host)).await
+    }
+
     async fn invoke(
         &self,
         cx: &Cx,
         context: &Context,
         request: Option<HttpRequest>,
         effects: &Effects,
+        confined: Option<&dyn Host>,
     ) -> Result<Report> {
         if context.depth >= DEPTH_MAX {
             return Err(TOO_DEEP.because(format!("functions may call each other at most {DEPTH_MAX} levels deep")));
@@ -116,7 +122,7 @@ impl Guest<'_> {
         };
         let language = language(&self.settings.runtime).unwrap_or(Language::Wasm);
         let program = Program { account: cx.account().to_string(), language, digest: self.digest.into() };
-        Ok(engine.run(&program, invocation, &host).await)
+        Ok(engine.run(&program, invocation, confined.unwrap_or(&host)).await)
     }
 }
 

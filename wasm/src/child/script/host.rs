@@ -12,8 +12,9 @@ use std::time::{Duration, Instant};
 use wasmtime::{AsContextMut, Caller, Instance, Linker, Memory, Result, bail, ensure, format_err};
 
 /// The modules of the prelude.
-const PRELUDE: [(&str, &str); 10] = [
+const PRELUDE: [(&str, &str); 11] = [
     ("commons:./main.js", include_str!("../../../prelude/main.js")),
+    ("commons:./actor.js", include_str!("../../../prelude/actor.js")),
     ("commons:./console.js", include_str!("../../../prelude/console.js")),
     ("commons:./crypto.js", include_str!("../../../prelude/crypto.js")),
     ("commons:./encoding.js", include_str!("../../../prelude/encoding.js")),

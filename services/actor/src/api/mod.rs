@@ -1,0 +1,126 @@
+//! The endpoints, errors and limits of the `actor` service.
+
+mod actors;
+mod classes;
+mod internal;
+mod turns;
+
+pub use actors::*;
+pub use classes::*;
+pub use internal::*;
+pub use service_support_guest::logs::LogLine;
+pub use service_support_guest::reasons::{
+    BAD_CODE, BAD_ENV, BAD_LOGS_TYPE, BAD_SOURCE, BUSY, LIMIT_EXCEEDED, NOT_FOUND,
+};
+pub use turns::*;
+
+use service_support_guest::code::Piece;
+use service_support_guest::logs::LogLines;
+use wire::limits::Bound;
+use wire::{Format, Reason, endpoints};
+
+endpoints! { actor since(Format::V5):
+    sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
+    Handler Call(CallRequest) -> CallResponse;
+    Handler Send(SendRequest) -> SendResponse;
+    reads Stream Watch(WatchRequest) -> Update;
+    Handler Signal(SignalRequest) -> SignalResponse;
+    Gather List(ListRequest) -> ListResponse, page(actors: Actor, 100..1000);
+    Query Inspect(InspectRequest) -> InspectResponse, key(|r: &InspectRequest| actor_id(&r.class, &r.key), "key");
+    Query Rows(RowsRequest) -> RowsResponse, key(|r: &RowsRequest| actor_id(&r.class, &r.key), "key");
+    frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| actor_id(&r.class, &r.key), "key");
+    Query DeadLetters(DeadLettersRequest) -> DeadLettersResponse,
+        key(|r: &DeadLettersRequest| actor_id(&r.class, &r.key), "key");
+    Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts,
+        key(|r: &ReplayDeadLettersRequest| actor_id(&r.class, &r.key), "key");
+    frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts,
+        key(|r: &DeleteDeadLettersRequest| actor_id(&r.class, &r.key), "key");
+    Gather Classes(ClassesRequest) -> ClassesResponse, page(classes: Class, 100..1000);
+    sensitive Query Describe(DescribeRequest) -> DescribeResponse, key(|r: &DescribeRequest| class_id(&r.class), "class");
+    Handler Rollback(RollbackRequest) -> RollbackResponse;
+    frees Command DeleteClass(DeleteClassRequest) -> DeleteResponse, key(|r: &DeleteClassRequest| class_id(&r.class), "class");
+    Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| class_id(&r.class), "class");
+    reads Stream Tail(TailRequest) -> LogLine;
+    Handler Take(TakeRequest) -> TakeResponse;
+    body(2 << 20) Handler Commit(CommitRequest) -> CommitResponse;
+
+    internal sensitive Query Load(LoadRequest) -> Loaded, key entity;
+    internal Query ReadCode(ReadCodeRequest) -> Piece, key entity;
+    internal Query ReadLog(ReadLogRequest) -> LogLines, key entity;
+    internal sensitive body(3 << 20) Command Store(StoreRequest) -> Class, key entity;
+    internal Command Switch(SwitchRequest) -> RollbackResponse, key entity;
+    internal Command Append(AppendRequest) -> Done, key entity;
+    internal Command Offer(OfferRequest) -> Done, key entity;
+    internal Query Offered(OfferedRequest) -> Offered, key entity;
+    internal Command Pop(PopRequest) -> Popped, key entity;
+    internal Command Post(PostRequest) -> Posted, key entity;
+    internal Command Deliver(DeliverRequest) -> Done, key entity;
+    internal Command Ring(RingRequest) -> Done, key entity;
+    internal Command Wake(WakeRequest) -> Done, key entity;
+    internal Query ReadTurn(ReadTurnRequest) -> NextTurn, key entity;
+    internal Query Await(AwaitRequest) -> Progress, key entity;
+    internal body(3 << 20) Command Apply(ApplyRequest) -> Applied, key entity;
+    internal Command HandOver(HandOverRequest) -> Done, key entity;
+    internal Command Reserve(ReserveRequest) -> Reserved, key entity;
+    internal Query ReadCall(ReadCallRequest) -> PendingCall, key entity;
+    internal Command Answer(AnswerRequest) -> Done, key entity;
+    internal Query Events(EventsRequest) -> Events, key entity;
+    internal Handler Run(RunRequest) -> Done;
+    internal Handler Invoke(InvokeRequest) -> Done;
+}
+
+/// No class with this name is deployed.
+pub const CLASS_NOT_FOUND: Reason = Reason::not_found("class_not_found");
+/// The class has no method with this name.
+pub const METHOD_NOT_FOUND: Reason = Reason::not_found("method_not_found");
+/// The runtime is not `js`, `ts` or `worker`, or a worker asked for a class that is a script.
+pub const BAD_RUNTIME: Reason = Reason::bad_request("bad_runtime");
+/// The outcomes of a commit are not those of the first messages of its turn.
+pub const BAD_OUTCOMES: Reason = Reason::bad_request("bad_outcomes");
+/// Too many messages are waiting for the actor.
+pub const INBOX_FULL: Reason = Reason::too_many("inbox_full");
+/// The method threw an exception. The message had no effect.
+pub const FAILED: Reason = Reason::internal("actor_failed");
+/// The message crashed its runner three times. It had no effect, and is now a dead letter.
+pub const CRASHED: Reason = Reason::internal("actor_crashed");
+/// The message would continue a chain of messages beyond its limit. It had no effect.
+pub const CHAIN_TOO_LONG: Reason = Reason::unprocessable("chain_too_long");
+/// The actor has messages or calls that are not finished.
+pub const ACTOR_BUSY: Reason = Reason::conflict("actor_busy");
+/// The actor was deleted before it handled the message.
+pub const ACTOR_DELETED: Reason = Reason::conflict("actor_deleted");
+
+/// What to do about an error.
+pub const HINTS: &[(Reason, &str)] = &[
+    (CLASS_NOT_FOUND, "Deploy it with `commons actor deploy FILE`, or start its worker. Names are case-sensitive."),
+    (ACTOR_BUSY, "Wait until it is idle, or set `force` to discard them."),
+    (CRASHED, "Correct the code, and then call actor.ReplayDeadLetters or actor.DeleteDeadLetters."),
+];
+
+/// The most messages of one turn.
+pub const TURN_MESSAGES_MAX: usize = 32;
+/// The most messages, timers, calls, events and row changes that one commit holds together.
+pub const EFFECTS_MAX: usize = 1000;
+
+const CLASS_PATTERN: &str = "^([A-Za-z][A-Za-z0-9_]*)?$";
+const CLASS: Bound = Bound::bytes(1, 64);
+const ANY_CLASS: Bound = Bound::bytes(0, 64);
+const KEY: Bound = Bound::bytes(1, 256);
+const NAME: Bound = Bound::bytes(1, 128);
+const WORD: Bound = Bound::bytes(0, 128);
+const METHODS: Bound = Bound::items(0, 256).each(&NAME);
+const VALUE: Bound = Bound::bytes(0, 64 << 10);
+const STATE: Bound = Bound::bytes(0, 256 << 10);
+const TEXT: Bound = Bound::bytes(0, 4 << 10);
+const NUMBER: Bound = Bound::range(0, i64::MAX);
+const VERSION: Bound = Bound::range(0, i32::MAX as i64);
+
+/// Returns the entity of an actor. The name of a class has no slash.
+pub(crate) fn actor_id(class: &str, key: &str) -> String {
+    format!("{class}/{key}")
+}
+
+/// Returns the entity of a class, which is never that of an actor.
+pub(crate) fn class_id(class: &str) -> String {
+    format!("/{class}")
+}

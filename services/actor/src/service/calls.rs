@@ -1,0 +1,120 @@
+//! An actor's calls to services. A job makes each one under a fixed request id, and its answer is a message (P34).
+
+use super::classes::append_log;
+use super::inbox;
+use super::load::{self, Work};
+use super::mutants::Mutant;
+use super::rows::*;
+use crate::api::*;
+use sdk::Retry;
+use sdk::prelude::*;
+use serde_json::{Value, json};
+use service_support_guest::gateway::{GuestCall, Invoker};
+use std::time::Duration;
+use wire::Outcome as CallOutcome;
+
+const JOB: &str = "call";
+const CALL_TIME: Duration = Duration::from_secs(30);
+/// The longest result that a reply holds. It leaves room for the context.
+const RESULT_BYTES_MAX: usize = 56 << 10;
+/// The first delays between attempts. Then there is an attempt every hour, for a day.
+const RETRIES_MS: [u64; 14] =
+    [100, 200, 500, 1000, 1000, 2000, 2000, 5000, 10_000, 30_000, 60_000, 120_000, 300_000, 900_000];
+
+/// Appends a call. The caller must save the record.
+pub fn push(tx: &mut Tx, record: &mut Record, call: PendingCall) -> Result<()> {
+    tx.put_at(&CALLS, &record.calls.push(), &call)?;
+    if record.calls.len() == 1 { start(tx, call.id) } else { Ok(()) }
+}
+
+fn start(tx: &mut Tx, id: String) -> Result<()> {
+    let waits: Vec<_> = RETRIES_MS.into_iter().chain([3_600_000; 24]).map(Duration::from_millis).collect();
+    let given_up = AnswerRequest::default().entity(tx.key().into()).id(id.clone());
+    tx.start(JOB, InvokeRequest { entity: given_up.entity.clone(), id }, Retry::after(&waits))?.if_failed(given_up)
+}
+
+pub fn delete(tx: &mut Tx) -> Result<()> {
+    tx.delete_table(&CALLS);
+    tx.cancel_job(JOB)
+}
+
+fn current(rows: &impl Read, id: &str) -> Result<Option<(Record, PendingCall)>> {
+    let record = rows.get_or_default(&ACTOR)?;
+    Ok(rows.get_at(&CALLS, &record.calls.first)?.filter(|call| call.id == id).map(|call| (record, call)))
+}
+
+pub fn read(view: &View, req: ReadCallRequest) -> Result<PendingCall> {
+    Ok(current(view, &req.id)?.map(|(_, call)| call).unwrap_or_default())
+}
+
+pub fn answer(tx: &mut Tx, req: AnswerRequest) -> Result<Done> {
+    keep_reply_briefly(tx);
+    let Some((mut record, PendingCall { call, chain, .. })) = current(tx, &req.id)? else { return Ok(Done {}) };
+    tx.delete_at(&CALLS, &record.calls.first)?;
+    record.calls.first += 1;
+    match tx.get_at(&CALLS, &record.calls.first)? {
+        Some(next) => start(tx, next.id)?,
+        None => tx.cancel_job(JOB)?,
+    }
+    let mut args = req.answer.0;
+    if !args.is_object() {
+        args = failure(&sdk::JOB_UNKNOWN.because(req.why).with_outcome(CallOutcome::Unknown));
+    }
+    if !call.reply.is_empty() {
+        args["context"] = call.context.0;
+        let message = Message::default().id(req.id).method(call.reply).args(Json(args));
+        inbox::push(tx, &mut record, Queued::default().message(message).chain(chain))?;
+    } else if !args["error"].is_null() {
+        let (class, key) = split(tx.key());
+        let text = format!("the call to {}.{} failed: {}", call.service, call.endpoint, args["error"]);
+        let append = append_log(class, key, vec![("error".into(), text)]);
+        tx.send(append)?.or_parked();
+    }
+    record.save(tx).map(|()| Done {})
+}
+
+/// The job that makes the first call.
+pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Result<()> {
+    let _running = load::enter_job(&job, Work::Call)?;
+    let pending = job.call(ReadCallRequest { entity: entity.clone(), id: id.clone() }).await?;
+    if pending.id != id {
+        return Ok(());
+    }
+    let ServiceCall { service, endpoint, request, .. } = pending.call;
+    let attempt = if Mutant::CallAgain.is_on() { job.attempt().to_string() } else { String::new() };
+    let call = GuestCall {
+        scopes: pending.scopes,
+        service,
+        endpoint,
+        json: if request.0.is_null() { "{}".into() } else { wire::exact::print(request.0.to_string()) },
+        request_id: Invoker::Trigger.request_id(&format!("{id}{attempt}")),
+        time: CALL_TIME,
+        ..load::guest_call(&job, split(&entity).0)
+    };
+    let answer = match load::gateway(&job)?.call(call).await {
+        Ok(reply) => success(&reply),
+        // The call may still take effect, or may succeed later. A job is retried only after a 5xx error.
+        Err(error) if is_temporary(&error) => return Err(Error { code: 503, ..error }),
+        // This attempt was turned away before it reached the service, which says nothing about earlier attempts.
+        Err(error) if !error.is_refusal() && job.attempt() > 1 => failure(&error.with_outcome(CallOutcome::Unknown)),
+        Err(error) => failure(&error),
+    };
+    fresh(&job).call(AnswerRequest { entity, id, answer: Json(answer), why: String::new() }).await.map(drop)
+}
+
+fn is_temporary(error: &Error) -> bool {
+    error.outcome == CallOutcome::Unknown || !error.is_refusal() && (error.code >= 500 || error.code == 429)
+}
+
+/// A result that does not fit into a message is left out. It is not an error, because the call has succeeded.
+fn success(reply: &str) -> Value {
+    let result =
+        Some(reply).filter(|reply| reply.len() <= RESULT_BYTES_MAX).and_then(|text| wire::exact::parse(text).ok());
+    json!({ "result": result.filter(|result| !is_too_deep(result)), "error": null })
+}
+
+fn failure(error: &Error) -> Value {
+    let detail = &error.detail[..error.detail.floor_char_boundary(2048)];
+    let error = json!({ "code": error.code, "reason": error.reason, "detail": detail, "outcome": error.outcome });
+    json!({ "result": null, "error": error })
+}

@@ -1,0 +1,50 @@
+//! What end users may do. A class names its open methods, and everything else is closed.
+
+use super::classes::{self, WORKER};
+use super::commit::WATCH;
+use super::rows::fresh;
+use super::runner;
+use crate::api::*;
+use sdk::end_user::{EndUser, NOT_ALLOWED};
+use sdk::prelude::*;
+use wire::Outcome as CallOutcome;
+
+pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallResponse> {
+    let loaded = open(&cx, &req.class, &req.method).await?;
+    runner::call_as(&cx, loaded, req, Some(shown(&user))).await.map_err(without_details)
+}
+
+/// Fails unless the class lets the user watch this actor. A class without a method `watch` lets every user.
+pub async fn check_watch(cx: &Cx, user: &EndUser, class: &str, key: &str) -> Result<()> {
+    let loaded = open(cx, class, WATCH).await?;
+    if loaded.class.runtime != WORKER && !loaded.class.methods.iter().any(|method| method == WATCH) {
+        return Ok(());
+    }
+    let request = CallRequest::default().class(class.into()).key(key.into()).method(WATCH.into());
+    match runner::call_as(&fresh(cx), loaded, request, Some(shown(user))).await.map_err(without_details)?.result.0 {
+        // A method that is written as a predicate must not let everybody in.
+        serde_json::Value::Bool(false) => Err(NOT_ALLOWED.because("this user may not watch the actor")),
+        _ => Ok(()),
+    }
+}
+
+/// Reads a class. The error is the same whether it is missing or closed.
+async fn open(cx: &Cx, class: &str, method: &str) -> Result<Loaded> {
+    let loaded = classes::find(cx, class).await?.filter(|loaded| loaded.class.open.iter().any(|open| open == method));
+    loaded.ok_or_else(|| NOT_ALLOWED.because(format!("{class}.{method} is not open to end users")))
+}
+
+fn shown(user: &EndUser) -> User {
+    let EndUser { id, email, verified, proved_email, .. } = user.clone();
+    User { id, email, verified, proved_email }
+}
+
+/// Removes the details that only the class's owner may read, such as an exception or the key of a secret.
+fn without_details(error: Error) -> Error {
+    let detail = match error.outcome {
+        CallOutcome::Unknown => "the message may still be handled: retry under the same request id",
+        CallOutcome::Ran if error.code >= 500 => "the actor failed: its log has the details",
+        _ => return error,
+    };
+    Error { detail: detail.into(), ..error }
+}

@@ -1,0 +1,196 @@
+//! How messages enter an inbox, and who is asked to run them.
+//!
+//! The first waiting message decides. If it has a caller, that caller's handler is the runner, and otherwise a job is.
+//! An actor whose class has workers is offered to them instead. While the inbox is not empty, a timer is set that starts
+//! a job if that runner is lost (P36).
+
+use super::mutants::Mutant;
+use super::rows::*;
+use crate::api::*;
+use sdk::prelude::*;
+use sdk::{JobState, Retry};
+use std::time::Duration;
+use wire::error::reasons::BAD_FIELD;
+
+/// Callers are refused while this many messages wait.
+pub const CALLERS_WAITING_MAX: u32 = 1000;
+/// Other actors' messages become dead letters while this many wait. Refusing them would hold up the messages of all
+/// other actors in the sender's group.
+pub const WAITING_MAX: u32 = 10_000;
+/// How many messages one outside message or timer may cause in total.
+pub const CHAIN_MESSAGES_MAX: u32 = 100_000;
+/// How long messages wait for their runner before another one is started.
+pub const WAKE_AFTER: Duration = Duration::from_secs(2);
+const WAKE_AFTER_MAX: Duration = Duration::from_secs(300);
+/// A turn stops adding messages at this size.
+const TURN_BYTES_MAX: usize = 256 << 10;
+const WAKE: &str = "wake";
+const RUN: &str = "run";
+const RUN_RETRIES_MS: [u64; 5] = [50, 150, 400, 800, 1600];
+
+pub fn new_chain() -> Chain {
+    Chain { depth: 0, budget: CHAIN_MESSAGES_MAX }
+}
+
+pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
+    if is_too_deep(&req.message.args.0) {
+        return Err(BAD_FIELD.refuse(format!("args: JSON may be nested at most {NESTING_MAX} levels deep")));
+    }
+    let mut record = Record::open(tx)?;
+    if record.inbox.len() >= CALLERS_WAITING_MAX {
+        // This is not a refusal, so it is not stored under the request id, and a retry can succeed.
+        let detail = format!("the actor has {} messages waiting: try again later", record.inbox.len());
+        return Err(INBOX_FULL.refuse(detail).retry_after_ms(200));
+    }
+    if req.keep_seconds > 0 {
+        // The result is stored later and for as long, so a retry that gets this reply also finds the result (P34).
+        tx.keep_reply_until(tx.now().plus(Duration::from_secs(req.keep_seconds.into())));
+    }
+    let (id, is_first) = (tx.new_id(), record.inbox.is_empty());
+    let queued = Queued::default().message(req.message.id(id.clone())).chain(new_chain());
+    let position = push(tx, &mut record, queued.keep_seconds(req.keep_seconds))?;
+    record.save(tx)?;
+    Ok(Posted { id, position, is_first, is_offered: record.has_workers })
+}
+
+pub fn deliver(tx: &mut Tx, req: DeliverRequest) -> Result<Done> {
+    let (mut record, message) = (Record::open(tx)?, req.message.id(tx.new_id()));
+    if record.inbox.len() < WAITING_MAX {
+        push(tx, &mut record, Queued::default().message(message).chain(req.chain))?;
+    } else {
+        add_dead_letter(tx, &mut record, message, problem(INBOX_FULL, format!("{WAITING_MAX} messages were waiting")))?;
+    }
+    record.save(tx).map(|()| Done {})
+}
+
+pub fn ring(tx: &mut Tx, req: RingRequest) -> Result<Done> {
+    let Some(timer) = tx.get_at(&TIMERS, &req.name)? else { return Ok(Done {}) };
+    let mut record = Record::open(tx)?;
+    tx.delete_at(&TIMERS, &req.name)?;
+    record.timers -= 1;
+    push(tx, &mut record, timer.queued)?;
+    record.save(tx).map(|()| Done {})
+}
+
+/// Appends a message and returns its position. The caller must save the record.
+pub fn push(tx: &mut Tx, record: &mut Record, mut queued: Queued) -> Result<u64> {
+    if Mutant::Overtake.is_on() && record.inbox.len() > 1 && queued.keep_seconds == 0 {
+        let last = record.inbox.end - 1;
+        if let Some(overtaken) = tx.get_at(&INBOX, &last)?.filter(|last| last.keep_seconds == 0) {
+            tx.put_at(&INBOX, &last, &std::mem::replace(&mut queued, overtaken))?;
+            record.revision = tx.new_id();
+        }
+    }
+    let position = record.inbox.push();
+    tx.put_at(&INBOX, &position, &queued)?;
+    if record.inbox.len() == 1 {
+        schedule(tx, record, false)?;
+    }
+    Ok(position)
+}
+
+pub fn add_dead_letter(tx: &mut Tx, record: &mut Record, message: Message, error: Problem) -> Result<()> {
+    // Ids reach callers, so they continue above those that a restore has lost.
+    record.last_dead_letter = record.last_dead_letter.max(tx.history()?.unsigned_abs()) + 1;
+    record.dead_letters += 1;
+    let letter = DeadLetter { id: record.last_dead_letter as i64, message, error, time: tx.now() };
+    tx.put_at(&DEAD_LETTERS, &record.last_dead_letter, &letter)
+}
+
+/// Arranges the next turn. `continues` says that a job has committed the last turn and will run the next.
+pub fn schedule(tx: &mut Tx, record: &mut Record, continues: bool) -> Result<()> {
+    record.wakes = 0;
+    let Some(first) = tx.get_at(&INBOX, &record.inbox.first)? else { return stop(tx) };
+    wake_after(tx, WAKE_AFTER)?;
+    if record.has_workers {
+        offer(tx)
+    } else if continues {
+        Ok(())
+    } else if first.keep_seconds > 0 {
+        cancel_job(tx)
+    } else {
+        start_job(tx)
+    }
+}
+
+/// Cancels what would run the actor's next turn.
+pub fn stop(tx: &mut Tx) -> Result<()> {
+    tx.cancel_timer(WAKE)?;
+    cancel_job(tx)
+}
+
+pub fn wake(tx: &mut Tx, _: WakeRequest) -> Result<Done> {
+    let Some(mut record) = tx.get(&ACTOR)?.filter(|record| !record.inbox.is_empty()) else { return Ok(Done {}) };
+    if !Mutant::NeverWake.is_on() && !has_job(tx.job(RUN)?) {
+        start_job(tx)?;
+    }
+    // Back off, because many actors may be waiting for workers that are not running.
+    wake_after(tx, (WAKE_AFTER * (1 << record.wakes.min(8))).min(WAKE_AFTER_MAX))?;
+    record.wakes = record.wakes.saturating_add(1);
+    record.save(tx).map(|()| Done {})
+}
+
+pub fn wake_after(tx: &mut Tx, wait: Duration) -> Result<()> {
+    tx.set_timer(WAKE, tx.now().plus(wait), WakeRequest { entity: tx.key().into() })
+}
+
+/// Adds the actor to the queue of its class's workers.
+pub fn offer(tx: &mut Tx) -> Result<()> {
+    let (class, key) = split(tx.key());
+    let offer = OfferRequest { entity: class_id(class), key: key.into() };
+    tx.send(offer)?.or_parked();
+    cancel_job(tx)
+}
+
+fn start_job(tx: &mut Tx) -> Result<()> {
+    let request = RunRequest { entity: tx.key().into() };
+    tx.start(RUN, request, Retry::after(&RUN_RETRIES_MS.map(Duration::from_millis))).map(drop)
+}
+
+fn cancel_job(tx: &mut Tx) -> Result<()> {
+    if tx.job(RUN)?.is_some() { tx.cancel_job(RUN) } else { Ok(()) }
+}
+
+fn has_job(state: Option<JobState>) -> bool {
+    matches!(state, Some(JobState::Waiting | JobState::Running))
+}
+
+/// Returns the first waiting messages, up to the limits of one turn.
+pub fn first_messages(rows: &impl Read, record: &Record, limit: usize) -> Result<Vec<Message>> {
+    let Span { first, end } = &record.inbox;
+    let found = rows.scan(&INBOX).from(first).before(end).within(TURN_BYTES_MAX).take(limit)?;
+    Ok(found.into_iter().map(|(_, queued)| queued.message).collect())
+}
+
+pub fn turn_messages(rows: &impl Read, record: &Record) -> Result<Vec<Message>> {
+    first_messages(rows, record, if record.inbox.first < record.alone_before { 1 } else { TURN_MESSAGES_MAX })
+}
+
+pub fn read_turn(view: &View, _: ReadTurnRequest) -> Result<NextTurn> {
+    let Some(record) = view.get(&ACTOR)?.filter(|record| !record.inbox.is_empty()) else {
+        return Ok(NextTurn::default());
+    };
+    let (class, key) = split(view.key());
+    let turn = Turn {
+        class: class.into(),
+        key: key.into(),
+        messages: turn_messages(view, &record)?,
+        revision: record.revision,
+        state: view.get_or_default(&STATE)?,
+        state_version: record.state_version,
+        attempt: record.crashes + 1,
+    };
+    Ok(NextTurn { turn, code: record.code })
+}
+
+pub fn progress(view: &View, req: AwaitRequest) -> Result<Progress> {
+    if let Some(outcome) = view.get_at(&RESULTS, &req.id)? {
+        return Ok(Progress::default().outcome(Some(outcome)));
+    }
+    if view.get_at(&INBOX, &req.position)?.is_none_or(|queued| queued.message.id != req.id) {
+        return Err(ACTOR_DELETED.because("the actor was deleted before it handled the message"));
+    }
+    let record = view.get_or_default(&ACTOR)?;
+    let is_next = record.inbox.first == req.position && !record.has_workers && !has_job(view.job(RUN)?);
+    Ok(Progress::default().is_next(is_next))
+}

@@ -1,0 +1,114 @@
+//! The definition of the `actor` service: its rows, endpoints and errors.
+
+mod calls;
+mod classes;
+mod commit;
+mod deploy;
+mod end_users;
+mod events;
+mod examples;
+mod inbox;
+mod load;
+mod manage;
+pub(crate) mod mutants;
+mod presence;
+mod rows;
+mod runner;
+mod script;
+#[cfg(test)]
+mod tests;
+mod watch;
+mod workers;
+
+use crate::api::*;
+use sdk::Service;
+use sdk::end_user::Audience;
+use service_support_guest::deployments::{BUILD_LOG, CONTENT, LOG};
+
+/// Returns the `actor` service.
+pub fn service() -> Service {
+    let service = Service::new("actor", "Run your own stateful classes, one message at a time")
+        .category("hosting")
+        .display_name("Actors")
+        .hints(HINTS)
+        .audited(|req: DeleteRequest| Some(format!("class={} key={}", req.class, req.key)))
+        .audited(|req: DeleteClassRequest| Some(format!("class={}", req.class)))
+        .row(&rows::ACTOR)
+        .row(&rows::STATE)
+        .table(&rows::ROWS)
+        .table(&rows::INBOX)
+        .table(&rows::RESULTS)
+        .table(&rows::TIMERS)
+        .table(&rows::CALLS)
+        .table(&rows::EVENTS)
+        .row(&rows::LAST_EVENT)
+        .table(&rows::DEAD_LETTERS)
+        .row(&classes::CLASS)
+        .table(&classes::VERSIONS)
+        .blobs(&CONTENT)
+        .table(&LOG)
+        .table(&BUILD_LOG)
+        .row(&workers::QUEUE)
+        .table(&workers::QUEUED)
+        .table(&workers::POSITIONS)
+        .handler(deploy::deploy)
+        .handler(runner::call)
+        .handler(runner::send)
+        .stream(watch::watch)
+        .handler(presence::signal)
+        .gather(manage::list())
+        .query(manage::inspect)
+        .query(manage::rows)
+        .command(manage::delete)
+        .query(manage::dead_letters)
+        .command(manage::replay_dead_letters)
+        .command(manage::delete_dead_letters)
+        .gather(classes::list())
+        .query(classes::describe)
+        .handler(deploy::rollback)
+        .command(classes::delete)
+        .query(classes::logs)
+        .stream(classes::tail)
+        .handler(workers::take)
+        .handler(workers::commit)
+        .query(classes::read)
+        .query(classes::read_code)
+        .query(classes::read_log)
+        .command(classes::store)
+        .command(classes::switch)
+        .command(classes::append)
+        .command(workers::offer)
+        .query(workers::offered)
+        .command(workers::pop)
+        .command(inbox::post)
+        .command(inbox::deliver)
+        .command(inbox::ring)
+        .command(inbox::wake)
+        .query(inbox::read_turn)
+        .query(inbox::progress)
+        .command(commit::apply)
+        .command(workers::hand_over)
+        .command(workers::reserve)
+        .query(calls::read)
+        .command(calls::answer)
+        .query(events::read)
+        .job(runner::run)
+        .job(calls::invoke)
+        .user_handler(Audience::SignedIn, end_users::call)
+        .user_handler(Audience::SignedIn, presence::signal_as_user)
+        .user_stream(Audience::SignedIn, watch::watch_as_user)
+        // `Call` has no list, because a class chooses the reasons of its refusals.
+        .refuses::<DeployRequest>(&[BAD_RUNTIME, BAD_SOURCE, BAD_ENV, BAD_CODE, BUSY])
+        .refuses::<SendRequest>(&[CLASS_NOT_FOUND, INBOX_FULL])
+        .refuses::<WatchRequest>(&[CLASS_NOT_FOUND])
+        .refuses::<InspectRequest>(&[NOT_FOUND])
+        .refuses::<DeleteRequest>(&[ACTOR_BUSY])
+        .refuses::<ReplayDeadLettersRequest>(&[INBOX_FULL])
+        .refuses::<DescribeRequest>(&[CLASS_NOT_FOUND])
+        .refuses::<RollbackRequest>(&[CLASS_NOT_FOUND, NOT_FOUND, BUSY])
+        .refuses::<LogsRequest>(&[BAD_LOGS_TYPE, CLASS_NOT_FOUND])
+        .refuses::<TailRequest>(&[CLASS_NOT_FOUND])
+        .refuses::<TakeRequest>(&[CLASS_NOT_FOUND, BAD_RUNTIME])
+        .refuses::<CommitRequest>(&[BAD_OUTCOMES]);
+    examples::add(service)
+}

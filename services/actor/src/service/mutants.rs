@@ -1,0 +1,54 @@
+//! Mutants: deliberate faults that each break one rule of the service, and that the simulations must detect.
+//!
+//! Without the feature `mutants`, which the shipped binary lacks, none of them can be switched on.
+
+/// A deliberate fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mutant {
+    /// A turn is committed although another one came first (P33).
+    CommitStaleTurn,
+    /// A turn that lost its race still sends its messages (P33).
+    SendWithoutCommit,
+    /// A message that failed keeps its effects (P33).
+    KeepFailedEffects,
+    /// A retried call posts its message again (P34).
+    PostAgain,
+    /// A result is not stored for retries (P34).
+    ForgetResult,
+    /// A new message overtakes the last one that waits (P34).
+    Overtake,
+    /// A call to a service gets a new request id in each attempt (P34).
+    CallAgain,
+    /// A runner keeps the code that it has loaded (P35).
+    KeepCode,
+    /// Nothing starts a new runner when a runner is lost (P36).
+    NeverWake,
+}
+
+#[cfg(feature = "mutants")]
+thread_local! {
+    /// A simulation runs its whole cluster in one thread.
+    static ACTIVE: std::cell::Cell<Option<Mutant>> = const { std::cell::Cell::new(None) };
+}
+
+#[cfg(feature = "mutants")]
+impl Mutant {
+    /// Switches the mutant on in this thread while `run` runs.
+    pub fn during<T>(self, run: impl FnOnce() -> T) -> T {
+        ACTIVE.set(Some(self));
+        let result = run();
+        ACTIVE.set(None);
+        result
+    }
+
+    pub(crate) fn is_on(self) -> bool {
+        ACTIVE.get() == Some(self)
+    }
+}
+
+#[cfg(not(feature = "mutants"))]
+impl Mutant {
+    pub(crate) const fn is_on(self) -> bool {
+        false
+    }
+}

@@ -1,0 +1,163 @@
+//! The stored rows of an actor.
+
+use crate::api::*;
+use sdk::prelude::*;
+use serde_json::Value;
+use std::time::Duration;
+
+pub static ACTOR: Row<Record> = Row::new("actor");
+pub static STATE: Row<Json> = Row::new("state").large();
+pub static ROWS: Table<String, Json> = Table::new("rows");
+/// The waiting messages by position.
+pub static INBOX: Table<u64, Queued> = Table::new("inbox").large();
+/// The outcomes of callers' messages by message id, without their effects. They outlive the actor.
+pub static RESULTS: Table<String, Outcome> = Table::new("results").large().expiring();
+pub static TIMERS: Table<String, StoredTimer> = Table::new("timers").large();
+/// The unfinished calls to services, in order. Only the first one is being made.
+pub static CALLS: Table<u64, PendingCall> = Table::new("calls").large();
+pub static EVENTS: Table<u64, Event> = Table::new("events");
+/// The id of the last event. It expires some time after the actor is deleted.
+pub static LAST_EVENT: Row<u64> = Row::new("last_event").expiring();
+/// The dead letters by id.
+pub static DEAD_LETTERS: Table<u64, DeadLetter> = Table::new("dead_letters").large();
+
+/// How deeply JSON may be nested. It is well below what the readers of messages and exports accept.
+pub const NESTING_MAX: usize = 64;
+/// How long the router may repeat an internal command.
+const ROUTER_RETRY_TIME: Duration = Duration::from_secs(60);
+
+api_types! {
+    /// An actor's counters, and what its runners need to know.
+    pub struct Record {
+        /// A random value that differs after a deletion.
+        pub incarnation: String,
+        /// A random value that every turn replaces (P33).
+        pub revision: String,
+        pub created: Time,
+        pub updated: Time,
+        /// The version of the state, which is 0 until a message has succeeded.
+        pub state_version: u32,
+        /// The revision of the class that ran the last turn.
+        pub code: String,
+        pub inbox: Span,
+        pub calls: Span,
+        pub timers: u32,
+        pub rows: u32,
+        pub dead_letters: u32,
+        pub last_dead_letter: u64,
+        /// Messages before this position get a turn each, because a turn of several of them has failed.
+        pub alone_before: u64,
+        /// How often the first message has crashed a turn of its own.
+        pub crashes: u32,
+        /// How often the actor was woken since its last turn.
+        pub wakes: u32,
+        /// Whether its class was one of workers when a runner last looked.
+        pub has_workers: bool,
+        /// The number of messages in the turn that a worker has reserved, or 0.
+        pub reserved: u32,
+        pub reserved_until: Time,
+    }
+
+    /// The positions of a queue's items, from `first` to before `end`.
+    pub struct Span {
+        pub first: u64,
+        pub end: u64,
+    }
+
+    /// A message in an inbox.
+    pub struct Queued {
+        pub message: Message,
+        pub chain: Chain,
+        /// How long its result is kept, or 0 if it has no caller.
+        pub keep_seconds: u32,
+    }
+
+    /// A timer's message.
+    pub struct StoredTimer {
+        pub due: Time,
+        pub queued: Queued,
+    }
+}
+
+impl Span {
+    pub fn len(&self) -> u32 {
+        (self.end - self.first) as u32
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.first == self.end
+    }
+
+    /// Returns the position of a new last item.
+    pub fn push(&mut self) -> u64 {
+        self.end += 1;
+        self.end - 1
+    }
+}
+
+impl Record {
+    /// Reads the actor, or returns a new one.
+    pub fn open(tx: &mut Tx) -> Result<Record> {
+        Ok(match tx.get(&ACTOR)? {
+            Some(record) => record,
+            None => {
+                let (id, now) = (tx.new_id(), tx.now());
+                let record = Record::default().incarnation(id.clone()).revision(id).created(now).updated(now);
+                record.inbox(Span { first: 1, end: 1 })
+            }
+        })
+    }
+
+    /// Writes the record. An actor whose messages have all been refused leaves no record.
+    pub fn save(&self, tx: &mut Tx) -> Result<()> {
+        let is_empty = self.state_version == 0 && self.inbox.is_empty() && self.dead_letters == 0;
+        if is_empty { tx.delete(&ACTOR) } else { tx.put(&ACTOR, self) }
+    }
+
+    pub fn summary(&self, entity: &str) -> Actor {
+        let (class, key) = split(entity);
+        Actor {
+            class: class.into(),
+            key: key.into(),
+            created: self.created,
+            updated: self.updated,
+            waiting: self.inbox.len(),
+            timers: self.timers,
+            calls: self.calls.len(),
+            rows: self.rows,
+            dead_letters: self.dead_letters,
+        }
+    }
+}
+
+/// Splits an actor's entity into its class and key.
+pub fn split(entity: &str) -> (&str, &str) {
+    entity.split_once('/').unwrap_or((entity, ""))
+}
+
+pub fn is_too_deep(value: &Value) -> bool {
+    fn exceeds(value: &Value, levels: usize) -> bool {
+        match value {
+            Value::Array(items) => levels == 0 || items.iter().any(|item| exceeds(item, levels - 1)),
+            Value::Object(fields) => levels == 0 || fields.values().any(|field| exceeds(field, levels - 1)),
+            _ => false,
+        }
+    }
+    exceeds(value, NESTING_MAX)
+}
+
+pub fn problem(reason: Reason, detail: impl Into<String>) -> Problem {
+    let mut detail = detail.into();
+    detail.truncate(detail.floor_char_boundary(2048));
+    Problem { code: reason.code, reason: reason.word.into(), detail }
+}
+
+/// Lets the reply of a command that was called through [`fresh`] expire early.
+pub fn keep_reply_briefly(tx: &mut Tx) {
+    tx.keep_reply_until(tx.now().plus(ROUTER_RETRY_TIME));
+}
+
+/// Returns a context for calls that differ between the attempts of a handler or job (P12).
+pub fn fresh(cx: &Cx) -> Cx {
+    cx.under(&format!(" turn {}", sdk::hex(&cx.node_context().random::<16>())))
+}

@@ -1,0 +1,199 @@
+//! The runners on the nodes: the handler of a call, and the job for messages without a caller.
+
+use super::classes::{self, WORKER};
+use super::inbox::WAKE_AFTER;
+use super::load::{self, Work};
+use super::mutants::Mutant;
+use super::rows::{fresh, problem, split};
+use super::script::{self, Output, Ran};
+use crate::api::*;
+use sdk::prelude::*;
+use service_support_common::inner::{self, as_own};
+use service_support_guest::gateway::Context;
+use service_support_guest::reasons::TOO_BUSY;
+use std::time::Duration;
+use wire::Outcome as CallOutcome;
+
+/// How long a result is kept if its call cannot be retried. It is longer than any call.
+const UNRETRIED_KEPT: Duration = Duration::from_secs(120);
+/// A job makes way for other actors after this many turns.
+const JOB_TURNS_MAX: u32 = 16;
+/// How often a caller tries again to run a turn after a temporary error, and the delay before it does.
+const RETRIES_MAX: u32 = 50;
+const RETRY_AFTER: Duration = Duration::from_millis(200);
+const REFUSAL_CODES: [u16; 5] = [400, 403, 404, 409, 422];
+
+pub async fn send(cx: Cx, req: SendRequest) -> Result<SendResponse> {
+    classes::load(&cx, &req.class).await?;
+    let message = Message::default().method(req.method).args(req.args);
+    let post = PostRequest { entity: actor_id(&req.class, &req.key), message, keep_seconds: 0 };
+    Ok(SendResponse { id: inner::call(&cx, post).await?.id })
+}
+
+pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
+    let loaded = classes::load(&cx, &req.class).await?;
+    call_as(&cx, loaded, req, None).await
+}
+
+/// Posts a message and waits for its outcome. `loaded` must have been read during this call.
+pub async fn call_as(cx: &Cx, loaded: Loaded, req: CallRequest, user: Option<User>) -> Result<CallResponse> {
+    let entity = actor_id(&req.class, &req.key);
+    let message = Message::default().method(req.method).args(req.args).user(user);
+    // This request must be the same in every attempt (P12), so nothing in it depends on the class.
+    let post = PostRequest { entity: entity.clone(), message, keep_seconds: retention(&req.context).as_secs() as u32 };
+    let posted = inner::call(&if Mutant::PostAgain.is_on() { fresh(cx) } else { cx.clone() }, post).await?;
+    let outcome = wait(&fresh(cx), entity, loaded, posted).await.map_err(|error| match error.is(&ACTOR_DELETED) {
+        true => as_own(error),
+        false => {
+            let detail = format!("the message is stored and will be handled, but: {}", error.detail);
+            Error { detail, ..as_own(error) }.with_outcome(CallOutcome::Unknown)
+        }
+    })?;
+    let Some(Problem { code, reason, detail }) = outcome.error else {
+        return Ok(CallResponse { result: outcome.result });
+    };
+    // Other statuses, such as 401 or 503, would make a client sign in again or retry.
+    let code = if REFUSAL_CODES.contains(&code) { code } else { FAILED.code };
+    Err(Error { code, reason: reason.into(), ..FAILED.because(detail) })
+}
+
+fn retention(context: &Context) -> Duration {
+    if context.request_id.is_empty() { UNRETRIED_KEPT } else { context.invoker().0.retention() }
+}
+
+/// Waits for the outcome of a message. The caller runs a turn when its message is the next one, or when the actor's
+/// runner is overdue, as it is while a restored cluster is paused.
+async fn wait(cx: &Cx, entity: String, loaded: Loaded, posted: Posted) -> Result<Outcome> {
+    let request = AwaitRequest { entity: entity.clone(), id: posted.id.clone(), position: posted.position };
+    let (has_workers, nothing) = (loaded.class.runtime == WORKER, Progress::default());
+    let (mut is_next, mut is_overdue) = (posted.is_first && !(has_workers && posted.is_offered), false);
+    let (mut known, mut retries) = (Some((loaded, posted.id.clone())), 0);
+    loop {
+        let runners_max = if is_next { u32::MAX } else { 1 };
+        let may_run = is_next || is_overdue && !has_workers;
+        let running = may_run.then(|| load::enter(cx, Work::Turn(entity.clone()), runners_max)).flatten();
+        let mut has_run = false;
+        if running.is_some() {
+            match run_turn(cx, &entity, known.take(), false).await {
+                Ok(turn) => match turn.outcomes.into_iter().find(|outcome| outcome.id == posted.id) {
+                    Some(own) => return Ok(own),
+                    None => has_run = turn.has_more,
+                },
+                Err(error) if error.is_refusal() || retries >= RETRIES_MAX => return Err(error),
+                Err(_) => {
+                    retries += 1;
+                    cx.sleep(RETRY_AFTER).await;
+                }
+            }
+        }
+        drop(running);
+        let progress = match is_overdue && has_run {
+            true => Some(cx.call(request.clone()).await?),
+            false => cx.follow_for(request.clone(), &nothing, WAKE_AFTER).await?,
+        };
+        is_overdue |= progress.is_none();
+        match progress.unwrap_or_default() {
+            Progress { outcome: Some(outcome), .. } => return Ok(outcome),
+            progress => is_next = progress.is_next,
+        }
+    }
+}
+
+/// The job that runs an actor's turns until its inbox is empty.
+pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
+    let (cx, (class, key)) = (&fresh(&job), split(&entity));
+    let _job = load::enter_job(cx, Work::Run)?;
+    let running = load::enter(cx, Work::Turn(entity.clone()), 1);
+    let _running = running.ok_or_else(|| TOO_BUSY.refuse("this node is already running the actor"))?;
+    let kept = if Mutant::KeepCode.is_on() { classes::find(cx, class).await? } else { None };
+    for turn in 1..=JOB_TURNS_MAX {
+        load::admit_turn(cx, class).await?;
+        match run_turn(cx, &entity, kept.clone().map(|loaded| (loaded, String::new())), turn < JOB_TURNS_MAX).await {
+            Ok(turn) if turn.has_more => {}
+            Ok(_) => break,
+            Err(error) => {
+                if error.is_refusal() {
+                    classes::log(cx, class, key, vec![("error".into(), error.detail.clone())]).await;
+                }
+                return Err(error);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// What a runner knows after a turn.
+#[derive(Default)]
+struct Turned {
+    /// The outcomes that it has committed.
+    outcomes: Vec<Outcome>,
+    /// Whether messages may still be waiting for a runner on a node.
+    has_more: bool,
+}
+
+/// Runs and commits the actor's next turn. `known` is the class as a caller read it, with the id of its message.
+async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, continues: bool) -> Result<Turned> {
+    let NextTurn { turn, code } = cx.call(ReadTurnRequest { entity: entity.into() }).await?;
+    if turn.messages.is_empty() {
+        return Ok(Turned::default());
+    }
+    // The class is read after the messages (P35). An earlier read serves only for the reader's own message, and only if
+    // the last turn did not run other code.
+    let is_valid = |(loaded, id): &(Loaded, String)| {
+        turn.messages.iter().all(|message| message.id == *id) && (code.is_empty() || code == loaded.revision)
+    };
+    let loaded = match known.filter(|known| is_valid(known) || Mutant::KeepCode.is_on()) {
+        Some((loaded, _)) => Some(loaded),
+        None => classes::find(cx, &turn.class).await?,
+    };
+    let mut request = ApplyRequest::default().entity(entity.into()).revision(turn.revision.clone());
+    (request.attempted, request.continues) = (turn.messages.len() as u32, continues);
+    let ran = match loaded {
+        None => {
+            let error = problem(CLASS_NOT_FOUND, format!("the class {} is not deployed", turn.class));
+            Ran { output: Err(error), logs: vec![] }
+        }
+        Some(loaded) if loaded.class.runtime == WORKER => {
+            return cx.call(HandOverRequest { entity: entity.into() }).await.map(|_| Turned::default());
+        }
+        Some(loaded) => {
+            let ran = script::run(cx, &loaded, &turn).await?;
+            (request.code, request.scopes) = (loaded.revision, loaded.settings.scopes);
+            ran
+        }
+    };
+    let outcomes = ran.output.as_ref().map(|output| output.outcomes.iter().map(without_effects).collect());
+    let outcomes: Vec<Outcome> = outcomes.unwrap_or_default();
+    let applied = match commit(cx, request.clone(), ran).await {
+        // The output is beyond the limits of the request's fields.
+        Err(error) if [400, 413].contains(&error.code) => {
+            let output = Err(problem(LIMIT_EXCEEDED, error.detail.trim_start_matches("outcomes[0].")));
+            commit(cx, request, Ran { output, logs: vec![] }).await?
+        }
+        applied => applied?,
+    };
+    Ok(Turned { outcomes: if applied.has_outcomes { outcomes } else { vec![] }, has_more: !applied.is_idle })
+}
+
+fn without_effects(outcome: &Outcome) -> Outcome {
+    Outcome::default().id(outcome.id.clone()).result(outcome.result.clone()).error(outcome.error.clone())
+}
+
+/// Commits a turn, and logs its lines and exceptions unless it will be run again.
+pub async fn commit(cx: &Cx, request: ApplyRequest, Ran { output, mut logs }: Ran) -> Result<Applied> {
+    let (entity, has_failed) = (request.entity.clone(), output.is_err());
+    let request = match output {
+        Ok(Output { state, state_version, outcomes }) => {
+            request.state(state).state_version(state_version).outcomes(outcomes)
+        }
+        Err(failure) => request.failure(Some(failure)),
+    };
+    let errors = request.outcomes.iter().filter_map(|outcome| outcome.error.as_ref()).chain(&request.failure);
+    logs.extend(errors.filter(|error| error.code >= 500).map(|error| ("error".into(), error.detail.clone())));
+    let applied = inner::call(cx, request).await?;
+    if applied.has_outcomes || applied.is_current && has_failed {
+        let (class, key) = split(&entity);
+        classes::log(cx, class, key, logs).await;
+    }
+    Ok(applied)
+}

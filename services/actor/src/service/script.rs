@@ -1,0 +1,123 @@
+//! Runs a class's script in the engine. `wasm/prelude/actor.js` is the other side.
+
+use super::load::label;
+use super::rows::problem;
+use crate::api::*;
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use sdk::end_user::NOT_ALLOWED;
+use sdk::prelude::*;
+use serde::de::DeserializeOwned;
+use service_support_guest::code::digest;
+use service_support_guest::engine::{Failure, Host, HostCall, HostReply, Report};
+use service_support_guest::http::{HttpRequest, HttpResponse};
+use service_support_guest::run::{Guest, ReadCode};
+use service_support_guest::settings::Settings;
+use std::sync::OnceLock;
+
+/// The entrypoint that makes the prelude run a script's classes.
+pub const ENTRYPOINT: &str = "commons:actor";
+
+/// The response of a turn.
+#[derive(Default, Deserialize)]
+pub struct Output {
+    pub state: Json,
+    pub state_version: u32,
+    pub outcomes: Vec<Outcome>,
+}
+
+/// A turn's output or why it has none, and what the script logged.
+pub struct Ran {
+    pub output: Result<Output, Problem>,
+    pub logs: Vec<(String, String)>,
+}
+
+/// Returns the classes that a script exports.
+pub async fn describe(cx: &Cx, settings: &Settings, source: &str) -> Result<Vec<(String, Shape)>> {
+    #[derive(Deserialize)]
+    struct Exported {
+        name: String,
+        methods: Vec<String>,
+        open: Vec<String>,
+        state_version: u32,
+    }
+    let read = || async { Ok(source.as_bytes().to_vec()) }.boxed();
+    let guest = Guest { label: label(""), settings, digest: &digest(source.as_bytes()), code: &read };
+    let response = match execute(cx, &guest, None).await?.result {
+        Ok(response) => response,
+        Err(Failure::Threw(why) | Failure::Limit(why) | Failure::Time(why)) => return Err(BAD_CODE.because(why)),
+        Err(failure) => return Err(failure.into()),
+    };
+    let classes: Vec<Exported> = parse(&response).map_err(|why| BAD_CODE.because(why))?;
+    let shape = |Exported { name, methods, open, state_version }| (name, Shape { methods, open, state_version });
+    Ok(classes.into_iter().map(shape).collect())
+}
+
+/// Runs a turn. An error means that the turn could not be run for a reason other than its messages.
+pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
+    let (entity, digest) = (&class_id(&turn.class), &loaded.code.digest);
+    let piece_at = |at| ReadCodeRequest { entity: entity.clone(), digest: digest.clone(), at };
+    let read = || loaded.code.read(cx, piece_at).boxed();
+    let guest = Guest { label: label(&turn.class), settings: &loaded.settings, digest, code: &read };
+    let Report { result, logs } = execute(cx, &guest, Some(turn)).await?;
+    let output = match result {
+        Ok(response) => parse(&response).map_err(|why| problem(LIMIT_EXCEEDED, why)),
+        Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_))) => return Err(failure.into()),
+        Err(Failure::Threw(why)) => Err(problem(CRASHED, why)),
+        Err(failure) => Err(problem(CRASHED, failure.to_string())),
+    };
+    Ok(Ran { output, logs })
+}
+
+async fn execute(cx: &Cx, guest: &Guest<'_>, turn: Option<&Turn>) -> Result<Report> {
+    let body = turn.map(|turn| wire::exact::print(serde_json::json!(turn).to_string())).unwrap_or_default();
+    let host = TurnHost { cx, code: guest.code, turn, interrupted: OnceLock::new() };
+    let report = guest.run_confined(cx, HttpRequest::post_json("http://localhost/".into(), body), &host).await?;
+    host.interrupted.into_inner().map_or(Ok(report), Err)
+}
+
+fn parse<T: DeserializeOwned>(response: &HttpResponse) -> Result<T, String> {
+    let value = wire::exact::parse(&String::from_utf8_lossy(&response.body.0));
+    value.and_then(serde_json::from_value).map_err(|why| format!("the script's output cannot be stored: {why}"))
+}
+
+/// Lets a script read its actor's rows and nothing else, so that running a turn has no effect.
+struct TurnHost<'a, 'code> {
+    cx: &'a Cx,
+    code: &'a ReadCode<'code>,
+    turn: Option<&'a Turn>,
+    /// The error of a read that may succeed later. The turn is discarded, even if the script has caught the error.
+    interrupted: OnceLock<Error>,
+}
+
+impl Host for TurnHost<'_, '_> {
+    fn code(&self) -> BoxFuture<'_, Result<Vec<u8>>> {
+        (self.code)()
+    }
+
+    fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply> {
+        match (call, self.turn) {
+            (HostCall::Call { service, endpoint, json, .. }, Some(turn))
+                if service == "actor" && endpoint == "Rows" =>
+            {
+                self.read_rows(turn, json).boxed()
+            }
+            _ => {
+                let detail = "an actor cannot use fetch or commons.call: use this.call, which is made after the commit";
+                async move { Err(NOT_ALLOWED.refuse(detail)) }.boxed()
+            }
+        }
+    }
+}
+
+impl TurnHost<'_, '_> {
+    async fn read_rows(&self, turn: &Turn, json: String) -> HostReply {
+        let bad = |why: serde_json::Error| wire::error::reasons::BAD_BODY.refuse(why.to_string());
+        let request: RowsRequest = serde_json::from_str(&json).map_err(bad)?;
+        let reply = self.cx.call(request.class(turn.class.clone()).key(turn.key.clone())).await;
+        if let Some(error) = reply.as_ref().err().filter(|error| ![400, 413].contains(&error.code)) {
+            self.interrupted.get_or_init(|| error.clone());
+        }
+        Ok(HttpResponse::json(200, wire::exact::print(serde_json::json!(reply?).to_string())))
+    }
+}

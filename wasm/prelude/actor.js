@@ -1,0 +1,331 @@
+// Runs the classes of the `actor` service. A request is one turn: an actor's state and its waiting messages. The
+// response is the new state and the outcome of each message. Nothing here has an effect until the service commits it.
+
+import { describe } from "./console.js";
+
+/** The entrypoint with which the service runs a script. */
+export const ACTOR_ENTRYPOINT = "commons:actor";
+
+/** A turn leaves the remaining messages to the next turn once it has reached one of these. */
+const TURN = { effects: 256, chars: 128 << 10, ms: 1000 };
+const REFUSAL_STATUSES = [400, 403, 404, 409, 422];
+const DETAIL_CHARS_MAX = 1000;
+const LIST_MAX = 1000;
+
+/** @typedef {{ id: string, method: string, args: unknown, user: object | null, sender: string }} Message */
+/** @typedef {{ class: string, key: string, state: any, state_version: number, messages: Message[] }} Turn */
+/** @typedef {Record<"sends" | "timers" | "calls" | "events", string[]>} Effects Each effect is JSON text. */
+/** @typedef {Map<string, string>} Writes The JSON text of changed rows by key. `null` is a deleted row. */
+/** @typedef {{ turn: Turn, message: Message, env: object, effects: Effects, writes: Writes, earlier: Writes }} Scope */
+
+/** The scope of each instance whose message is being handled. @type {WeakMap<object, Scope>} */
+const scopes = new WeakMap();
+/** The scope of the instance that is being constructed. @type {Scope | undefined} */
+let constructing;
+
+/** @param {object} actor */
+function scopeOf(actor) {
+  const scope = scopes.get(actor) ?? constructing;
+  if (!scope) throw new Error("the message has been handled already: await this work before the method returns");
+  return scope;
+}
+
+/** An error that rejects a message. The caller gets it as a 4xx error with this reason. */
+class Refusal extends Error {
+  name = "Refusal";
+
+  /** @param {string} reason @param {string} [detail] @param {{ status?: number }} [options] */
+  constructor(reason = "refused", detail = reason, { status = 400 } = {}) {
+    super(detail);
+    if (!REFUSAL_STATUSES.includes(status)) throw new RangeError(`a refusal's status is one of ${REFUSAL_STATUSES}`);
+    this.reason = /^[a-z][a-z0-9_]{0,63}$/.test(reason) ? String(reason) : "refused";
+    this.status = status;
+  }
+}
+
+/** The members that every actor has. A class need not extend it, because it is put below the class's prototypes. */
+class Actor {
+  get key() {
+    return scopeOf(this).turn.key;
+  }
+
+  get user() {
+    return scopeOf(this).message.user;
+  }
+
+  get sender() {
+    const { sender } = scopeOf(this).message;
+    const slash = sender.indexOf("/");
+    return sender ? { class: sender.slice(0, slash), key: sender.slice(slash + 1) } : null;
+  }
+
+  get env() {
+    return scopeOf(this).env;
+  }
+
+  get rows() {
+    return new Rows(this);
+  }
+
+  /** @param {string | Function} target @param {string} key @param {string} method @param {unknown} [args] */
+  send(target, key, method, args) {
+    const name = typeof target === "function" ? target.name : target;
+    const send = { class: text(name, "a class"), key: text(key, "a key"), method: text(method, "a method"), args };
+    scopeOf(this).effects.sends.push(toJson(send, "a message"));
+  }
+
+  /** @param {number} seconds @param {string} method @param {unknown} [args] @param {{ name?: string }} [options] */
+  after(seconds, method, args, { name } = {}) {
+    const { message, effects } = scopeOf(this);
+    if (!Number.isFinite(seconds)) throw new TypeError("after: the delay must be a number of seconds");
+    name = text(name ?? `${message.id}-${effects.timers.length}`, "a timer's name");
+    effects.timers.push(toJson({ name, seconds: Math.max(seconds, 0), method: ownMethod(this, method), args }, "a timer"));
+    return name;
+  }
+
+  /** @param {string} name */
+  cancelTimer(name) {
+    scopeOf(this).effects.timers.push(toJson({ name: text(name, "a timer's name") }, "a timer"));
+  }
+
+  /**
+   * @param {string} service @param {string} endpoint @param {object} [request]
+   * @param {{ reply?: string, context?: unknown }} [options]
+   */
+  call(service, endpoint, request = {}, { reply, context } = {}) {
+    const names = { service: text(service, "a service"), endpoint: text(endpoint, "an endpoint") };
+    const call = { ...names, request, reply: reply === undefined ? "" : ownMethod(this, reply), context };
+    scopeOf(this).effects.calls.push(toJson(call, "a call"));
+  }
+
+  /** @param {string} name @param {unknown} [data] */
+  emit(name, data) {
+    scopeOf(this).effects.events.push(toJson({ name: text(name, "an event's name"), data }, "an event"));
+  }
+}
+
+/** An actor's ordered map. Reads see the writes that are not committed yet. */
+class Rows {
+  #actor;
+
+  /** @param {object} actor */
+  constructor(actor) {
+    this.#actor = actor;
+  }
+
+  /** @param {string} key */
+  async get(key) {
+    const { writes, earlier } = scopeOf(this.#actor);
+    const written = writes.get(text(key, "a row's key")) ?? earlier.get(key);
+    if (written !== undefined) return JSON.parse(written) ?? undefined;
+    return (await readRows({ prefix: key, exact: true })).rows[0]?.value;
+  }
+
+  /** @param {string} key @param {unknown} value */
+  put(key, value) {
+    scopeOf(this.#actor).writes.set(text(key, "a row's key"), toJson(value, "a row"));
+  }
+
+  /** @param {string} key */
+  delete(key) {
+    this.put(key, null);
+  }
+
+  /** @param {{ prefix?: string, after?: string, reverse?: boolean, limit?: number }} [options] */
+  async list({ prefix = "", after = "", reverse = false, limit = 100 } = {}) {
+    if (!Number.isInteger(limit) || limit < 1 || limit > LIST_MAX) throw new RangeError(`limit: use 1 to ${LIST_MAX}`);
+    const scope = scopeOf(this.#actor);
+    const written = new Map([...scope.earlier, ...scope.writes]);
+    /** @type {(a: string, b: string) => number} */
+    const compare = (a, b) => (reverse ? compareKeys(b, a) : compareKeys(a, b));
+    const found = [];
+    for (let last = after, more = true; more && found.length < limit; ) {
+      const page = await readRows({ prefix, after: last, reverse, limit });
+      found.push(...page.rows.filter((row) => !written.has(row.key)));
+      [last, more] = [page.rows.at(-1)?.key ?? "", page.more];
+    }
+    for (const [key, json] of written) {
+      const isInRange = key.startsWith(prefix) && (!after || compare(key, after) > 0);
+      if (isInRange && json !== "null") found.push({ key, value: JSON.parse(json) });
+    }
+    return found.sort((a, b) => compare(a.key, b.key)).slice(0, limit);
+  }
+}
+
+Object.assign(globalThis, { Actor, Refusal });
+
+/**
+ * The only host call that the service allows. It adds the actor's class and key.
+ * @param {object} request @returns {Promise<{ rows: { key: string, value: unknown }[], more: boolean }>}
+ */
+const readRows = (request) => Reflect.get(globalThis, "commons").call("actor", "Rows", request);
+
+/**
+ * Compares by code point, which is the order of the stored UTF-8 keys.
+ * @param {string} a @param {string} b
+ */
+function compareKeys(a, b) {
+  let at = 0;
+  while (at < a.length && a[at] === b[at]) at++;
+  return (a.codePointAt(at) ?? -1) - (b.codePointAt(at) ?? -1);
+}
+
+/** @param {unknown} value @param {string} what */
+function text(value, what) {
+  if (typeof value !== "string" || !value) throw new TypeError(`${what} must be a string that is not empty`);
+  return value;
+}
+
+/** @param {object} actor @param {unknown} method */
+function ownMethod(actor, method) {
+  const name = text(method, "a method");
+  if (!methodsOf(Object.getPrototypeOf(actor)).includes(name)) throw new TypeError(`the class has no method ${name}`);
+  return name;
+}
+
+/**
+ * Serialises a value, and throws where JSON would silently lose or change a part of it.
+ * @param {unknown} value @param {string} what
+ */
+function toJson(value, what) {
+  /** @type {(name: string, part: unknown) => unknown} */
+  const check = (name, part) => {
+    let problem = "";
+    if (typeof part === "number" && !Number.isFinite(part)) problem = String(part);
+    else if (typeof part === "bigint") problem = "a BigInt";
+    else if (part instanceof Map || part instanceof Set || part instanceof Promise) problem = `a ${part.constructor.name}`;
+    else if (typeof part === "string" && /\p{Surrogate}/u.test(part)) problem = "text with half of a character";
+    if (problem) throw new TypeError(`${what} must be JSON, but ${name ? `its field ${name}` : "it"} is ${problem}`);
+    return part;
+  };
+  return JSON.stringify(value, check) ?? "null";
+}
+
+/** @param {object} prototype @returns {object[]} The prototypes that the script has defined, from the class upwards. */
+function ownPrototypes(prototype) {
+  const isBuiltIn = !prototype || prototype === Object.prototype || prototype === Actor.prototype;
+  return isBuiltIn ? [] : [prototype, ...ownPrototypes(Object.getPrototypeOf(prototype))];
+}
+
+/** @param {object} prototype @returns {string[]} The methods that messages may name. */
+function methodsOf(prototype) {
+  const members = ownPrototypes(prototype).flatMap((one) => Object.entries(Object.getOwnPropertyDescriptors(one)));
+  const names = members.filter(([, member]) => typeof member.value === "function").map(([name]) => name);
+  return [...new Set(names)].filter((name) => name !== "constructor" && name !== "upgrade" && !name.startsWith("_"));
+}
+
+/** @param {any} exports @returns {Map<string, any>} The exported classes by name. */
+function classesOf(exports) {
+  const entries = typeof exports === "function" ? [["default", exports]] : Object.entries(exports ?? {});
+  /** @param {any} value */
+  const isClass = (value) =>
+    typeof value === "function" &&
+    Object.getOwnPropertyDescriptor(value, "prototype")?.writable === false &&
+    !(value.prototype instanceof Error);
+  const classes = entries.filter(([, value]) => isClass(value));
+  return new Map(classes.map(([name, value]) => [name === "default" ? value.name : name, value]));
+}
+
+/** @param {[string, any]} entry */
+function describeClass([name, Class]) {
+  const { open = [], version = 1 } = Class;
+  const methods = methodsOf(Class.prototype);
+  if (name === "default") throw new TypeError("the class that is exported by default needs a name");
+  if (!Number.isInteger(version) || version < 1) throw new TypeError(`${name}.version must be a whole number above 0`);
+  if (Class.prototype.upgrade && Class.version === undefined) {
+    throw new TypeError(`${name} has an upgrade method, so it needs "static version", for example "static version = 2"`);
+  }
+  if (!Array.isArray(open)) throw new TypeError(`${name}.open must be a list of method names`);
+  for (const method of open) {
+    if (method !== "watch" && !methods.includes(method)) throw new TypeError(`${name}.open: there is no method ${method}`);
+  }
+  return { name, methods, open, state_version: version };
+}
+
+/** @param {unknown} value @returns {value is object} */
+const isRecord = (value) => typeof value === "object" && value !== null && !Array.isArray(value);
+
+/**
+ * Handles one message in a new instance, and returns its result and the new state as JSON text.
+ * @param {any} Class @param {Scope} scope @param {string} stored @param {number} from The version of the stored state.
+ */
+async function handle(Class, scope, stored, from) {
+  const version = Class.version ?? 1;
+  if (from > version) throw new Error(`the state has version ${from}, but this code has only version ${version}`);
+  constructing = scope;
+  let actor;
+  try {
+    actor = new Class();
+  } finally {
+    constructing = undefined;
+  }
+  scopes.set(actor, scope);
+  try {
+    let state = JSON.parse(stored);
+    if (from > 0 && from < version && actor.upgrade) state = (await actor.upgrade(state, from)) ?? state;
+    if (state !== null) actor.state = isRecord(state) && isRecord(actor.state) ? { ...actor.state, ...state } : state;
+    const { method, args } = scope.message;
+    const result = await Class.prototype[method].call(actor, args ?? {});
+    return { result: toJson(result, "the result"), state: toJson(actor.state, "the state") };
+  } finally {
+    scopes.delete(actor);
+  }
+}
+
+/** @param {unknown} error */
+function problemOf(error) {
+  /** @param {string} detail */
+  const cut = (detail) => detail.slice(0, DETAIL_CHARS_MAX).replace(/\p{Surrogate}/gu, "\ufffd");
+  if (error instanceof Refusal) return { code: error.status, reason: error.reason, detail: cut(error.message) };
+  return { code: 500, reason: "actor_failed", detail: cut(describe(error)) };
+}
+
+/** @param {any} Class @param {Turn} turn @param {object} env */
+async function runTurn(Class, turn, env) {
+  const root = ownPrototypes(Class.prototype).at(-1);
+  Object.setPrototypeOf(root, Actor.prototype);
+  const [methods, started, outcomes] = [methodsOf(Class.prototype), Date.now(), /** @type {string[]} */ ([])];
+  /** @type {Writes} */
+  const earlier = new Map();
+  let [state, version, count, chars] = [JSON.stringify(turn.state), turn.state_version, 0, 0];
+  for (const message of turn.messages) {
+    if (outcomes.length && (count >= TURN.effects || chars >= TURN.chars || Date.now() - started >= TURN.ms)) break;
+    /** @type {Scope} */
+    const scope = { turn, message, env, effects: { sends: [], timers: [], calls: [], events: [] }, writes: new Map(), earlier };
+    const fields = [`"id":${JSON.stringify(message.id)}`];
+    try {
+      if (!methods.includes(message.method)) {
+        throw new Refusal("method_not_found", `the class ${turn.class} has no method ${message.method}`, { status: 404 });
+      }
+      const handled = await handle(Class, scope, state, version);
+      fields.push(`"result":${handled.result}`);
+      // `watch` only decides who may watch, and is asked again and again, so its changes are discarded.
+      if (message.method !== "watch") {
+        const rows = [...scope.writes].map(([key, json]) => `{"key":${toJson(key, "a row's key")},"value":${json}}`);
+        [state, version] = [handled.state, Class.version ?? 1];
+        for (const [key, json] of scope.writes) earlier.set(key, json);
+        for (const [name, list] of Object.entries({ ...scope.effects, rows })) {
+          if (list.length) fields.push(`"${name}":[${list}]`);
+          count += list.length;
+        }
+      }
+    } catch (error) {
+      fields.push(`"error":${JSON.stringify(problemOf(error))}`);
+    }
+    outcomes.push(`{${fields}}`);
+    chars += outcomes[outcomes.length - 1].length;
+  }
+  return `{"state":${state},"state_version":${version},"outcomes":[${outcomes}]}`;
+}
+
+/**
+ * Runs a turn or, for an empty request, describes the script's classes. Returns JSON text.
+ * @param {unknown} exports @param {string} body @param {object} env
+ */
+export async function answerActorRequest(exports, body, env) {
+  const classes = classesOf(exports);
+  if (!body) return JSON.stringify([...classes].map(describeClass));
+  /** @type {Turn} */
+  const turn = JSON.parse(body);
+  return runTurn(classes.get(turn.class), turn, env);
+}
