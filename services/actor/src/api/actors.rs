@@ -83,7 +83,7 @@ api_types! {
 
     /// One item of `Watch`.
     pub struct Update {
-        /// `event`, or `gap` if events were missed. With `presence` also `open`, `join`, `leave` and `signal`.
+        /// `open` first, then `event`, or `gap` if events were missed. With `presence` also `join`, `leave`, `signal`.
         pub r#type: String,
         /// The position from which to resume after an `event` or `open`. It is 0 in other items.
         pub id: i64,

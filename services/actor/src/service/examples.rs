@@ -32,7 +32,10 @@ pub fn add(service: Service) -> Service {
         .stream_example(
             "Follow its events from the start",
             WatchRequest::default().class(class()).key(key()).after(Some(0)),
-            vec![Update::default().r#type("event".into()).id(1).name("added".into()).data(Json(json!(2)))],
+            vec![
+                Update::default().r#type("open".into()),
+                Update::default().r#type("event".into()).id(1).name("added".into()).data(Json(json!(2))),
+            ],
         )
         .example(
             "Tell its watchers something that is not stored",

@@ -49,22 +49,19 @@ async fn start(cx: Cx, user: Option<EndUser>, req: WatchRequest, mut out: Sink<U
     watcher.check_permission().await?;
     let mut inputs = SelectAll::new();
     inputs.push(events(watcher.cx.clone(), entity.clone(), after));
+    let mut open = Update::default().r#type("open".into()).id(after);
     if watcher.req.presence {
         let (cx, connection) = (&watcher.cx, sdk::hex(&watcher.cx.node_context().random::<16>()));
         let (peer, user) = (peer_of(&connection), watcher.user.clone().unwrap_or_default().id);
         inputs.push(notes(cx.listen(&ROOM, &entity).await?));
         inputs.push(notes(cx.listen(&DIRECT, &peer).await?));
         inputs.push(ticks(cx.clone()));
-        let open = Update::default().r#type("open".into()).id(after).peer(peer.clone()).user(user.clone());
-        if out.send(open.connection(connection)).await.is_err() {
-            return Ok(());
-        }
+        open = open.peer(peer.clone()).user(user.clone()).connection(connection);
         let presence = Presence::new(entity, peer, user, watcher.req.data.clone());
         presence.join(cx).await?;
         watcher.presence = Some(presence);
     }
-    out.live();
-    let ended = watcher.forward(inputs, &mut out).await;
+    let ended = if out.send(open).await.is_ok() { watcher.forward(inputs, &mut out).await } else { Ok(()) };
     if let Some(presence) = &watcher.presence {
         // If this fails, the others notice that the watcher has fallen silent.
         let _ = presence.leave(&watcher.cx).await;
