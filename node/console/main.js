@@ -1,8 +1,11 @@
 // The frame around all pages, and which address shows which. A page is a function of its context that returns elements.
 
+import { actors } from "./data/actors.js";
+import { calls } from "./data/calls.js";
 import { cron } from "./data/cron.js";
 import { files } from "./data/files.js";
 import { home, isUseful } from "./data/home.js";
+import { outbox } from "./data/outbox.js";
 import { pictures } from "./data/pictures.js";
 import { search } from "./data/search.js";
 import { tables } from "./data/tables.js";
@@ -16,7 +19,7 @@ import { capital } from "./lib/format.js";
 import { icon } from "./lib/icons.js";
 import { button, heading, notice } from "./lib/widgets.js";
 import { accounts, audit } from "./pages/accounts.js";
-import { actors } from "./pages/actors.js";
+import { actors as runtime } from "./pages/actors.js";
 import { apps } from "./pages/apps.js";
 import { functions } from "./pages/functions.js";
 import { jobs } from "./pages/jobs.js";
@@ -35,12 +38,12 @@ import { usage } from "./pages/usage.js";
 const AREAS = {
   Application: {
     "": { home, tables, users, files, pictures, search, wallets, topics, cron },
-    Develop: { services, streams, functions, apps, tokens, usage },
+    Develop: { services, streams, functions, actors, apps, calls, outbox, tokens, usage },
   },
   Cluster: {
     "": { overview, nodes, settings },
     Access: { accounts, audit },
-    Operations: { actors, jobs, parked, traces, logs },
+    Operations: { runtime, jobs, parked, traces, logs },
   },
 };
 const pagesOf = (sections) => Object.values(sections).flatMap(Object.entries);

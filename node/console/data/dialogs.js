@@ -26,6 +26,14 @@ export const tell = (title, content) => dialog({ title, content, action: "", dan
 export const showJson = (title, value) => tell(title, codeBlock(json(value)));
 
 /**
+ * @param {string} title
+ * @param {string[]} warnings
+ */
+export function showWarnings(title, warnings) {
+  if (warnings.length > 0) tell(title, warnings.map((warning) => notice("warn", warning, undefined)));
+}
+
+/**
  * Asks before something is deleted.
  * @param {string} name
  * @param {string} effect

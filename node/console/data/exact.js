@@ -7,6 +7,15 @@ import { send } from "../lib/api.js";
 /** @type {((text: string) => object) | undefined} Older browsers lack it. */
 const rawJSON = /** @type {any} */ (JSON).rawJSON;
 
+const EXPECTED = {
+  boolean: "true or false",
+  integer: "a whole number",
+  number: "a number such as 1.5",
+  array: "a JSON array",
+  object: "a JSON object",
+  json: "JSON, with text in double quotes",
+};
+
 /** @param {string} text */
 function parse(text) {
   /** @type {(key: string, value: unknown, context?: { source: string }) => unknown} */
@@ -37,6 +46,14 @@ export function parseObject(label, text) {
     throw new Error(`${label} is not valid JSON: ${/** @type {Error} */ (error).message}`, { cause: error });
   }
   if (!text.trimStart().startsWith("{")) throw new Error(`${label} must be a JSON object.`);
+  return checked(value);
+}
+
+/**
+ * Refuses a value that this browser cannot send unchanged.
+ * @param {any} value
+ */
+function checked(value) {
   JSON.stringify(value, (_, part) => {
     if (Number.isInteger(part) && !Number.isSafeInteger(part) && !rawJSON) {
       throw new Error("This browser would round a large integer. Use a newer browser to save it.");
@@ -44,6 +61,35 @@ export function parseObject(label, text) {
     return part;
   });
   return value;
+}
+
+/**
+ * Returns the JSON type of a value. An integer is a `number`.
+ * @param {unknown} value
+ */
+export function typeOf(value) {
+  const plain = value && typeof value === "object" && !Object.getPrototypeOf(value) ? 0 : value;
+  return plain === null ? "null" : Array.isArray(plain) ? "array" : typeof plain;
+}
+
+/**
+ * Converts text to a value of a JSON Schema type, or with `json` to any value. The error names `label`.
+ * @param {string} type
+ * @param {string} label
+ * @param {string} text
+ */
+export function parseAs(type, label, text) {
+  if (type === "string") return text;
+  let [source, value] = [text.trim(), undefined];
+  if (type === "boolean") source = source.toLowerCase().replace(/^(1|yes|t)$/, "true").replace(/^(0|no|f)$/, "false");
+  if (type === "number" || type === "integer") source = source.replace(/^\+/, "").replace(/^(-?)0+(?=\d)/, "$1").replace(/^(-?)\./, "$10.");
+  try {
+    value = parse(source);
+  } catch {
+    // The error below says what is expected.
+  }
+  if (value !== undefined && (type === "json" || typeOf(value) === type.replace("integer", "number"))) return checked(value);
+  throw new Error(`${label} must be ${own(EXPECTED, type) ?? `of the type ${type}`}, but is ${JSON.stringify(text.slice(0, 40))}.`);
 }
 
 /**

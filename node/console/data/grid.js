@@ -1,12 +1,12 @@
 // The grid that every data page is made of: a filter, one page of rows with their actions, and a pager.
 
-import { h, href, prose } from "../lib/dom.js";
+import { fill, h, href, prose } from "../lib/dom.js";
 import { live } from "../lib/live.js";
 import { button, field, form, input, table } from "../lib/widgets.js";
 
 /** @typedef {Record<string, any>} Row An item of a reply. */
 /** @typedef {Record<string, string>} Values The fields of a form. */
-/** @typedef {[title: string, cell: (row: Row) => unknown, style?: string]} Column */
+/** @typedef {[title: unknown, cell: (row: Row) => unknown, style?: string]} Column */
 /** @typedef {[label: string, run: () => unknown]} Action */
 /**
  * @typedef {object} Context What a page is given.
@@ -23,8 +23,11 @@ import { button, field, form, input, table } from "../lib/widgets.js";
  * @property {Column[] | ((rows: Row[]) => Column[])} columns
  * @property {(row: Row) => string} key Identifies a row, and names it for screen readers.
  * @property {unknown} none Says how to make the first row.
- * @property {HTMLElement[]} [filters]
+ * @property {(HTMLElement | "")[]} [filters]
+ * @property {string} [apply] The label of the filters' button.
  * @property {(row: Row) => (Action | false)[]} [actions]
+ * @property {(rows: Row[]) => Action[]} [bulk] The actions for the rows that are selected.
+ * @property {() => unknown} [below] What to show under the rows.
  * @property {number} [everyMs] How often the page is read again.
  */
 
@@ -32,22 +35,25 @@ const PAGE_ROWS = 25;
 /** Reads count against the account's quotas and can be costly, so most grids are read again only on request. */
 export const RARELY_MS = 3_600_000;
 const CELL_CHARS_MAX = 200;
-const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
+export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
 
 /**
  * @param {AbortSignal} signal
  * @param {Grid} options
  * @returns {HTMLElement & { refresh: () => void }}
  */
-export function grid(signal, { label, load, columns, key, none, filters, actions, everyMs = RARELY_MS }) {
-  /** @type {Values} */
-  let filter = {};
+export function grid(signal, { label, load, columns, key, none, filters, apply = "Apply", actions, bulk, below, everyMs = RARELY_MS }) {
+  const bar = filters && form("row.filters", () => turn([], readFilter()), filters, h("button", apply));
+  /** @returns {Row} */
+  const readFilter = () => Object.fromEntries([...new FormData(bar ?? undefined)].filter(([, value]) => value));
+  const selected = bulk && selection(bulk, key);
+  let filter = readFilter();
   /** @type {string[]} The cursors that lead to the current page. */
   let trail = [];
 
   /** @param {string[]} to */
-  function turn(to) {
-    trail = to;
+  function turn(to, wanted = filter) {
+    [trail, filter] = [to, wanted];
     view.refresh();
   }
 
@@ -58,13 +64,15 @@ export function grid(signal, { label, load, columns, key, none, filters, actions
   const view = live(signal, everyMs, async (/** @type {AbortSignal} */ signal) => {
     const here = trail;
     const { rows, cursor, note } = await load({ ...filter, limit: PAGE_ROWS, cursor: here.at(-1) }, signal);
-    const shown = [...(Array.isArray(columns) ? columns : columns(rows))];
+    const shown = Array.isArray(columns) ? [...columns] : rows.length > 0 ? columns(rows) : [];
+    if (selected) shown.unshift(selected.column(rows));
     if (actions) shown.push(["Actions", buttons, "actions"]);
     const isPaged = here.length > 0 || Boolean(cursor);
     const nothing = isPaged ? "This page is empty." : Object.keys(filter).length > 0 ? "Nothing matches the filter." : none;
     const status = [note, isPaged && `Page ${here.length + 1}`].filter(Boolean).join(" · ");
     return [
       table({ label, rows, columns: shown, key, none: nothing }),
+      below?.(),
       h("div.row.pager",
         status && h("small.grow", status),
         here.length > 0 && button("Previous page", () => turn(here.slice(0, -1))),
@@ -73,12 +81,41 @@ export function grid(signal, { label, load, columns, key, none, filters, actions
     ];
   });
 
-  const apply = (/** @type {Values} */ values) => {
-    filter = Object.fromEntries(Object.entries(values).filter(([, value]) => value));
-    turn([]);
-  };
-  const bar = filters && form("row.filters", apply, filters, h("button", "Apply"));
-  return Object.assign(h("div.grid", bar, view), { refresh: () => void view.refresh() });
+  return Object.assign(h("div.grid", bar, view, selected?.bar), { refresh: () => void view.refresh() });
+}
+
+/**
+ * The checkboxes of a grid, and the bar with the actions for the selected rows. Reading a page clears the selection, so
+ * that an action never applies to a row that was not seen as it is.
+ * @param {(rows: Row[]) => Action[]} actions
+ * @param {(row: Row) => string} key
+ */
+function selection(actions, key) {
+  const bar = h("div.row.selection");
+
+  /** @param {Row[]} rows */
+  function select(rows, isSelected = (/** @type {HTMLInputElement} */ box) => box.checked) {
+    /** @type {HTMLInputElement[]} */
+    const [all, ...boxes] = bar.parentElement?.querySelectorAll(".select input") ?? [];
+    for (const box of boxes) box.checked = isSelected(box);
+    const chosen = rows.filter((_, at) => boxes[at]?.checked);
+    const isAll = chosen.length === rows.length;
+    if (all) Object.assign(all, { checked: isAll && chosen.length > 0, indeterminate: !isAll && chosen.length > 0 });
+    fill(bar, chosen.length > 0 && [
+      h("strong.grow", { role: "status" }, `${chosen.length} selected`),
+      actions(chosen).map(([label, run]) => button(label, run)),
+    ]);
+  }
+
+  /** @type {(rows: Row[]) => Column} */
+  function column(rows) {
+    select([], () => false);
+    /** @type {(label: string, onclick: (event: any) => void) => unknown} */
+    const box = (label, onclick) => h("label", h("input", { type: "checkbox", onclick }), h("span.unseen", label));
+    const all = box("Select all on this page", ({ target: { checked } }) => select(rows, () => checked));
+    return [all, (row) => box(`Select ${key(row)}`, () => select(rows)), "select"];
+  }
+  return { bar, column };
 }
 
 /**

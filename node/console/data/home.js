@@ -8,7 +8,7 @@ import { live } from "../lib/live.js";
 import { badge, card, empty, heading } from "../lib/widgets.js";
 import { grid, RARELY_MS } from "./grid.js";
 import { thumbnail } from "./pictures.js";
-import { TABLES } from "./tables.js";
+import { listTables, TABLES } from "./tables.js";
 import { TOPICS } from "./topics.js";
 
 /** @import { Context, Grid, Row } from "./grid.js" */
@@ -29,6 +29,8 @@ const LISTS = {
   topics: ["event", "Topics", "topics"],
   cron: ["cron", "Jobs", "jobs"],
 };
+/** @type {Record<string, [service: string, endpoint: string]>} The lists behind pages that this one does not count. */
+const OTHER_LISTS = { actors: ["actor", "Classes"], outbox: ["user", "Outbox"] };
 /** @type {Record<string, string>} */
 const LABELS = { search: "Search indexes", cron: "Cron jobs" };
 
@@ -38,8 +40,9 @@ const LABELS = { search: "Search indexes", cron: "Cron jobs" };
  * @param {Pick<Context, "caller" | "catalogue">} context
  */
 export function isUseful(page, { caller, catalogue }) {
-  if (!Object.hasOwn(LISTS, page)) return true;
-  const [service, endpoint] = LISTS[page];
+  if (page === "calls") return caller.scopes.some((scope) => /^(admin|account(:(\*|read|RecentCalls))?)$/.test(scope));
+  const [service, endpoint] = LISTS[page] ?? OTHER_LISTS[page] ?? [];
+  if (!service) return true;
   const allows = (/** @type {string} */ scope) => {
     const [of, verb = "*"] = scope.split(":");
     return ["admin", "*", service].includes(of) && ["*", "read", endpoint].includes(verb);
@@ -72,8 +75,8 @@ export function home(context) {
  */
 async function firstPage(page, signal) {
   const [service, endpoint, field] = LISTS[page];
-  const request = service === "db" ? {} : { limit: COUNTED_MAX, ...(service === "event" && { include_empty: true }) };
-  const reply = await call(`${service}/${endpoint}`, request, signal);
+  const request = { limit: COUNTED_MAX, ...(service === "event" && { include_empty: true }) };
+  const reply = await (service === "db" ? listTables(request, signal) : call(`${service}/${endpoint}`, request, signal));
   return { page, total: `${count(reply[field].length)}${reply.cursor ? "+" : ""}` };
 }
 

@@ -1,84 +1,129 @@
 // The records of a table. Every change names the version that was shown, so it never overwrites a newer record.
 
 import { call } from "../lib/api.js";
-import { h } from "../lib/dom.js";
+import { h, href } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
-import { field, select } from "../lib/widgets.js";
-import { ask, askToDelete, jsonField } from "./dialogs.js";
-import { callExact, isSame, own, parseObject } from "./exact.js";
-import { cell, filterField, grid } from "./grid.js";
+import { field, input, select } from "../lib/widgets.js";
+import { fieldColumns, titleOf } from "./columns.js";
+import { fieldsOf, referrers } from "./definition.js";
+import { ask, askToDelete } from "./dialogs.js";
+import { callExact, isSame, own, parseAs } from "./exact.js";
+import { cell, filterField, grid, link } from "./grid.js";
+import { recordEditor } from "./record-form.js";
 
+/** @import { Table } from "./definition.js" */
 /** @import { Column, Row } from "./grid.js" */
 
-const COLUMNS_MAX = 12;
+const EXPANDED_MAX = 8;
 const CHANGED = "The record has changed or was deleted since it was shown, so nothing was done. Cancel to see it as it is now.";
+
+/** @param {Row} row */
+export const shownId = ({ record }) => (typeof record._id === "string" ? record._id : record.id);
 
 /**
  * @param {AbortSignal} signal
- * @param {string} table
+ * @param {Table} table
+ * @param {string[]} referring A field and an id, to begin with the records that have this id in this field.
  */
-export function recordGrid(signal, table) {
+export function recordGrid(signal, table, [name, id]) {
+  const query = name && `${/^[a-z_]\w*$/i.test(name) ? name : `\`${name}\``} == $id`;
   const records = grid(signal, {
     label: "Records",
     filters: [
-      h("div.main", filterField("Query", "query", "age >= 18 and city == 'London'")),
+      h("div.main", field("Query", input({ name: "query", value: query, placeholder: "age >= 18 and city == 'London'" }), "")),
       filterField("Sort by", "orderBy", "Time of creation"),
       field("Order", select([["", "Ascending"], ["desc", "Descending"]], { name: "order" })),
     ],
     async load(request, signal) {
       const [page, all] = await Promise.all([
-        callExact("db/Read", { ...request, table }, signal),
-        call("db/Count", { table }, signal),
+        readRows(table, { ...request, ...(name && { params: { id } }) }, signal),
+        call("db/Count", { table: table.name }, signal),
       ]);
-      /** @type {Row[]} */
-      const found = page.records;
-      const rows = found.map((record, at) => ({ record, version: page.versions[at] }));
-      return { rows, cursor: page.cursor, note: `${plural(all.count, "record")} in the table` };
+      return { ...page, note: `${plural(all.count, "record")} in the table${name ? ` · $id is ${id}` : ""}` };
     },
-    columns: (rows) => fieldColumns(rows.map((row) => row.record), (row) => row.record),
-    key: ({ record }) => (typeof record._id === "string" ? record._id : record.id),
+    columns(rows) {
+      const [[title, first], ...rest] = recordColumns(table, rows);
+      // A phone shows only the first columns, so the first one opens the record, unless it is a link already.
+      const opener = (/** @type {Row} */ row) => {
+        const content = /** @type {HTMLElement} */ (first(row));
+        const onclick = () => edit(table, row, records.refresh);
+        return content.tagName === "A" ? content : h("button.opener", { type: "button", onclick }, content);
+      };
+      return [[title, opener], ...rest];
+    },
+    key: shownId,
     actions: (row) => [["Edit", () => edit(table, row, records.refresh)], ["Delete", () => remove(table, row, records.refresh)]],
-    none: "This table has no records. Add one with “New record”, or call `db.Create`.",
+    bulk: (rows) => [
+      ["Set a field", () => setField(table, rows, records.refresh)],
+      ["Delete selected", () => removeAll(table, rows, records.refresh)],
+    ],
+    none: "This table has no records. Add one with “New record” or “Import”, or call `db.Create`.",
   });
   return records;
 }
 
 /**
- * Returns a column for each top-level field of the objects, starting with the id.
- * @param {Row[]} objects
- * @param {(row: Row) => Row} objectOf
- * @returns {Column[]}
+ * Reads a page of records, each with its version and the records to which it refers.
+ * @param {Table} table
+ * @param {Row} request
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<{ rows: Row[], cursor: string }>}
  */
-export function fieldColumns(objects, objectOf) {
-  const all = new Set(objects.flatMap(Object.keys));
-  const names = [...new Set([...["_id", "id"].filter((name) => all.has(name)), ...all])];
-  /** @type {Column[]} */
-  const columns = names.slice(0, COLUMNS_MAX).map((name) => [name.trim() || '""', (row) => cell(own(objectOf(row), name))]);
-  const more = names.length - COLUMNS_MAX;
-  return more > 0 ? [...columns, [`${more} more`, () => "…"]] : columns;
+export async function readRows(table, request, signal) {
+  const expand = fieldsOf(table).filter(({ target }) => target).map(({ name }) => name).slice(0, EXPANDED_MAX);
+  const read = (/** @type {Row} */ more) => callExact("db/Read", { ...request, table: table.name, ...more }, signal);
+  const page = await read(expand.length > 0 ? { expand } : {}).catch((error) => {
+    if (error.body?.reason !== "expansion_too_large") throw error;
+    return read({});
+  });
+  const rows = page.records.map((/** @type {Row} */ found, /** @type {number} */ at) => {
+    const { _expand: related = {}, ...record } = found;
+    // In a standalone table, `_expand` is an ordinary field.
+    return { record: table.database ? record : found, related, version: page.versions[at] };
+  });
+  return { rows, cursor: page.cursor };
 }
 
 /**
- * @param {string} table
+ * @param {Table} table
+ * @param {Row[]} rows
+ * @returns {Column[]}
+ */
+export function recordColumns(table, rows) {
+  const fields = fieldsOf(table);
+  return fieldColumns(rows, (row) => row.record, fields, ({ record, related }, name) => {
+    const [value, target] = [own(record, name), fields.find((field) => field.name === name)?.target];
+    if (!target || !value || typeof value !== "string") return cell(value);
+    return link(titleOf(own(related, name) ?? {}) ?? value, "tables", target, "records", value);
+  });
+}
+
+/**
+ * @param {Table} table
  * @param {() => void} changed
  */
 export function newRecord(table, changed) {
-  const content = jsonField("Record", "record", {}, "A JSON object. Without the field `id`, it gets a new UUID.");
-  ask(`New record in ${table}`, "Create", content, ({ record }) =>
-    call("db/Create", { table, record: parseObject("The record", record) }).then(changed));
+  const { element, read } = recordEditor(table, {}, true);
+  ask(`New record in ${table.name}`, "Create", element, () => call("db/Create", { table: table.name, record: read() }).then(changed));
 }
 
 /**
- * @param {string} table
+ * @param {Table} table
  * @param {Row} row
  * @param {() => void} changed
  */
-function edit(table, row, changed) {
+export function edit(table, row, changed) {
   const idField = Object.hasOwn(row.record, "_id") ? "" : "id";
   const before = Object.fromEntries(Object.entries(row.record).filter(([name]) => !idField || name !== idField));
-  const content = jsonField("Record", "record", before, `Version ${row.version}. Only the fields that you change are written.`);
-  ask(`Edit ${title(row)}`, "Save", content, async (values) => {
-    const after = parseObject("The record", values.record);
+  const { element, read } = recordEditor(table, before, false);
+  const links = referrers(table).map(({ table, label, field }) => [" ", h("a", { href: href("tables", table, "where", field, shownId(row)) }, label)]);
+  const content = [
+    h("p.muted", "Id ", h("code", shownId(row)), `, version ${row.version}. Only the fields that you change are written.`),
+    element,
+    links.length > 0 && h("p.muted.links", "Records that refer to it:", links),
+  ];
+  ask(`Edit ${title(row)}`, "Save", content, async () => {
+    const after = read();
     const set = Object.entries(after).filter(([name, value]) => !isSame(value, own(before, name)));
     const unset = Object.keys(before).filter((name) => !Object.hasOwn(after, name));
     if (set.length + unset.length > 0) await write("Update", table, row, { record: Object.fromEntries(set), unset }).finally(changed);
@@ -86,39 +131,92 @@ function edit(table, row, changed) {
 }
 
 /**
- * @param {string} table
+ * Returns a sentence about what the deletion of a record does to other tables, if it does anything.
+ * @param {Table} table
+ */
+function cascades(table) {
+  const tables = table.described?.tables;
+  const labels = referrers(table)
+    .filter(({ table, field }) => /\scascade\s*$/.test(tables[table.split("/")[1]].references[field])).map(({ label }) => label);
+  return labels.length > 0 ? ` Records that depend on a deleted one through ${labels.join(", ")} are deleted too.` : "";
+}
+
+/**
+ * @param {Table} table
  * @param {Row} row
  * @param {() => void} changed
  */
 function remove(table, row, changed) {
-  askToDelete(title(row), `The record is deleted from ${table}.`, () => write("Delete", table, row, {}).finally(changed));
+  askToDelete(title(row), `The record is deleted from ${table.name}.${cascades(table)}`, () => write("Delete", table, row, {}).finally(changed));
+}
+
+/**
+ * @param {Table} table
+ * @param {Row[]} rows
+ * @param {() => void} changed
+ */
+function removeAll(table, rows, changed) {
+  askToDelete(plural(rows.length, "record"), `The selected records are deleted from ${table.name}.${cascades(table)}`, () =>
+    writeAll(table, rows, { op: "delete" }).finally(changed));
+}
+
+/**
+ * @param {Table} table
+ * @param {Row[]} rows
+ * @param {() => void} changed
+ */
+function setField(table, rows, changed) {
+  const content = [
+    field("Field", input({ name: "name", required: true }), ""),
+    field("Value", input({ name: "value" }), 'JSON, such as `true`, `3` or `"done"`. An empty value removes the field.'),
+  ];
+  ask(`Set a field of ${plural(rows.length, "record")}`, "Save", content, ({ name, value }) => {
+    const change = value.trim() ? { record: { [name.trim()]: parseAs("json", "The value", value) } } : { unset: [name.trim()] };
+    return writeAll(table, rows, { op: "update", ...change }).finally(changed);
+  });
 }
 
 /** @param {Row} row */
-const title = ({ record }) => `the record ${typeof record._id === "string" ? record._id : record.id}`;
+const title = (row) => titleOf(row.record)?.slice(0, 80) ?? `the record ${shownId(row)}`;
 
 /**
  * @param {string} endpoint
- * @param {string} table
+ * @param {Table} table
  * @param {Row} row
  * @param {Row} fields
  */
 async function write(endpoint, table, row, fields) {
-  const request = { table, id: await idOf(table, row), if_version: row.version, ...fields };
+  const request = { table: table.name, id: await idOf(table, row), if_version: row.version, ...fields };
   await call(`db/${endpoint}`, request).catch((error) => {
     throw error.body?.reason === "other_version" ? new Error(CHANGED) : error;
   });
 }
 
 /**
+ * Makes the same write to all rows, in one commit.
+ * @param {Table} table
+ * @param {Row[]} rows
+ * @param {Row} fields
+ */
+async function writeAll(table, rows, fields) {
+  const writes = await Promise.all(rows.map(async (row) => ({ id: await idOf(table, row), if_version: row.version, ...fields })));
+  await call("db/Batch", { table: table.name, writes }).catch((error) => {
+    const [, at, detail] = error.message.match(/^writes\[(\d+)]: (.*)/s) ?? [];
+    const why = error.body?.reason === "other_version" ? CHANGED : detail;
+    if (why) error.message = at ? `${title(rows[at])}: ${why}` : why;
+    throw error;
+  });
+}
+
+/**
  * Returns a record's id. It is in `_id` if the data has a different `id`, but `_id` can also be ordinary data.
- * @param {string} table
+ * @param {Table} table
  * @param {Row} row
  */
 async function idOf(table, { record, version }) {
   if (typeof record._id !== "string") return record.id;
   for (const id of [record._id, record.id].filter((id) => id && typeof id === "string")) {
-    const { records, versions } = await callExact("db/Read", { table, id });
+    const { records, versions } = await callExact("db/Read", { table: table.name, id });
     if (versions[0] === version && isSame(records[0], record)) return id;
   }
   throw new Error(CHANGED);

@@ -2,16 +2,15 @@
 
 import { call } from "../lib/api.js";
 import { h, prose } from "../lib/dom.js";
-import { capital } from "../lib/format.js";
-import { badge, button, field, input, notice, select } from "../lib/widgets.js";
-import { ask, tell, textarea } from "./dialogs.js";
+import { badge, button, field, input, select } from "../lib/widgets.js";
+import { ask, showWarnings, textarea } from "./dialogs.js";
 import { isSame } from "./exact.js";
 
 /** @import { Row } from "./grid.js" */
 
-const OPERATIONS = ["read", "create", "update", "delete"];
+export const OPERATIONS = ["read", "create", "update", "delete"];
 const WHO = [["", "Nobody"], ["owner", "The owner"], ["users", "Signed-in users"], ["anybody", "Anybody"]];
-const CONDITION_HELP = "A rule is a query that a record must match, such as `owner == $user`, where `$user` is the "
+export const CONDITION_HELP = "A rule is a query that a record must match, such as `owner == $user`, where `$user` is the "
   + "id of the signed-in user. An empty rule allows nobody, and `true` allows everybody.";
 const PREFIX_HELP = "A rule covers the names that begin with its prefix, such as `private/$user/`. The owner is the user "
   + "whose id stands in the place of `$user`. Names without a rule are closed to end users.";
@@ -21,34 +20,20 @@ const PREFIX_HELP = "A rule covers the names that begin with its prefix, such as
  * @param {Row} rules
  */
 export function tableAccess(rules) {
-  const open = OPERATIONS.filter((name) => rules[name].trim() === "true");
+  const open = OPERATIONS.filter((name) => rules[name]?.trim() === "true");
   if (open.some((name) => name !== "read")) return badge("Anybody writes", "warn");
   if (open.length > 0) return badge("Anybody reads", "info");
   return OPERATIONS.some((name) => rules[name]) ? badge("By rule", "good") : badge("Closed");
 }
 
-/** @param {string} table */
-export const editTableRules = (table) => editConditions("db", { table }, table, OPERATIONS);
-
 /** @param {string} index */
-export const editIndexRules = (index) => editConditions("search", { index }, index, ["read"]);
-
-/**
- * @param {string} service
- * @param {Row} target
- * @param {string} name
- * @param {string[]} operations
- */
-async function editConditions(service, target, name, operations) {
-  const read = () => call(`${service}/ReadRules`, target);
+export async function editIndexRules(index) {
+  const read = () => call("search/ReadRules", { index });
   const rules = await read();
-  const fields = operations.map((operation) => field(capital(operation), textarea(operation, 2, rules[operation])));
-  ask(`Rules of ${name}`, "Save", [h("p.muted", prose(CONDITION_HELP)), fields], async (values) => {
+  ask(`Rules of ${index}`, "Save", field("Read", textarea("read", 2, rules.read), CONDITION_HELP), async (values) => {
     await checkUnchanged(rules, read);
-    const typed = operations.map((operation) => [operation, values[operation].trim()]);
-    const { warnings = [] } = await call(`${service}/SetRules`, { ...target, ...Object.fromEntries(typed) });
-    const notices = warnings.map((/** @type {string} */ warning) => notice("warn", warning, undefined));
-    if (notices.length > 0) tell("The rules were saved with warnings", notices);
+    const { warnings = [] } = await call("search/SetRules", { index, read: values.read.trim() });
+    showWarnings("The rules were saved with warnings", warnings);
   });
 }
 
@@ -89,10 +74,10 @@ function ruleFields({ prefix, read, write, max_bytes: maxBytes }) {
 }
 
 /**
- * Saving replaces all rules, so a dialog that has stayed open could undo somebody else's change.
+ * Saving replaces all rules, so an editor that has stayed open could undo somebody else's change.
  * @param {Row} shown
  * @param {() => Promise<Row>} read
  */
-async function checkUnchanged(shown, read) {
-  if (!isSame(shown, await read())) throw new Error("The rules have changed since they were shown. Cancel and open them again.");
+export async function checkUnchanged(shown, read) {
+  if (!isSame(shown, await read())) throw new Error("The rules have changed since they were shown. Reload the page to see them.");
 }

@@ -4,10 +4,10 @@ import { call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
 import { bytes, count } from "../lib/format.js";
 import { button, heading } from "../lib/widgets.js";
+import { fieldColumns } from "./columns.js";
 import { askToDelete, askToDeleteAll, attempt, showJson } from "./dialogs.js";
 import { callExact } from "./exact.js";
 import { cell, filterField, firstStep, grid, itemHeading, link } from "./grid.js";
-import { fieldColumns } from "./records.js";
 import { editIndexRules } from "./rules.js";
 
 /** @import { Context } from "./grid.js" */
@@ -45,7 +45,7 @@ function one(signal, index) {
       const { records: rows, cursor, total } = await callExact("search/Search", { ...request, query, index }, signal);
       return { rows, cursor, note: `${count(total)} found` };
     },
-    columns: (rows) => [["Id", (row) => cell(row.id)], ...fieldColumns(rows.map((row) => row.data), (row) => row.data)],
+    columns: (rows) => [...fieldColumns(rows, (row) => row.data), ["Id", (row) => cell(row.id)]],
     key: (row) => row.id,
     actions: ({ id, data }) => [
       ["View", () => showJson(`The record ${id}`, data)],

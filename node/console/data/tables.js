@@ -1,22 +1,32 @@
-// The tables of `db`.
+// The tables of `db`, both standalone and in databases.
 
 import { call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
 import { count } from "../lib/format.js";
-import { button, field, heading, input } from "../lib/widgets.js";
-import { ask, askToDeleteAll, attempt } from "./dialogs.js";
-import { filterField, grid, itemHeading, link } from "./grid.js";
-import { newRecord, recordGrid } from "./records.js";
-import { editTableRules, tableAccess } from "./rules.js";
+import { button, field, heading, input, notice } from "../lib/widgets.js";
+import { describe, normalized, saveSchema } from "./definition.js";
+import { ask, askToDeleteAll } from "./dialogs.js";
+import { filterField, grid, itemHeading, link, tabs } from "./grid.js";
+import { importDialog } from "./import.js";
+import { indexCards } from "./indexes.js";
+import { edit, newRecord, readRows, recordGrid } from "./records.js";
+import { tableAccess } from "./rules.js";
+import { schemaCards } from "./schema.js";
+import { ruleCards } from "./try-rules.js";
 
-/** @import { Context, Grid } from "./grid.js" */
+/** @import { Table } from "./definition.js" */
+/** @import { Context, Grid, Row } from "./grid.js" */
+
+/** An account can have a database for each tenant, so one page of the list looks into only so many. */
+const DATABASES_MAX = 25;
 
 /** @param {Context} context */
-export function tables({ signal, path: [name] }) {
-  if (name) return one(signal, name);
-  const create = () => ask("New table", "Create", field("Name", input({ name: "table", required: true })), async ({ table }) => {
-    await call("db/ConfigureTable", { table });
-    location.assign(href("tables", table));
+export async function tables({ signal, path: [name, part, ...rest] }) {
+  if (name) return one(signal, await describe(name, signal), part, rest);
+  const help = "A name such as `shop/orders` puts the table into the database `shop`, where it can have a schema and references.";
+  const create = () => ask("New table", "Create", field("Name", input({ name: "table", required: true }), help), async ({ table }) => {
+    await createTable(table.trim());
+    location.assign(href("tables", table.trim()));
   });
   return [
     heading("Tables", "The JSON records that `db` stores.", button("New table", create, "primary")),
@@ -24,22 +34,82 @@ export function tables({ signal, path: [name] }) {
   ];
 }
 
+/** @param {string} name */
+async function createTable(name) {
+  if (!name.includes("/")) return call("db/ConfigureTable", { table: name });
+  const [database, short, ...more] = normalized(name).split("/");
+  if (more.length > 0) throw new Error("A name has at most one slash, after the name of the database.");
+  const table = await describe(name).catch((error) => {
+    if (error.body?.reason !== "no_database") throw error;
+  });
+  if (!table) return call("db/SetSchema", { database, tables: { [short]: {} } });
+  if (table.definition) throw new Error(`The table ${name} exists already.`);
+  return saveSchema(table, { definition: {} });
+}
+
+/**
+ * Returns the names of all databases. There are none during an upgrade, or for a token that may list only tables.
+ * @param {AbortSignal} signal
+ * @returns {Promise<string[]>}
+ */
+async function databaseNames(signal, after = "") {
+  const { databases = [], cursor } = await call("db/ListDatabases", { limit: 1000, cursor: after }, signal).catch((error) => {
+    if (!["upgrade_pending", "insufficient_scope"].includes(error.body?.reason)) throw error;
+    return {};
+  });
+  return cursor ? databases.concat(await databaseNames(signal, cursor)) : databases;
+}
+
+/**
+ * Returns a page of the tables whose names contain `text`. Those of a database come with their size and rules.
+ * @param {Row} request
+ * @param {AbortSignal} signal
+ * @returns {Promise<{ tables: Row[], cursor: string }>}
+ */
+export async function listTables({ text = "", cursor: after = "", limit }, signal) {
+  const [{ tables: standalone }, databases] = await Promise.all([call("db/ListTables", {}, signal), databaseNames(signal)]);
+  const wanted = normalized(text.trim());
+  const entries = [...standalone, ...databases.map((name) => `${name}/`)].sort();
+  /** @type {Row[]} */
+  const found = [];
+  let opened = 0;
+  for (const entry of entries.filter((entry) => entry > after || (entry.endsWith("/") && after.startsWith(entry)))) {
+    if (entry.endsWith("/") && ++opened > DATABASES_MAX) return { tables: found, cursor: entry };
+    const tables = entry.endsWith("/") ? await tablesOf(entry, signal) : [{ table: entry }];
+    found.push(...tables.filter(({ table }) => table > after && table.includes(wanted)));
+    if (found.length > limit) return { tables: found.slice(0, limit), cursor: found[limit - 1].table };
+  }
+  return { tables: found, cursor: "" };
+}
+
+/**
+ * @param {string} prefix The name of a database, and a slash.
+ * @param {AbortSignal} signal
+ * @returns {Promise<Row[]>}
+ */
+async function tablesOf(prefix, signal) {
+  const { described: { states = [], tables = {} } = {} } = await describe(prefix, signal).catch((error) => {
+    if (!["no_database", "restoring"].includes(error.body?.reason)) throw error;
+    return { described: undefined };
+  });
+  return states.map((/** @type {Row} */ { name, count }) => ({ table: prefix + name, count, rules: tables[name]?.rules ?? {} }));
+}
+
 /** @type {Grid} */
 export const TABLES = {
   label: "Tables",
-  async load({ text = "", cursor, limit }, signal) {
-    /** @type {{ tables: string[] }} */
-    const { tables } = await call("db/ListTables", {}, signal);
-    const names = tables.filter((name) => name.includes(text) && name > (cursor ?? ""));
-    const rows = await Promise.all(names.slice(0, limit).map(async (table) => {
+  async load(request, signal) {
+    const { tables, cursor } = await listTables(request, signal);
+    const rows = await Promise.all(tables.map(async (row) => {
+      if (row.rules) return row;
       const [size, rules] = await Promise.all([
-        call("db/Count", { table }, signal),
+        call("db/Count", row, signal),
         // The table may have been dropped a moment ago, or the token may not be allowed to read rules.
-        call("db/ReadRules", { table }, signal).catch(() => null),
+        call("db/ReadRules", row, signal).catch(() => null),
       ]);
-      return { table, count: size.count, rules };
+      return { ...row, count: size.count, rules };
     }));
-    return { rows, cursor: names.length > limit ? names[limit - 1] : "" };
+    return { rows, cursor };
   },
   columns: [
     ["Table", (row) => link(row.table, "tables", row.table)],
@@ -52,20 +122,33 @@ export const TABLES = {
 
 /**
  * @param {AbortSignal} signal
- * @param {string} table
+ * @param {Table} table
+ * @param {string | undefined} part
+ * @param {string[]} rest The rest of the page's path.
  */
-function one(signal, table) {
-  const records = recordGrid(signal, table);
-  const drop = () => askToDeleteAll(table, "The table is deleted with all its records, indexes and rules.", async () => {
-    await call("db/DropTable", { table });
+async function one(signal, table, part, rest) {
+  const { name } = table;
+  const drop = () => askToDeleteAll(name, "The table is deleted with all its records, indexes and rules.", async () => {
+    await call("db/DropTable", { table: name });
     location.assign(href("tables"));
   });
-  return [
-    itemHeading("tables", "Tables", table,
-      button("Delete table", drop),
-      button("Rules", attempt(() => editTableRules(table))),
-      button("New record", () => newRecord(table, records.refresh), "primary"),
-    ),
-    h("div.card", records),
+  /** @type {(current: string, content: unknown, ...actions: unknown[]) => unknown[]} */
+  const page = (current, content, ...actions) => [
+    itemHeading("tables", "Tables", name, button("Delete table", drop), actions),
+    tabs(current, ["Records", "Schema", "Indexes", "Rules"].map((label) => [label, "tables", name, label.toLowerCase()])),
+    content,
   ];
+  if (part === "schema") return page("Schema", schemaCards(signal, table));
+  if (part === "indexes") return page("Indexes", indexCards(signal, table));
+  if (part === "rules") return page("Rules", await ruleCards(signal, table, rest[0]));
+
+  const records = recordGrid(signal, table, part === "where" ? rest : []);
+  const id = part === "records" && rest[0];
+  const [row] = id ? (await readRows(table, { id }, signal)).rows : [];
+  // The page takes the focus when it is shown, so the record opens after that.
+  if (row) setTimeout(() => signal.aborted || edit(table, row, records.refresh));
+  return page("Records", [id && !row && notice("warn", `There is no record with the id ${id}.`, undefined), h("div.card", records)],
+    button("Import", () => importDialog(table, records.refresh)),
+    button("New record", () => newRecord(table, records.refresh), "primary"),
+  );
 }

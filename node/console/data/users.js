@@ -32,13 +32,13 @@ function all(signal) {
       return { rows, cursor };
     },
     columns: [
-      ["Email", (row) => cell(row.email)],
+      ["Email", (row) => (row.email ? cell(row.email) : badge("Guest"))],
       ["State", state],
       ["Username", (row) => cell(row.username || undefined)],
       ["Id", (row) => cell(row.id)],
       ["Signed up", (row) => new Date(Number(row.created) * 1000).toLocaleDateString(undefined, { dateStyle: "medium" })],
     ],
-    key: (row) => row.email,
+    key: nameOf,
     actions: (row) => [
       ["Edit", () => edit(row, list.refresh)],
       [row.suspended ? "Resume" : "Suspend", () => suspend(row, list.refresh)],
@@ -52,6 +52,9 @@ function all(signal) {
     h("div.card", list),
   ];
 }
+
+/** @param {Row} user */
+const nameOf = ({ id, email }) => email || `the guest ${id}`;
 
 /** @param {Row} error */
 function noneIfMissing(error) {
@@ -82,11 +85,11 @@ function create(changed) {
 function edit(user, changed) {
   const content = [
     h("p.muted", "Id ", h("code", user.id)),
-    field("Email", input({ name: "email", value: user.email, required: true }), "A new address starts unverified."),
+    field("Email", input({ name: "email", value: user.email, required: Boolean(user.email) }), "A new address starts unverified."),
     field("Username", input({ name: "username", value: user.username })),
     jsonField("Profile", "profile", user.profile, PROFILE_HELP),
   ];
-  ask(`Edit ${user.email}`, "Save", content, async (values) => {
+  ask(`Edit ${nameOf(user)}`, "Save", content, async (values) => {
     const typed = { ...values, profile: parseObject("The profile", values.profile) };
     const changes = Object.entries(typed).filter(([name, value]) => !isSame(value, user[name]));
     if (changes.length === 0) return;
@@ -109,7 +112,7 @@ function edit(user, changed) {
 function suspend({ id, email, suspended }, changed) {
   const action = suspended ? "Resume" : "Suspend";
   const effect = suspended ? "The user can sign in again." : "The user's sessions end, and they cannot sign in.";
-  ask(`${action} ${email}?`, action, h("p", effect), () => call("user/Suspend", { user_id: id, lift: suspended }).then(changed));
+  ask(`${action} ${nameOf({ id, email })}?`, action, h("p", effect), () => call("user/Suspend", { user_id: id, lift: suspended }).then(changed));
 }
 
 /**
@@ -117,6 +120,6 @@ function suspend({ id, email, suspended }, changed) {
  * @param {() => void} changed
  */
 function remove({ id, email }, changed) {
-  askToDelete(email, "The user and their sessions are deleted. Their records and files stay.", () =>
+  askToDelete(nameOf({ id, email }), "The user and their sessions are deleted. Their records and files stay.", () =>
     call("user/Delete", { id }).then(changed));
 }

@@ -16,7 +16,7 @@ export function actors({ signal }) {
     const idle = h("small", `${plural(services.length - awake.length, "service")} idle`);
     return h("div.columns", card(`Actors on ${nodeName(node)}`, tree, idle), card("Busiest entities", hot(hottest)));
   });
-  return [heading("Actors", "Each service has a supervisor, and one actor for each Raft group that this node leads."), view];
+  return [heading("Runtime", "Each service has a supervisor, and one actor for each Raft group that this node leads."), view];
 }
 
 const supervisor = ({ service, shards }) => h("li", h("strong", service), h("ul", shards.map(shard)));

@@ -14,7 +14,7 @@ const row = (text) => page.getByRole("row").filter({ hasText: text }).first();
 const type = (name, text) => page.locator(`[name=${name}]`).fill(text);
 const confirm = (name) => press(name, page.getByRole("dialog"));
 
-const CLUSTER_PAGES = ["Overview", "Nodes", "Accounts", "Audit", "Actors", "Jobs", "Parked", "Traces", "Logs"];
+const CLUSTER_PAGES = ["Overview", "Nodes", "Accounts", "Audit", "Runtime", "Jobs", "Parked", "Traces", "Logs"];
 
 async function open(name) {
   const area = page.getByRole("link", { name: CLUSTER_PAGES.includes(name) ? "Cluster" : "Application", exact: true });
@@ -194,7 +194,7 @@ async function accountTokenRevoke() {
 async function operatorsPages() {
   await api("cron/Schedule", { id: "report", name: "report", interval: "0 0 29 2 *", callback: "https://example.com/" });
   await api("cache/Set", { key: "a", value: "b" });
-  const pages = { Actors: "Actors on n1", Audit: "account.RevokeToken", Accounts: "The shop", Jobs: "report", Traces: "wallet.Credit" };
+  const pages = { Runtime: "Actors on n1", Audit: "account.RevokeToken", Accounts: "The shop", Jobs: "report", Traces: "wallet.Credit" };
   for (const [name, text] of Object.entries(pages)) {
     await open(name);
     await see(text);

@@ -103,7 +103,7 @@ async function theTokenIsRenewed() {
 
   await api("account/RevokeToken", { account: "shop", id: second.id }, token);
   while ((await post("db/ListTables", {}, second.secret)).ok);
-  refusals.push(/^401 .*db\/ListTables/);
+  refusals.push(/^401 .*db\/List(Tables|Databases)/);
   await open("Tables");
   await row("orders").waitFor();
 }
@@ -189,14 +189,15 @@ async function aRuleOpensATable() {
   assert.equal((await post("db/Count", { table: "orders" }, secret)).status, 403);
 
   await page.goto(`${address}/#/tables/orders`);
-  await press("Rules");
+  await page.getByRole("link", { name: "Rules" }).click();
   refusals.push(/^400 .*db\/SetRules/);
-  await type("Read", "paid ==", modal());
-  await press("Save", modal());
-  await modal().getByRole("alert").waitFor();
-  await type("Read", "paid == true", modal());
+  await type("Read", "paid ==");
+  await press("Save");
+  await page.getByRole("alert").waitFor();
+  await type("Read", "paid == true");
   await look("table-rules");
-  await confirm("Save");
+  await press("Save");
+  await see("The rules are saved");
   assert.equal((await api("db/Count", { table: "orders" }, secret)).count, 14);
 }
 
@@ -360,6 +361,46 @@ async function aJobIsRun() {
   await row("Done").waitFor();
 }
 
+async function anActorIsInspectedAndRepaired() {
+  const source = (check) => `export class Counter {
+    state = { total: 0 };
+    add({ by }) {
+      ${check}
+      console.log("added", by);
+      this.rows.put("last", by);
+      this.after(3600, "add", { by: 1 }, { name: "hourly" });
+      return (this.state.total += by);
+    }
+  }`;
+  // The node first compiles its JavaScript engine.
+  for (let status = 503; status >= 503;) ({ status } = await post("actor/Deploy", { source: source('if (by > 9) throw new Error("too much");') }));
+  const actor = { class: "Counter", key: MARKUP };
+  await open("Actors");
+  await open("Counter");
+  await type("Actor's key", MARKUP);
+  await type("Method", "add");
+  await type("Argument", '{"by": 2}');
+  await press("Call");
+  await see("added 2");
+  await look("actor-class");
+  await api("actor/Send", { ...actor, method: "add", args: { by: 40 } });
+  await page.getByRole("link", { name: MARKUP }).click();
+  await row("too much").waitFor();
+  await Promise.all([see('"total": 2'), row("hourly").waitFor(), row("last").waitFor()]);
+  await look("actor");
+  await api("actor/Deploy", { source: source("") });
+  await row("too much").getByRole("button", { name: "Replay" }).click();
+  await confirm("Replay");
+  await Promise.all([see('"total": 42'), see("There are no dead letters")]);
+  refusals.push(/^404 .*actor\/Inspect/);
+  await press("Delete actor");
+  await confirm("Delete");
+  await see("There are no actors yet");
+  await press("Use version 1");
+  await confirm("Switch");
+  assert.equal((await api("actor/Describe", { class: "Counter" })).class.version, 1);
+}
+
 async function theOtherPagesOpen() {
   await open("Home");
   await look("home");
@@ -398,8 +439,8 @@ async function anAccountSeesOnlyItsData() {
 const STEPS = [
   seed, anOperatorSwitchesAccounts, theTokenIsRenewed, recordsAreFilteredAndPaged, aRecordIsEditedAndDeleted,
   theRightRecordIsDeleted, aRuleOpensATable, usersAreManaged, mailAndProvidersAreSet, filesAreUploadedAndEdited,
-  picturesAreShown, anIndexIsSearched, aWalletHasAStatement, aDeadLetterIsReplayed, aJobIsRun, theOtherPagesOpen,
-  leavingRevokesTheToken, anAccountSeesOnlyItsData,
+  picturesAreShown, anIndexIsSearched, aWalletHasAStatement, aDeadLetterIsReplayed, aJobIsRun, anActorIsInspectedAndRepaired,
+  theOtherPagesOpen, leavingRevokesTheToken, anAccountSeesOnlyItsData,
 ];
 
 withPage(async (...given) => {

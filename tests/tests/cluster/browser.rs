@@ -43,6 +43,13 @@ async fn the_console_shows_and_changes_the_data_of_an_account() -> Result<()> {
 }
 
 #[tokio::test]
+async fn the_console_edits_databases_and_explains_refusals() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--mail=outbox").start().await?;
+    drive("databases", &node, &[]).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn in_dev_mode_the_console_has_a_form_with_examples_for_every_endpoint() -> Result<()> {
     let node = Setup::new(Verb::Dev)?.start().await?;
     drive("forms", &node, &[]).await?;

@@ -1,6 +1,7 @@
 //! Tests publishable tokens and users' access tokens on one node.
 
 mod every_endpoint;
+mod recent_calls;
 mod tokens;
 
 use anyhow::{Context, Result};

@@ -1,0 +1,100 @@
+// What a database's schema says about a table and its fields, and how a change to it is saved.
+
+import { call } from "../lib/api.js";
+import { callExact, isSame, own } from "./exact.js";
+
+/** @import { Row } from "./grid.js" */
+
+/**
+ * @typedef {object} Table
+ * @property {string} name Such as `shop/orders`.
+ * @property {string} database It is empty for a standalone table.
+ * @property {string} short The name within the database.
+ * @property {Row} [definition] Its part of the schema. A standalone table has none, nor has one that the schema leaves out.
+ * @property {Row} [described] The reply of `db.DescribeDatabase`.
+ */
+/**
+ * @typedef {object} Field
+ * @property {string} name
+ * @property {Row} schema Its JSON Schema.
+ * @property {string} type The one type other than null that the schema allows, or empty.
+ * @property {boolean} isRequired
+ * @property {string} [target] The table to which it refers.
+ * @property {string} [setter] Its entry in `fields`.
+ */
+
+/** @param {string} name */
+export const normalized = (name) => name.toLowerCase().replaceAll("-", "_");
+
+/**
+ * @param {string} name
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Table>}
+ */
+export async function describe(name, signal) {
+  if (!name.includes("/")) return { name, database: "", short: name };
+  const [database, short] = normalized(name).split("/");
+  const described = await callExact("db/DescribeDatabase", { database }, signal);
+  return { name, database, short, described, definition: own(described.tables, short) };
+}
+
+/** @param {string} reference Such as `teams cascade`. */
+export const referredTable = (reference) => normalized(reference.trim().split(/\s+/)[0]);
+
+/**
+ * Returns the fields that a table's definition names, in the order of its JSON Schema.
+ * @param {Table} table
+ * @returns {Field[]}
+ */
+export function fieldsOf({ database, definition = {} }) {
+  const { references = {}, fields = {} } = definition;
+  const { properties = {}, required = [] } = resolved(definition.schema, definition.schema);
+  const names = new Set([...Object.keys(properties), ...required, ...Object.keys(references), ...Object.keys(fields)]);
+  return [...names].map((name) => {
+    const [schema, reference] = [resolved(own(properties, name), definition.schema), own(references, name)];
+    const types = [schema.type ?? []].flat().filter((type) => type !== "null");
+    const type = reference ? "string" : types.length === 1 ? types[0] : "";
+    const target = reference && `${database}/${referredTable(reference)}`;
+    return { name, schema, type, isRequired: required.includes(name), target, setter: own(fields, name)?.trim() };
+  });
+}
+
+/**
+ * Follows `$ref`. The node accepts only local pointers without cycles.
+ * @param {any} schema
+ * @param {Row} root
+ * @returns {Row}
+ */
+function resolved(schema, root) {
+  if (typeof schema !== "object" || !schema) return {};
+  const { $ref, ...rest } = schema;
+  if (typeof $ref !== "string") return schema;
+  const steps = decodeURIComponent($ref).split("/").slice(1).map((step) => step.replaceAll("~1", "/").replaceAll("~0", "~"));
+  return { ...resolved(steps.reduce((part, step) => part?.[step], root), root), ...rest };
+}
+
+/**
+ * Returns the fields of other tables that refer to this one.
+ * @param {Table} table
+ */
+export function referrers({ database, short, described }) {
+  return Object.entries(described?.tables ?? {}).flatMap(([name, { references = {} }]) =>
+    Object.keys(references).filter((field) => referredTable(references[field]) === short)
+      .map((field) => ({ table: `${database}/${name}`, label: `${name}.${field}`, field })));
+}
+
+/**
+ * Replaces the table's definition or the database's lookups, and returns the warnings. `SetSchema` replaces everything,
+ * so the other parts are read again first, and the call is refused if this part is no longer what was shown.
+ * @param {Table} shown
+ * @param {{ definition?: Row, lookups?: Row }} change
+ * @returns {Promise<string[]>}
+ */
+export async function saveSchema(shown, { definition, lookups }) {
+  const { database, short, described = {}, definition: stored } = await describe(shown.name);
+  if (definition ? !isSame(stored, shown.definition) : !isSame(described.lookups, shown.described?.lookups)) {
+    throw new Error("The schema has changed since it was shown, so nothing was saved. Reload the page to see it as it is now.");
+  }
+  const tables = definition ? { ...described.tables, [short]: definition } : described.tables;
+  return (await call("db/SetSchema", { database, tables, lookups: lookups ?? described.lookups })).warnings;
+}

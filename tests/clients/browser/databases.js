@@ -1,0 +1,303 @@
+// The console's pages for databases, calls and the outbox, on one node that requires a token and keeps its mail.
+
+const assert = require("node:assert/strict");
+const { address, token, withPage, loaded, inspect } = require("./chromium.js");
+
+/** Users' data that must stay text. */
+const MARKUP = "<img src=x onerror=alert(1)>";
+/** Looking at every width and theme is slow, so `CONSOLE_WIDTHS=390,1280` asks for it. */
+const WIDTHS = process.env.CONSOLE_WIDTHS?.split(",").map(Number);
+const TASKS = {
+  schema: {
+    required: ["title", "team"],
+    properties: {
+      title: { type: "string", maxLength: 200 },
+      state: { enum: ["open", "done"], default: "open" },
+      points: { $ref: "#/$defs/points" },
+      price: { type: "number" },
+      urgent: { type: "boolean" },
+      zip: { type: ["string", "null"] },
+      tags: { type: "array" },
+    },
+    $defs: { points: { type: "integer", minimum: 0 } },
+  },
+  references: { team: "teams cascade" },
+  fields: { author: "creator" },
+  rules: { read: "team in $owned", create: "author == $user and state == 'open'" },
+};
+let page, refusals, ann, red, blue;
+
+const see = (text, within = page) => within.getByText(text).first().waitFor();
+const press = (name, within = page) => within.getByRole("button", { name, exact: true }).click();
+const follow = (name, within = page) => within.getByRole("link", { name, exact: true }).first().click();
+const row = (text) => page.getByRole("row").filter({ hasText: text }).first();
+const modal = () => page.getByRole("dialog").last();
+const control = (label) => modal().getByLabel(typeof label === "string" ? new RegExp(`^${label}( |$)`) : label);
+const look = (name) => inspect(page, name, WIDTHS);
+
+async function confirm(name) {
+  await press(name, modal());
+  await modal().waitFor({ state: "detached" });
+}
+
+async function open(...path) {
+  await page.goto(`${address}/#/${path.map(encodeURIComponent).join("/")}`);
+  await loaded(page);
+}
+
+/** `body` may be JSON text, for numbers that JavaScript would round. */
+function post(endpoint, body = {}, key = token) {
+  const text = typeof body === "string" ? body : JSON.stringify(body);
+  return fetch(`${address}/v1/${endpoint}`, { method: "POST", body: text, headers: { Authorization: `Bearer ${key}` } });
+}
+
+async function api(...request) {
+  const response = await post(...request);
+  assert.ok(response.ok, await response.clone().text());
+  return response.json();
+}
+
+const tasks = async (query = "") => (await api("db/Read", { table: "app/tasks", query, limit: 1000 })).records;
+const definition = async () => (await api("db/DescribeDatabase", { database: "app" })).tables.tasks;
+
+async function seed() {
+  const { secret } = await api("account/CreatePublishableToken", { scopes: ["user", "db"] });
+  ann = await api("user/SignUp", { email: "ann@example.com", password: "a long password" }, secret);
+  await api("db/SetSchema", { database: "app", lookups: { owned: "teams.id where owner == $user" }, tables: { teams: {}, tasks: TASKS } });
+  ({ id: red } = await api("db/Create", { table: "app/teams", record: { name: "Red team", owner: ann.user.id } }));
+  ({ id: blue } = await api("db/Create", { table: "app/teams", record: { name: MARKUP } }));
+  await api("db/Create", { table: "app/tasks", record: { author: ann.user.id, team: red, title: "Plan the launch" } });
+  await api("db/Create", `{"table":"app/tasks","record":{"team":"${blue}","title":"Buy fuel","points":9007199254740993,"price":1.0,"zip":null,"note":"a\\r\\nb"}}`);
+  await page.goto(address);
+  await page.getByLabel("Token").fill(token);
+  await page.keyboard.press("Enter");
+}
+
+async function aRecordOpensInAForm() {
+  await follow("app/tasks");
+  await row("Buy fuel").getByRole("link", { name: MARKUP }).waitFor();
+  const titles = await page.getByRole("columnheader").allTextContents();
+  assert.deepEqual([titles[1], titles.indexOf("team") < titles.indexOf("id")], ["title", true]);
+  await look("database-records");
+
+  await press("Buy fuel");
+  await see(`Open ${MARKUP} in app/teams`, modal());
+  await look("record-form");
+  await control("price").fill("1,5");
+  await press("Save", modal());
+  await see("price must be a number", modal());
+  await control("price").fill("1.0");
+  await control("state").selectOption("done");
+  await control("urgent").selectOption("true");
+  await modal().getByLabel("JSON").check();
+  assert.match(await control("Record").inputValue(), /"urgent": true/);
+  await confirm("Save");
+  const stored = await (await post("db/Read", { table: "app/tasks", query: "state == 'done' and urgent == true" })).text();
+  assert.ok(stored.includes('"points":9007199254740993,"price":1.0,"zip":null,"note":"a\\r\\nb"'), stored);
+
+  await press("New record");
+  await control("title").fill("000123");
+  await control("team").fill(red);
+  await control("points").fill("-1");
+  refusals.push(/^400 .*db\/Create/);
+  await press("Create", modal());
+  await modal().getByRole("alert").getByText("points").waitFor();
+  await control("points").fill(" 3 ");
+  await confirm("Create");
+  const [{ id, ...created }] = await tasks("points == 3");
+  assert.deepEqual([id.length, created], [36, { title: "000123", points: 3, team: red, state: "open" }]);
+}
+
+async function referencesAreLinks() {
+  await follow("Red team", row("000123"));
+  await see("Edit Red team", modal());
+  await follow("tasks.team", modal());
+  await see(`$id is ${red}`);
+  assert.deepEqual(await page.locator("tbody .opener").allTextContents(), ["Plan the launch", "000123"]);
+}
+
+async function theSchemaIsEdited() {
+  await follow("Schema");
+  await press("Edit title");
+  await control("Default").fill("Untitled");
+  await confirm("Save");
+  await row("Untitled").waitFor();
+  await press("Add a field");
+  await control("Name").fill("due");
+  await control("Required").check();
+  await look("schema-field");
+  await confirm("Save");
+  await see("did not fit when the schema changed: 3");
+  await look("schema");
+  await press("Remove due");
+  await confirm("Remove");
+  const title = { ...TASKS.schema.properties.title, default: "Untitled" };
+  assert.deepEqual(await definition(), { ...TASKS, schema: { ...TASKS.schema, properties: { ...TASKS.schema.properties, title } } });
+
+  await page.getByRole("button", { name: "Remove due" }).waitFor({ state: "detached" });
+  await press("Edit as JSON");
+  await api("db/ConfigureSearch", { table: "app/tasks", fields: ["title"] });
+  await press("Save", modal());
+  await see("The schema has changed", modal());
+  await confirm("Cancel");
+}
+
+async function indexesAreEdited() {
+  await follow("Indexes");
+  await press("New index");
+  await control("Unique").check();
+  await control("Fields").fill("state\npoints desc\n");
+  await confirm("Create");
+  await row("points desc").getByText("Ready").waitFor();
+  await look("indexes");
+  assert.deepEqual((await definition()).indexes, [{ fields: ["state", "points desc"], unique: true }]);
+  for (const text of ["points desc", "Search"]) {
+    await row(text).getByRole("button").click();
+    await confirm("Drop");
+    await row(text).waitFor({ state: "detached" });
+  }
+}
+
+async function aRefusalLeadsToItsRule() {
+  const [{ id }] = await tasks();
+  assert.equal((await post("db/Update", { table: "app/tasks", id, record: { title: "canary" } }, ann.access_token)).status, 403);
+  await follow("Calls");
+  await row("db.Update").getByText("403").waitFor();
+  await look("calls");
+  await follow("The update rule of app/tasks");
+  const verdicts = (title) => row(title).locator(".badge").allTextContents();
+  await see("As ann@example.com");
+  assert.deepEqual([await verdicts("Plan"), await verdicts("fuel")], [["Allowed", "Refused", "Refused"], ["Refused", "Refused", "Refused"]]);
+  await page.getByLabel("Update", { exact: true }).fill("author == $user");
+  await press("Try");
+  await row("Plan").getByText("Allowed").nth(1).waitFor();
+  await press("Try to create");
+  await page.getByRole("status").getByText("Allowed").waitFor();
+  await look("rules");
+  assert.deepEqual([(await definition()).rules.update, (await tasks()).length], [undefined, 3]);
+  await press("Save");
+  await see("The rules are saved");
+  await api("db/Update", { table: "app/tasks", id, record: { urgent: false } }, ann.access_token);
+}
+
+async function importFile(name, buffer) {
+  await press("Import");
+  await control("File").setInputFiles({ name, mimeType: "text/plain", buffer });
+}
+
+async function filesAreImported() {
+  await follow("Records");
+  const many = Array.from({ length: 150 }, (_, n) => `Row ${n};${red};;;;`);
+  const csv = ["Title; TEAM;Zip;Price;Urgent;", `"Größe; ""XL""\nnow";${red};01234;1,5;TRUE;`, `Dear;${red};;much;;`, "Lost;nowhere;;;;", ...many, ";;;;;", ""];
+  await importFile("sheet.csv", Buffer.from(`\uFEFF${csv.join("\r\n")}`, "utf16le"));
+  await see("152 records can be read", modal());
+  await look("import");
+  // The last batch is written, but its reply is lost.
+  refusals.push(/^409 .*db\/Batch/, /ERR_FAILED .*db\/Batch/);
+  let isLost = false;
+  await page.route("**/db/Batch", async (route) => {
+    if (isLost || !route.request().postData().includes("Row 149")) return route.continue();
+    isLost = true;
+    await route.fetch();
+    return route.abort();
+  });
+  await press("Import", modal());
+  await see("Press Import to go on", modal());
+  await press("Import", modal());
+  await see("Imported 151 records");
+  assert.match(await modal().locator("pre").textContent(), /^Line 4: price must be a number.*\nLine 5: team/);
+  await press("Done");
+  const [{ title, zip, price, urgent }] = await tasks("price == 1.5");
+  assert.deepEqual([title, zip, price, urgent, (await tasks()).length], ['Größe; "XL"\nnow', "01234", 1.5, true, 154]);
+}
+
+/** The readers are tested in the page, because they are modules of the console. */
+async function filesAreReadAsPeopleSaveThem() {
+  const read = (text, encoding = "utf8") => page.evaluate(async (bytes) => {
+    const { readItems } = await import("/console/data/import-file.js");
+    try {
+      return JSON.stringify(readItems(Uint8Array.from(bytes), []).map(({ place, record, problem }) => record ?? `${place}: ${problem}`));
+    } catch (error) {
+      return error.message;
+    }
+  }, [...Buffer.from(text, encoding)]);
+  const clean = '[{"id":"1","zip":"007","n":1.5,"note":"=a,b"}]';
+  const same = [
+    'id,zip,n,note\n1,007,1.5,"=a,b"', "\uFEFFsep=;\r\nID;zip;n;note\r\n1;007;1,5;'=a,b\r\n", "\rid\tzip\tn\tnote\t\r1\t007\t 1.5\t=a,b\t\r",
+    clean, '\uFEFF{"id":1,"zip":"007","n":1.5,"note":"=a,b"}\r\n\r\n',
+  ];
+  for (const text of same) assert.equal(await read(text), clean, text);
+  const bad = [
+    ['a\n"b\n', /Line 2 opens a quote/], ['a\n"b"c', /Line 2 has text after/], ["a,a\n1,2", /two columns/], ["a\n1,2", /Column 2 has a value/],
+    ["id\n1.23E+15", /rounded/], ["a;b\n1.234;x", /thousands/], ["a,b\n", /no records/], ["PK\x03\x04\0\0", /workbook/], ['{"a":1}\n[]', /Line 2/],
+  ];
+  for (const [text, message] of bad) assert.match(await read(text), message);
+  assert.match(await read("name\nGröße", "latin1"), /not in UTF-8/);
+}
+
+async function selectedRecordsAreChanged() {
+  await page.getByLabel("Query").fill("title contains 'Row 14'");
+  await press("Apply");
+  await row("Row 149").waitFor();
+  await page.getByLabel("Select all on this page").check();
+  await row("Row 149").getByRole("checkbox").uncheck();
+  await see("10 selected");
+  await look("selection");
+  await press("Set a field");
+  await control("Field").fill("points");
+  await control("Value").fill("8");
+  await confirm("Save");
+  await row("Row 148").getByText("8", { exact: true }).waitFor();
+  assert.deepEqual([(await tasks("points == 8")).length, await page.locator("main input:checked").count()], [10, 0]);
+
+  await page.getByLabel("Select all on this page").check();
+  await api("db/Update", { table: "app/tasks", id: (await tasks("title == 'Row 145'"))[0].id, record: { points: 9 } });
+  await press("Delete selected");
+  await press("Delete", modal());
+  await see("Row 145: The record has changed", modal());
+  await confirm("Cancel");
+  assert.equal((await tasks()).length, 154);
+  await row("Row 145").getByText("9", { exact: true }).waitFor();
+  await page.getByLabel("Select all on this page").check();
+  await press("Delete selected");
+  await confirm("Delete");
+  assert.equal((await tasks()).length, 143);
+}
+
+async function aTableIsAddedToADatabase() {
+  await open("tables");
+  await press("New table");
+  await control("Name").fill("App/notes");
+  await confirm("Create");
+  await see("This table has no records");
+  const { tables, lookups } = await api("db/DescribeDatabase", { database: "app" });
+  assert.deepEqual([Object.keys(tables).sort(), Object.keys(lookups)], [["notes", "tasks", "teams"], ["owned"]]);
+}
+
+async function theOutboxShowsMail() {
+  await api("user/SendVerificationEmail", {}, ann.access_token);
+  await api("email/Send", { from: "Shop", to: "ann@example.com", subject: "Your order", html_body: `<p>Thank you</p>${MARKUP}` });
+  await follow("Outbox");
+  await press("Read the message to ann@example.com");
+  const [{ text }] = (await api("user/Outbox")).mails;
+  assert.equal(await modal().getByRole("link").getAttribute("href"), text.match(/http\S+/)[0]);
+  await look("outbox");
+  await confirm("Done");
+  await follow("Other mail");
+  await press("Your order");
+  await see("Thank you", modal());
+  await confirm("Done");
+}
+
+const STEPS = [
+  seed, aRecordOpensInAForm, referencesAreLinks, theSchemaIsEdited, indexesAreEdited, aRefusalLeadsToItsRule, filesAreImported,
+  filesAreReadAsPeopleSaveThem, selectedRecordsAreChanged, aTableIsAddedToADatabase, theOutboxShowsMail,
+];
+
+withPage(async (...given) => {
+  [page, refusals] = given;
+  for (const step of STEPS) {
+    console.log(step.name);
+    await step();
+  }
+});
