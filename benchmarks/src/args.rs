@@ -6,11 +6,11 @@ use clap::builder::{PossibleValuesParser, RangedU64ValueParser as Ranged};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Compares Commons with Redis, etcd, PostgreSQL and NATS JetStream on this machine
+/// Compares Commons with Redis, etcd, PostgreSQL, NATS JetStream and Restate on this machine
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
 pub struct Args {
-    /// The cases to measure; by default all except `curves` and `dbsize`
+    /// The cases to measure; by default all except `curves`, `dbsize` and `actorsize`
     #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(scale::NAMES.iter().chain(figures::NAMES).copied()).chain(["curves"])))]
     pub ids: Vec<String>,
     /// Run three rounds of one second, shorten `long`, and use a million keys for `flat` and `curves`
@@ -23,7 +23,7 @@ pub struct Args {
     #[arg(long, value_parser = Ranged::<usize>::from(1..=1000), default_value = "5", default_value_if("quick", "true", "3"))]
     pub rounds: usize,
     /// The number of keys on the large node of `flat`, `curves` and `dbsize`; `size` uses half as many, at most a million, and
-    /// `tenfold` a tenth; `restore` scales its data by the same factor
+    /// `tenfold` a tenth; `restore` scales its data by the same factor; `actorsize` creates as many actors, at most a million
     #[arg(long, value_parser = Ranged::<u64>::from(1000..), default_value = "10000000", default_value_if("quick", "true", "1000000"))]
     pub keys: u64,
     /// Worker counts to use instead of each case's own, such as 1,16,64
@@ -64,7 +64,7 @@ pub struct Args {
 
 impl Args {
     pub fn has(&self, id: &str) -> bool {
-        (self.ids.is_empty() && id != "dbsize") || self.names(id)
+        (self.ids.is_empty() && !["dbsize", "actorsize"].contains(&id)) || self.names(id)
     }
 
     pub fn names(&self, id: &str) -> bool {

@@ -65,6 +65,14 @@ pub const CASES: &[Case] = &[
     records("dbget", "records by id", RecordCall::Get),
     records("dbpage", "pages of 25", RecordCall::Page),
     records("dbsort", "pages of 25, filtered and sorted", RecordCall::SortedPage),
+    Case {
+        theirs: (Scripts, Work::Invoke),
+        ..case("actor", "actors in JavaScript", Scripts, Scripts, Work::Count).aim(0.5, 2.0)
+    },
+    case("worker", "actors on a Rust worker", Worker, Restate, Work::Count).aim(1.0, 3.0),
+    case("workers4", "computing actors, 4 workers", CappedWorkers(4), CappedWorkers(1), Work::Compute)
+        .by(&[32])
+        .aim(3.0, 3.8),
     case("e1", "publish, consume, ack", Rpc(1), Redis, Work::Relay).aim(0.7, 1.1),
     case("e1n", "publish, consume, ack", Rpc(1), JetStream, Work::Relay),
     Case { ours: (Rpc(1), Work::Hot), ..case("hot", "writes to one key", Rpc(1), Rpc(1), SET).aim(0.35, 0.5) },

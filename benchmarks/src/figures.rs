@@ -28,6 +28,7 @@ pub const NAMES: &[&str] = &[
     "functions",
     "restore",
     "dbsize",
+    "actorsize",
 ];
 
 pub async fn run(bench: &Bench, binary: &Path, name: &str) -> Result<Vec<Figure>> {
@@ -41,6 +42,7 @@ pub async fn run(bench: &Bench, binary: &Path, name: &str) -> Result<Vec<Figure>
         "functions" => functions::run(bench, binary).await,
         "restore" => restore::run(bench, binary).await,
         "dbsize" => database::run(bench, binary).await,
+        "actorsize" => sizes::actors(bench, binary).await,
         "gather" => sizes::gather(bench, binary).await,
         "streams" => sizes::streams(bench, binary).await,
         "size" => sizes::keys(bench, binary).await,

@@ -45,6 +45,7 @@ mod sizes;
 mod stall;
 mod stores;
 mod timers;
+mod worker;
 
 use anyhow::{Context, Result};
 use clap::Parser;
@@ -61,6 +62,11 @@ struct Bench {
 // All workers run on one thread, so the workers of every store get the same CPU capacity, and never more than one core.
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
+    if let [_, flag, node, concurrency] = &std::env::args().collect::<Vec<_>>()[..]
+        && flag == worker::FLAG
+    {
+        return worker::serve(node, concurrency.parse()?).await;
+    }
     let args = args::Args::parse();
     let scratch = processes::ScratchDir::new(&args.data)?;
     let bench = Bench { device: disk::Device::of(scratch.path())?, scratch, args };

@@ -97,6 +97,13 @@ impl Process {
         self.child.id()
     }
 
+    /// Returns the pids of the process and of its children.
+    pub fn family(&self) -> Vec<u32> {
+        let threads = fs::read_dir(format!("/proc/{}/task", self.pid())).into_iter().flatten().flatten();
+        let children: String = threads.flat_map(|thread| fs::read_to_string(thread.path().join("children"))).collect();
+        children.split_whitespace().flat_map(str::parse).chain([self.pid()]).collect()
+    }
+
     /// Waits until the process listens at `at`, or returns an error that explains why it did not start.
     pub async fn listens(&mut self, at: SocketAddr) -> Result<()> {
         let ended = until(async || match self.child.try_wait()? {
@@ -124,14 +131,18 @@ impl Process {
     }
 
     pub fn resident_mib(&self) -> Result<f64> {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.pid()))?;
-        let kib = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.strip_suffix("kB"));
-        Ok(kib.context("no VmRSS")?.trim().parse::<f64>()? / 1024.0)
+        resident_mib(self.pid())
     }
 
-    fn output(&self) -> String {
+    pub fn output(&self) -> String {
         fs::read_to_string(&self.output).unwrap_or_default()
     }
+}
+
+pub fn resident_mib(pid: u32) -> Result<f64> {
+    let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
+    let kib = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.strip_suffix("kB"));
+    Ok(kib.context("no VmRSS")?.trim().parse::<f64>()? / 1024.0)
 }
 
 impl Drop for Process {

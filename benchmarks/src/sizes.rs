@@ -1,10 +1,13 @@
 //! Measures the cost of large numbers of rows and streams on one node.
 
-use crate::load::{KEYS, VALUE_BYTES};
+use crate::load::{KEYS, VALUE_BYTES, Writer};
+use crate::processes::resident_mib;
 use crate::report::{Figure, figure, median};
 use crate::stores::Commons;
+use crate::stores::actors::Actors;
 use crate::{Bench, compare};
 use anyhow::{Context, Result, ensure};
+use futures::future::try_join_all;
 use services::{cache, mq};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -93,6 +96,33 @@ pub async fn keys(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
         scaled("of flushed state on disk", state()? - disk),
         figure("size", "MiB of log in addition, not scaled", disk_mib(&node.data.join("log"))?),
     ])
+}
+
+/// Measures the memory of a node and its sandbox process while idle actors accumulate. Each has handled one call. The
+/// memory of the state engine, which is its cache and its unflushed rows, has a fixed limit and is reported apart.
+pub async fn actors(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
+    const CALLERS: usize = 64;
+    let (all, ours) = (bench.args.keys.min(1_000_000), Actors::in_scripts(bench, binary).await?);
+    let (mut figures, mut created) = (Vec::new(), 0);
+    for count in [all / 10, all / 2, all] {
+        let create = async |first: u64| {
+            let mut caller = ours.caller().await?;
+            for key in (first..count).step_by(CALLERS) {
+                ensure!(caller.count(&key.to_string(), 1).await? == 1, "the actor {key} is not new");
+            }
+            Ok(())
+        };
+        try_join_all((created..).take(CALLERS).map(create)).await?;
+        created = count;
+        let resident = ours.pids().into_iter().map(resident_mib).sum::<Result<f64>>()?;
+        let names = ["commons_state_cache_bytes", "commons_state_unflushed_bytes"];
+        let engine =
+            ours.commons.metrics(&ours.commons.nodes[0], names).await?.iter().sum::<f64>() / f64::from(1 << 20);
+        figures.push(figure("actorsize", format!("MiB resident with {count} idle actors"), resident));
+        figures.push(figure("actorsize", "MiB of that outside the state engine's caches", resident - engine));
+    }
+    ensure!(ours.caller().await?.count("0", 1).await? == 2, "LOST: the state of the first actor");
+    Ok(figures)
 }
 
 /// Returns the size of the files in a directory. A file that is deleted meanwhile counts as 0.

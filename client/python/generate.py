@@ -21,6 +21,7 @@ Json = dict[str, Any]
 HERE = Path(__file__).resolve().parent
 PACKAGE = "commons_client"
 BANNER = "# Generated from the OpenAPI document by `cargo xtask clients`. Do not edit."
+EXPORTS = ["Actor", "Commons", "CommonsError", "IgnoredFieldsWarning", "Stream", "Transaction", "Watcher", "Worker"]
 # The method of the runtime's `Service` for each kind of endpoint.
 METHODS = dict(command="write", handler="write", query="read", gather="read", local="read", stream="stream")
 SCALARS = {"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"}
@@ -185,7 +186,8 @@ def service_module(tag: Json, paths: Json, schemas: Json) -> str:
             members += methods(path, operation, schemas)
     head = f"{BANNER}\n{docstring(tag['description'])}\n\n{IMPORTS}"
     types = [declaration(name, schema) for name, schema in own.items()]
-    return "\n\n\n".join([head, *types, block("class Endpoints(_client.Service)", members, "\n\n")]) + "\n"
+    base = "ActorService" if tag["name"] == "actor" else "Service"
+    return "\n\n\n".join([head, *types, block(f"class Endpoints(_client.{base})", members, "\n\n")]) + "\n"
 
 
 def package_module(tags: list[Json]) -> str:
@@ -202,13 +204,14 @@ def package_module(tags: list[Json]) -> str:
         f'{BANNER}\n"""A typed client for Commons. The types of a service are in the module of its name."""',
         "from __future__ import annotations",
         "import functools as _functools\nimport typing as _t",
+        "from ._runtime.actor import Actor, Watcher",
         "from ._runtime.client import Client as _Client",
         "from ._runtime.errors import CommonsError, IgnoredFieldsWarning",
         "from ._runtime.stream import Stream",
         "from ._runtime.transaction import Transaction",
         "from ._runtime.worker import Worker",
         block("if _t.TYPE_CHECKING", [f"from . import {name} as _{name}" for name in names]),
-        '__all__ = ["Commons", "CommonsError", "IgnoredFieldsWarning", "Stream", "Transaction", "Worker"]\n',
+        f"__all__ = {EXPORTS!r}\n",
         block("class Commons(_Client)", ['"""A client of one cluster. Threads can share it."""', *properties], "\n\n"),
     ]
     return "\n\n".join(parts) + "\n"

@@ -161,7 +161,7 @@ impl Client {
         self.call_json_detailed(service, endpoint, request).await
     }
 
-    /// Like [`Client::call_json`], for an endpoint that only reads. It sends no request id, and allows no stale reply.
+    /// Like [`Client::call_json`], for a call that is safe to repeat. It sends no request id, and allows no stale reply.
     pub(crate) async fn read_json(&self, service: &str, endpoint: &str, request: &Value) -> Result<Value, Error> {
         let client = Client { request_id: None, stale_ok: false, ..self.clone() };
         decode_json(client.run(&client.by_name(service, endpoint, request), true).await?)

@@ -34,6 +34,7 @@
 //!
 //! The client never retries a call under a new id. It also defines no request types: those come with each service.
 
+pub mod actor;
 mod budget;
 mod builder;
 mod call;

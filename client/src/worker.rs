@@ -7,7 +7,7 @@ use std::fmt::Display;
 use std::time::Duration;
 use wire::Source;
 
-const REOPEN_PAUSE: Duration = Duration::from_millis(500);
+pub(crate) const REOPEN_PAUSE: Duration = Duration::from_millis(500);
 /// A longer reason could exceed the limit of `Nack`.
 const REASON_CHARS_MAX: usize = 256;
 
@@ -130,7 +130,7 @@ impl Worker {
     }
 }
 
-fn is_temporary(error: &Error) -> bool {
+pub(crate) fn is_temporary(error: &Error) -> bool {
     match error {
         Error::Answered(error) => error.source == Source::Cluster && matches!(error.code, 429 | 503 | 504),
         Error::Unreachable { .. } | Error::Lost { .. } | Error::TimedOut { .. } => true,

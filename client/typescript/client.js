@@ -1,9 +1,11 @@
 // Builds a client's methods from a table of endpoints. The npm package and a node's `/client.js` each supply the table.
 
+import { actorProxy } from "./actor.js";
 import { Auth } from "./auth.js";
 import { Streams } from "./streams.js";
 import { runTransaction } from "./transaction.js";
 import { Transport } from "./transport.js";
+import { watchActor } from "./watcher.js";
 import { runWorker } from "./worker.js";
 
 /**
@@ -42,7 +44,8 @@ export class Client {
         };
         return [methodName(name), kind === "stream" ? call : withPaging(call)];
       });
-      Object.assign(this, { [service]: Object.fromEntries(methods) });
+      const object = Object.fromEntries(methods);
+      Object.assign(this, { [service]: service === "actor" ? callable(object) : object });
     }
   }
 
@@ -74,6 +77,18 @@ export class Client {
   get node() {
     return this.#transport.url;
   }
+}
+
+/**
+ * Makes the `actor` service also a function that returns one actor.
+ * @param {import("./watcher.js").ActorService & Record<string, Call>} service
+ */
+function callable(service) {
+  /** @type {import("./actor.js").ActorCall} */
+  const post = (endpoint, request, options) => service[methodName(endpoint)](request, options);
+  /** @type {(name: string, key: string) => object} */
+  const actor = (name, key) => actorProxy(post, name, key, { watch: watchActor.bind(null, service, { class: name, key }) });
+  return Object.assign(actor, service);
 }
 
 /**

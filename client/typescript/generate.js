@@ -6,7 +6,7 @@ import { methodName } from "./client.js";
 import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
-const SOURCES = ["auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "worker.js"];
+const SOURCES = ["actor.js", "auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js"];
 const COPIED = [...SOURCES, "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
 const METHODS = { command: "write", handler: "write", query: "read", gather: "read", local: "read", stream: "stream" };
@@ -76,7 +76,7 @@ function signature(endpoint, schemas) {
 
 function declarations(document) {
   const { schemas } = document.components;
-  const service = ([name, summary, endpoints]) => [comment(summary), `readonly ${name}: ${block(endpoints.map((one) => signature(one, schemas)))};`];
+  const service = ([name, summary, endpoints]) => [comment(summary), `readonly ${name}: ${block(endpoints.map((one) => signature(one, schemas)))}${name === "actor" ? " & ActorFactory<Actors>" : ""};`];
   const named = ([name, schema]) => ["", comment(schema.description), `export type ${typeName(name)}${schema.generic ? GENERIC : ""} = ${type(schema)};`];
   const members = [
     comment("The address of the node that the next call tries first."),
@@ -93,6 +93,10 @@ function declarations(document) {
     'import type { Auth, Declared, StreamOptions, Transaction, WithBlobs } from "./types.js";',
     'export { CommonsError, type CallOptions, type Options } from "./transport.js";',
     'export type { Auth, StreamOptions, Transaction, User } from "./types.js";\n',
+    'import type { ActorFactory } from "./types.js";',
+    'export type { ActorRef, Update, Watcher, WatchOptions } from "./types.js";\n',
+    comment("The instance type of each class of actors, by its name. `commons types` fills it in."),
+    "export interface Actors {}\n",
     comment("A client of one cluster."),
     `export class Commons ${block(["constructor(options?: Options);", members, services(document).map(service)])}`,
     Object.entries(schemas).filter(([name]) => name !== "Error").map(named),

@@ -64,6 +64,20 @@ function downloadPosition(request) {
   };
 }
 
+/**
+ * @param {Fields} request
+ * @returns {Position}
+ */
+function actorPosition(request) {
+  let { after } = request;
+  return {
+    record(item) {
+      if (item.type === "open" || item.type === "event") after = item.id;
+    },
+    next: () => ({ request: { ...request, after }, hasGap: after === undefined }),
+  };
+}
+
 /** @param {Fields} request */
 const feedPosition = (request) => afterLastItem(request, (item) => ({ after: item.position }));
 /** @param {Fields} request */
@@ -71,6 +85,8 @@ const messagePosition = (request) => afterLastItem(request, (item) => ({ after: 
 
 /** @type {Record<string, (request: Fields) => Position>} */
 const POSITIONS = {
+  "actor/Tail": (request) => afterLastItem(request, (item) => ({ after: item.number }), true),
+  "actor/Watch": actorPosition,
   "chat/Join": messagePosition,
   "comments/Events": feedPosition,
   "db/Watch": (request) => {

@@ -42,6 +42,66 @@ export interface Transaction {
   delete(table: string, id: string): void;
 }
 
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- only the application knows the shape, as with JSON.parse
+type Json = any;
+
+export interface WatchOptions extends StreamOptions {
+  /** The `id` of the last event that you have, or 0 for all that are kept. Default: only new events. */
+  after?: string | number;
+  /** Joins the other watchers that have set this, and receives their signals. */
+  presence?: boolean;
+  /** What those watchers are told about you, such as a name. */
+  data?: unknown;
+}
+
+/** What a watcher receives. After `gap`, events were missed. `user` is a verified user id, or empty. */
+export type Update =
+  | { type: "event"; id: string; name: string; data: Json }
+  | { type: "gap" }
+  | { type: "join"; peer: string; user: string; data: Json }
+  | { type: "leave"; peer: string; user: string }
+  | { type: "signal"; peer: string; user: string; name: string; data: Json };
+
+/** An open stream of an actor's updates. */
+export interface Watcher extends AsyncGenerator<Update, void> {
+  /** The other watchers with `presence`, as of the last update that you have read. */
+  readonly peers: ReadonlyMap<string, { user: string; data: Json }>;
+  /** Broadcasts to them without storing anything. During an outage, the signal is lost without an error. */
+  signal(name: string, data?: unknown): Promise<void>;
+  /** Closes the stream, and ends a loop over it. */
+  close(): void;
+}
+
+type Method = (...args: never) => unknown;
+/** The arguments of a call: that of the method, and then the options. */
+type ArgumentsOf<M> = M extends (...args: infer P) => unknown
+  ? [] extends P ? [args?: P[0], options?: CallOptions] : [args: P[0], options?: CallOptions]
+  : never;
+type ResultOf<M> = M extends (...args: never) => infer R ? Promise<Awaited<R>> : never;
+/** What every class has, or what no message can name. */
+type NotMethod = "after" | "call" | "cancelTimer" | "emit" | "send" | "upgrade" | "watch" | `_${string}`;
+type MethodsOf<Class> = Exclude<{ [Name in keyof Class]: Class[Name] extends Method ? Name : never }[keyof Class], NotMethod | undefined>;
+
+/** What an actor has besides its methods. */
+export interface ActorCalls<Class> {
+  /** Runs a method, and returns its result. */
+  call<Name extends MethodsOf<Class>>(method: Name, ...rest: ArgumentsOf<Class[Name]>): ResultOf<Class[Name]>;
+  /** Returns once the message is stored. */
+  send<Name extends MethodsOf<Class>>(method: Name, ...rest: ArgumentsOf<Class[Name]>): Promise<void>;
+  /** Follows the actor's events. Await it to know that the stream is live. */
+  watch(options?: WatchOptions): Promise<Watcher> & AsyncIterable<Update>;
+}
+
+/** One actor. `Class` is the type of an instance of its class. */
+export type ActorRef<Class> = ActorCalls<Class> & {
+  [Name in MethodsOf<Class>]: (...rest: ArgumentsOf<Class[Name]>) => ResultOf<Class[Name]>;
+};
+
+/** Returns the actor of a class with this key. The names of classes are checked once `Classes` lists any. */
+export type ActorFactory<Classes> = [keyof Classes] extends [never]
+  ? <Class = { [method: string]: (args?: unknown) => Json }>(name: string, key: string) => ActorRef<Class>
+  : <Name extends keyof Classes>(name: Name, key: string) => ActorRef<Classes[Name]>;
+
 /** An end user, as of the last sign-in or renewal. */
 export interface User {
   id: string;

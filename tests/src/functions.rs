@@ -11,9 +11,13 @@ const COMPILED_WITHIN: Duration = Duration::from_secs(240);
 impl Http {
     /// Calls an endpoint of `function`, and repeats the call while the node is compiling.
     pub async fn function(&self, endpoint: &str, body: Value) -> Result<Reply> {
-        let path = format!("/v1/function/{endpoint}");
+        self.call_compiled(&format!("/v1/function/{endpoint}"), body).await
+    }
+
+    /// Calls a path, and repeats the call while the node is compiling.
+    pub async fn call_compiled(&self, path: &str, body: Value) -> Result<Reply> {
         crate::wait::until("compiled code", COMPILED_WITHIN, || async {
-            let reply = self.call(&path, &body).await?;
+            let reply = self.call(path, &body).await?;
             Ok((reply.code != 503 || reply.json()?["reason"] != "compiling").then_some(reply))
         })
         .await

@@ -11,6 +11,7 @@
 pub mod accounts;
 pub mod archive;
 pub mod backups;
+pub mod bank;
 pub mod binary;
 pub mod cli;
 pub mod cluster;

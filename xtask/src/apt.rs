@@ -50,6 +50,8 @@ pub const CHROMIUM: Package = Package {
 
 const PEER: &str = "is measured beside us; Debian also starts one of its own on the usual port, which is left alone";
 pub const REDIS: Package = Package { name: "redis-server", why: PEER, present: || on_path("redis-server") };
+pub const IPROUTE: Package =
+    Package { name: "iproute2", why: "sets up the network namespace of Restate", present: || on_path("ip") };
 pub const ETCD: Package = Package { name: "etcd-server", why: PEER, present: || on_path("etcd") };
 pub const POSTGRESQL: Package =
     Package { name: "postgresql", why: PEER, present: || Path::new("/usr/bin/pg_ctlcluster").exists() };

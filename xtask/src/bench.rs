@@ -17,9 +17,10 @@ pub fn run(args: &[String]) -> Result<()> {
     measure(args.to_vec(), peers)
 }
 
-/// Returns the directories of the peers that came from conda-forge.
+/// Returns the directories of the peers that came from conda-forge and npm.
 fn install_peers() -> Result<Vec<PathBuf>> {
-    let (mut directories, mut from_debian) = (Vec::new(), vec![apt::ETCD, apt::NATS, apt::NODE]);
+    let (mut directories, mut from_debian) =
+        (Vec::new(), vec![apt::ETCD, apt::NATS, apt::NODE, apt::NPM, apt::IPROUTE]);
     for (name, package, fallback) in NEWER_PEERS {
         match tools::conda(name, &[package], |_| Ok(())) {
             Some(prefix) => directories.push(prefix.join("bin")),
@@ -27,6 +28,9 @@ fn install_peers() -> Result<Vec<PathBuf>> {
         }
     }
     apt::install(&from_debian)?;
+    let cpu = if cfg!(target_arch = "aarch64") { "arm64" } else { "x64" };
+    directories
+        .push(tools::npm("restate", "benchmarks/restate")?.join(format!("@restatedev/restate-server-linux-{cpu}/bin")));
     Ok(directories)
 }
 

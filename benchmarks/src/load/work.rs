@@ -11,6 +11,7 @@ const READ_BACK: usize = 200;
 /// The number of keys that readers choose from. They are written before each round.
 const READ_KEYS: u64 = 4096;
 pub const WALLETS: usize = 1024;
+const ACTORS: usize = 1000;
 const FUNDS: i64 = 1_000_000;
 
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +34,12 @@ pub enum Work {
     /// Order one of a random item. Items are named and checked like wallets.
     Order,
     Records(RecordCall),
+    /// Add one to a random actor. Actors are named and checked like wallets.
+    Count,
+    /// Make a random actor compute.
+    Compute,
+    /// Call a trivial function.
+    Invoke,
 }
 
 /// A call to a table of records.
@@ -71,11 +78,13 @@ impl<W: Writer> Worker<W> {
             Work::Get { .. } => expected.fill(&mut writer).await?,
             Work::Transfer | Work::Order => wallets.extend((n..WALLETS).step_by(all)),
             Work::Relay => writer.subscribe(&topic).await?,
-            Work::Set { .. } | Work::Hot | Work::Resize | Work::Records(_) => {}
+            Work::Count => wallets.extend((n..ACTORS).step_by(all)),
+            Work::Set { .. } | Work::Hot | Work::Resize | Work::Records(_) | Work::Compute | Work::Invoke => {}
         }
         for &number in &wallets {
             match work {
                 Work::Order => writer.stock(&wallet(tag, number), FUNDS).await?,
+                Work::Count => _ = writer.count(&wallet(tag, number), FUNDS).await?,
                 _ => writer.open(&wallet(tag, number), FUNDS).await?,
             }
         }
@@ -118,6 +127,13 @@ impl<W: Writer> Worker<W> {
                 self.writer.order(&wallet(self.tag, item)).await
             }
             Work::Records(call) => self.writer.call_records(call, chance).await,
+            Work::Count => {
+                let actor = chance as usize % ACTORS;
+                self.owed[actor] += 1;
+                self.writer.count(&wallet(self.tag, actor), 1).await.map(drop)
+            }
+            Work::Compute => self.writer.compute(chance % ACTORS as u64).await,
+            Work::Invoke => self.writer.invoke().await,
             Work::Resize => self.writer.resize().await,
         }
     }
@@ -134,6 +150,7 @@ impl<W: Writer> Worker<W> {
             let name = wallet(self.tag, number);
             let found = match self.work {
                 Work::Order => self.writer.left(&name).await?,
+                Work::Count => self.writer.count(&name, 0).await?,
                 _ => self.writer.balance(&name).await?,
             };
             self.owed[number] -= found - FUNDS;

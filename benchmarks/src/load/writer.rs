@@ -46,6 +46,21 @@ pub trait Writer {
         bail!("this store has no records")
     }
 
+    /// Adds to a counter that is an actor, and returns its new count.
+    async fn count(&mut self, _counter: &str, _amount: i64) -> Result<i64> {
+        bail!("this store has no actors")
+    }
+
+    /// Makes an actor compute for some milliseconds.
+    async fn compute(&mut self, _actor: u64) -> Result<()> {
+        bail!("this store has no actors that compute")
+    }
+
+    /// Calls a function that does nothing.
+    async fn invoke(&mut self) -> Result<()> {
+        bail!("this store has no functions")
+    }
+
     async fn resize(&mut self) -> Result<()> {
         bail!("this store has no pictures")
     }

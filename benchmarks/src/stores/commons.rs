@@ -35,7 +35,7 @@ pub struct Node {
     pub process: Process,
     pub data: PathBuf,
     pub http: SocketAddr,
-    listen: SocketAddr,
+    pub listen: SocketAddr,
 }
 
 impl Commons {

@@ -3,11 +3,11 @@
 
 use anyhow::{Context, Result, ensure};
 use std::net::SocketAddr;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-pub struct Exchange {
-    stream: TcpStream,
+pub struct Exchange<S = TcpStream> {
+    stream: S,
     /// The request buffer, which the caller fills.
     pub out: Vec<u8>,
     input: Vec<u8>,
@@ -17,7 +17,13 @@ impl Exchange {
     pub async fn connect(at: SocketAddr) -> Result<Exchange> {
         let stream = TcpStream::connect(at).await.with_context(|| format!("cannot connect to {at}"))?;
         stream.set_nodelay(true)?;
-        Ok(Exchange { stream, out: Vec::with_capacity(1024), input: Vec::with_capacity(4096) })
+        Ok(Exchange::over(stream))
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Exchange<S> {
+    pub fn over(stream: S) -> Exchange<S> {
+        Exchange { stream, out: Vec::with_capacity(1024), input: Vec::with_capacity(4096) }
     }
 
     /// Sends `out`, and reads until the reply is complete. `whole` returns the length of a complete reply, or `None` if

@@ -5,9 +5,12 @@ use crate::load::Writer;
 use anyhow::{Context, Result, bail, ensure};
 use std::io::Write;
 use std::net::SocketAddr;
+use std::path::Path;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpStream, UnixStream};
 
-pub struct Http {
-    exchange: Exchange,
+pub struct Http<S = TcpStream> {
+    exchange: Exchange<S>,
     /// The fixed part of a request's head, from after the path up to the value of `Content-Length`.
     head: String,
 }
@@ -23,8 +26,19 @@ impl Http {
     async fn call(&mut self, endpoint: &str, body: std::fmt::Arguments<'_>) -> Result<&[u8]> {
         self.post(format_args!("/v1/cache/{endpoint}"), body).await
     }
+}
 
-    /// Posts the JSON `body`, and returns the body of the response, whose status must be 200.
+impl Http<UnixStream> {
+    pub async fn connect_unix(path: &Path) -> Result<Http<UnixStream>> {
+        let stream =
+            UnixStream::connect(path).await.with_context(|| format!("cannot connect to {}", path.display()))?;
+        let head = " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: ".into();
+        Ok(Http { exchange: Exchange::over(stream), head })
+    }
+}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Http<S> {
+    /// Posts the JSON `body`, and returns the body of the response, whose status must be 200 or 201.
     pub async fn post(&mut self, path: std::fmt::Arguments<'_>, body: std::fmt::Arguments<'_>) -> Result<&[u8]> {
         let body = body.to_string();
         write!(self.exchange.out, "POST {path}{}{}\r\n\r\n{body}", self.head, body.len())?;
@@ -37,7 +51,7 @@ impl Http {
         self.reply().await
     }
 
-    /// Fetches `path`, and returns the body of the response, whose status must be 200.
+    /// Fetches `path`, and returns the body of the response, whose status must be 200 or 201.
     pub async fn fetch(&mut self, path: &str) -> Result<&[u8]> {
         write!(self.exchange.out, "GET {path}{}0\r\n\r\n", self.head)?;
         self.reply().await
@@ -45,7 +59,8 @@ impl Http {
 
     async fn reply(&mut self) -> Result<&[u8]> {
         let reply = self.exchange.run(whole).await?;
-        ensure!(reply.starts_with(b"HTTP/1.1 200 "), "the node answered {}", String::from_utf8_lossy(reply));
+        let is_done = reply.starts_with(b"HTTP/1.1 200 ") || reply.starts_with(b"HTTP/1.1 201 ");
+        ensure!(is_done, "the server answered {}", String::from_utf8_lossy(reply));
         let body = find(reply, b"\r\n\r\n").context("the reply's headers are incomplete")? + 4;
         Ok(&reply[body..])
     }

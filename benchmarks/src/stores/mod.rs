@@ -3,6 +3,7 @@
 //! The peers' protocols are implemented here with less overhead than their client libraries have, because a client
 //! competes for CPU time with the store on the same machine.
 
+pub mod actors;
 mod commons;
 mod etcd;
 mod exchange;
@@ -12,6 +13,7 @@ mod pipeline;
 mod postgres;
 pub mod records;
 mod redis;
+mod restate;
 mod rpc;
 
 pub use commons::{Commons, Node, binary};
@@ -38,6 +40,13 @@ pub enum Kind {
     Records {
         is_end_user: bool,
     },
+    /// Actors in JavaScript and a trivial function, over HTTP.
+    Scripts,
+    /// Actors on one Rust worker, over HTTP.
+    Worker,
+    /// The same on this many workers, each capped to a share of a core.
+    CappedWorkers(usize),
+    Restate,
     /// Redis with a connection for each worker.
     Redis,
     /// Redis with one connection for all workers.
@@ -57,6 +66,10 @@ impl fmt::Display for Kind {
             Kind::Http => "our HTTP",
             Kind::Records { is_end_user: true } => "our end user",
             Kind::Records { is_end_user: false } => "our token, no rule",
+            Kind::Scripts => "our function",
+            Kind::Worker | Kind::CappedWorkers(1) => "one worker",
+            Kind::CappedWorkers(_) => "workers",
+            Kind::Restate => "restate",
             Kind::Redis => "redis",
             Kind::RedisPipelined => "redis, pipelined",
             Kind::Etcd(_) => "etcd",
@@ -72,6 +85,8 @@ pub enum Store {
     Rpc(Commons),
     Http(Commons),
     Records(records::Records),
+    Actors(actors::Actors),
+    Restate(restate::Restate),
     Redis(redis::Redis),
     RedisPipelined(redis::Redis),
     Etcd(etcd::Etcd),
@@ -91,6 +106,10 @@ impl Store {
             }
             Kind::Http => Store::Http(Commons::start(bench, binary, 1).await?),
             Kind::Records { is_end_user } => Store::Records(records::Records::start(bench, binary, is_end_user).await?),
+            Kind::Scripts => Store::Actors(actors::Actors::in_scripts(bench, binary).await?),
+            Kind::Worker => Store::Actors(actors::Actors::on_workers(bench, binary, 1, false).await?),
+            Kind::CappedWorkers(count) => Store::Actors(actors::Actors::on_workers(bench, binary, count, true).await?),
+            Kind::Restate => Store::Restate(restate::Restate::start(&bench.scratch).await?),
             Kind::Redis => Store::Redis(redis::Redis::start(&bench.scratch).await?),
             Kind::RedisPipelined => Store::RedisPipelined(redis::Redis::start(&bench.scratch).await?),
             Kind::Etcd(nodes) => Store::Etcd(etcd::Etcd::start(&bench.scratch, nodes).await?),
@@ -113,7 +132,9 @@ impl Store {
             Store::Postgres(peer) => {
                 load::fill(try_join_all((0..16).map(|_| peer.writer())).await?, 0..keys, bytes).await
             }
-            Store::Records(_) | Store::JetStream(_) => bail!("this store has no keys"),
+            Store::Records(_) | Store::Actors(_) | Store::Restate(_) | Store::JetStream(_) => {
+                bail!("this store has no keys")
+            }
         }
     }
 
@@ -132,6 +153,12 @@ impl Store {
             }
             Store::Records(ours) => {
                 load::round(ours.writers(load.workers).await?, load, &ours.commons.pids(), device).await
+            }
+            Store::Actors(ours) => {
+                load::round(try_join_all(each.map(|_| ours.caller())).await?, load, &ours.pids(), device).await
+            }
+            Store::Restate(peer) => {
+                load::round(try_join_all(each.map(|_| peer.caller())).await?, load, &peer.pids(), device).await
             }
             Store::Redis(peer) => load::round(peer.writers(load.workers).await?, load, &[peer.pid()], device).await,
             Store::RedisPipelined(peer) => {
@@ -161,6 +188,7 @@ pub fn versions() -> Value {
         "redis": of("redis-server"),
         "postgres": of("postgres"),
         "etcd": of("etcd"),
+        "restate": restate::server().ok().and_then(|server| of(server.to_str()?)),
         "nats": of("/usr/sbin/nats-server"),
     })
 }

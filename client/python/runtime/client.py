@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, ClassVar, Self
 
 from . import codec
+from .actor import Actor
 from .stream import Stream
 from .transaction import T, Transaction, run
 from .transport import Exchange, Transport
@@ -80,3 +81,9 @@ class Service:
 
     def _stream(self, path: str, request: dict[str, Any], reply: str, timeout_s: float | None) -> Stream[Any]:
         return Stream(self._transport, path, request, timeout_s, lambda item: codec.decode(item, reply, self._shapes))
+
+
+class ActorService(Service):
+    def __call__(self, class_: str, key: str) -> Actor:
+        """Returns the actor of a class with this key. Its first message creates it."""
+        return Actor(self._transport, class_, key)

@@ -23,6 +23,10 @@ def _same(request: Request, _item: Any) -> Request:
     return request
 
 
+def _watch_actor(request: Request, item: Any) -> Request:
+    return {**request, "after": item["id"]} if item["type"] in ("open", "event") else request
+
+
 def _consume(request: Request, item: Any) -> Request:
     # The cluster stores the position of a group.
     return request if request.get("group") else {**request, "offset": None, "after": item["id"]}
@@ -42,6 +46,8 @@ def _download(request: Request, item: Any) -> Request | None:
 
 # A stream that is not listed cannot be resumed.
 RESUMES: dict[str, Resume] = {
+    "/v1/actor/Tail": _after("number"),
+    "/v1/actor/Watch": _watch_actor,
     "/v1/chat/Join": _after("message", "id"),
     "/v1/comments/Events": _after("position"),
     "/v1/db/Watch": _watch,

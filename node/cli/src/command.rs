@@ -48,6 +48,9 @@ pub enum Command {
     /// Deploy and call functions, and read their logs
     #[command(subcommand)]
     Function(super::function::Verb),
+    /// Deploy classes of actors, and call, watch and inspect actors
+    #[command(subcommand)]
+    Actor(super::actor::Verb),
     /// Deploy static sites and web apps
     #[command(subcommand)]
     App(super::app::Verb),

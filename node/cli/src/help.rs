@@ -6,7 +6,7 @@ use clap::{Command, CommandFactory};
 
 /// Each heading with the names of its commands. A test checks that every command is listed once.
 const GROUPS: [(&str, &[&str]); 6] = [
-    ("For application developers", &["dev", "services", "describe", "call", "outcome", "function", "app"]),
+    ("For application developers", &["dev", "services", "describe", "call", "outcome", "function", "actor", "app"]),
     ("For account administrators", &["account", "token", "db", "user", "export", "import"]),
     (
         "For operators, to run a cluster",

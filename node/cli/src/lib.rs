@@ -4,6 +4,7 @@
 //! usage was wrong or no node could be reached.
 
 mod account_data;
+mod actor;
 mod app;
 mod args;
 mod backups;
@@ -89,6 +90,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Describe(wanted) => on_runtime(describe::describe(&target, &wanted, format)),
         Command::Outcome(asked) => on_runtime(outcome::run(&target, &asked, format)),
         Command::Function(verb) => on_runtime(function::run(&target, verb, format)),
+        Command::Actor(verb) => on_runtime(actor::run(&target, verb, format)),
         Command::App(verb) => on_runtime(app::run(&target, verb, format)),
         Command::Db(verb) => on_runtime(records::db(&target, verb, format)),
         Command::User(verb) => on_runtime(records::user(&target, verb, format)),

@@ -25,6 +25,24 @@ export async function typed(commons: Commons, file: Blob, request: DbReadRequest
   return [untyped, user];
 }
 
+interface Counter {
+  state: { count: number };
+  add(amount: number): number;
+  reset(): Promise<void>;
+}
+
+export async function actors(commons: Commons) {
+  const counter = commons.actor<Counter>("Counter", "visits");
+  const count: number = await counter.add(1, { idempotencyKey: "once" });
+  await Promise.all([counter.reset(), counter.send("add", 2), commons.actor("Any", "key").anything({}), commons.actor.list()]);
+  for await (const update of counter.watch({ after: 0 })) if (update.type === "event") return update.data;
+  await (await commons.actor("Any", "key").watch({ presence: true })).signal("cursor", { count });
+  // @ts-expect-error the amount is a number
+  await counter.add("1");
+  // @ts-expect-error the state is not a method
+  await counter.call("state");
+}
+
 export async function mistakes(commons: Commons, file: Blob) {
   // @ts-expect-error a photo has no such field
   (await commons.db.read<Photo>()).records.map((photo) => photo.height);

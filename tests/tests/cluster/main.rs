@@ -2,6 +2,7 @@
 //! most tests.
 
 mod accounts;
+mod actors;
 mod backup_health;
 mod backups;
 mod browser;

@@ -1,5 +1,6 @@
 //! Black-box tests that need the release binary or take long. Only `cargo xtask test --full` runs them.
 
+mod actors;
 mod backups;
 mod forty_days;
 mod package;

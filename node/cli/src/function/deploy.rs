@@ -18,7 +18,7 @@ const INLINE_BYTES_MAX: usize = 2 << 20;
 pub const STATUS_READ_EVERY: Duration = Duration::from_millis(200);
 
 /// Options that are left out keep their value when the function exists.
-#[derive(Args)]
+#[derive(Args, Default)]
 pub struct Deploy {
     /// The script or WebAssembly file
     file: PathBuf,
@@ -65,12 +65,16 @@ pub struct Deploy {
 
 /// A deployment whose file has been read.
 pub struct Prepared {
-    request: Map<String, Value>,
+    pub request: Map<String, Value>,
     /// The code, unless it is in the request.
-    upload: Option<Vec<u8>>,
+    pub upload: Option<Vec<u8>>,
 }
 
 impl Deploy {
+    pub fn of_file(file: PathBuf) -> Deploy {
+        Deploy { file, ..Deploy::default() }
+    }
+
     pub fn prepare(self) -> Result<Prepared, Failure> {
         let usage = |why: String| Failure::Usage(format!("{}: {why}", self.file.display()));
         let part = |part: Option<&std::ffi::OsStr>| part.unwrap_or_default().to_string_lossy().to_lowercase();

@@ -134,7 +134,7 @@ pub fn rows(list: &Value, fields: &[&str]) -> String {
     table::table(&head.iter().map(String::as_str).collect::<Vec<_>>(), list.as_array().into_iter().flatten().map(row))
 }
 
-fn log_line(line: &Value) -> String {
+pub fn log_line(line: &Value) -> String {
     let time = serde_json::from_value(line["time"].clone()).unwrap_or_default();
     printable(&LogLine::default().time(time).level(text(line, "level")).text(text(line, "text")).to_string())
 }

@@ -1,0 +1,173 @@
+//! Runs turns against stored rows in memory.
+
+use super::rows::Reader;
+use super::*;
+use crate::Error;
+use serde_json::json;
+use std::sync::Arc;
+use std::time::Duration;
+
+#[derive(Serialize, Deserialize)]
+struct Tally {
+    count: f64,
+    step: f64,
+}
+
+impl Default for Tally {
+    fn default() -> Tally {
+        Tally { count: 0.0, step: 1.0 }
+    }
+}
+
+/// Counts, has one effect of each kind, and then does what it says.
+#[derive(Serialize, Deserialize)]
+struct Step {
+    #[serde(default)]
+    then: String,
+}
+
+#[derive(Deserialize)]
+struct List(bool, usize);
+
+impl Class for Tally {
+    const NAME: &str = "Tally";
+}
+
+impl Message<Tally> for Step {
+    const METHOD: &str = "step";
+    type Reply = f64;
+}
+
+impl Message<Tally> for List {
+    const METHOD: &str = "list";
+    type Reply = Vec<(String, f64)>;
+}
+
+impl Actor for Tally {
+    const STATE_VERSION: u32 = 2;
+
+    fn methods() -> Methods<Self> {
+        Methods::new().with::<Step>().with::<List>().open::<Watch>()
+    }
+
+    fn upgrade(state: Value, _: u32) -> Result<Value, Failure> {
+        Ok(json!({"count": state["total"]}))
+    }
+}
+
+impl Handle<Step> for Tally {
+    async fn handle(&mut self, Step { then }: Step, cx: &mut Context<Self>) -> Result<f64, Failure> {
+        self.count += self.step;
+        cx.send::<Tally>("other", Step { then: String::new() });
+        cx.after(Duration::from_millis(1500), Step { then: String::new() });
+        cx.call("cache", "Get", json!({"key": "k"}));
+        cx.emit("stepped", self.count);
+        cx.rows().put(format!("c{then}"), self.count)?;
+        match then.as_str() {
+            "refuse" => return Err(Failure::refusal("no", "never").status(409)),
+            "panic" => panic!("on purpose"),
+            "nan" => self.count = f64::NAN,
+            "wide" => cx.emit("wide", u128::MAX),
+            "delete" => cx.rows().delete("a"),
+            "read" => drop(cx.rows().get::<f64>("unreachable").await),
+            _ => {}
+        }
+        Ok(self.count)
+    }
+}
+
+impl Handle<List> for Tally {
+    async fn handle(
+        &mut self,
+        List(reverse, limit): List,
+        cx: &mut Context<Self>,
+    ) -> Result<Vec<(String, f64)>, Failure> {
+        let range = RowRange::default().limit(limit);
+        cx.rows().list(if reverse { range.reverse() } else { range }).await
+    }
+}
+
+impl Handle<Watch> for Tally {
+    async fn handle(&mut self, _: Watch, cx: &mut Context<Self>) -> Result<(), Failure> {
+        self.count = 100.0;
+        cx.emit("watched", ());
+        Ok(())
+    }
+}
+
+/// Answers `actor.Rows` for the rows `a`, `b` and `d`, one at a time.
+fn stored_rows(request: &Value) -> Result<Value, Error> {
+    if request["prefix"] == "unreachable" {
+        return Err(Error::Lost { node: "n1".into(), outcome: wire::Outcome::NotRun });
+    }
+    let keys = if request["reverse"] == true { ["d", "b", "a"] } else { ["a", "b", "d"] };
+    let next = keys.iter().position(|key| request["after"] == *key).map_or(0, |at| at + 1);
+    Ok(json!({"rows": [{"key": keys[next], "value": 0.0}], "more": next < 2}))
+}
+
+async fn run(state: Value, state_version: u32, messages: &[(&str, Value)]) -> Value {
+    let messages: Vec<_> =
+        messages.iter().map(|(method, args)| json!({"id": "m", "method": method, "args": args})).collect();
+    let turn = json!({"key": "k", "state": state, "state_version": state_version, "messages": messages});
+    let reader: Reader = Arc::new(|request| Box::pin(std::future::ready(stored_rows(&request))));
+    turn::run(&Tally::methods(), serde_json::from_value(turn).unwrap(), reader).await
+}
+
+fn step(then: &str) -> (&'static str, Value) {
+    ("step", json!({"then": then}))
+}
+
+#[tokio::test]
+async fn a_message_returns_its_state_result_and_effects() {
+    let outcome = json!({
+        "id": "m",
+        "result": 1.0,
+        "sends": [{"class": "Tally", "key": "other", "method": "step", "args": {"then": ""}}],
+        "timers": [{"name": "", "seconds": 1.5, "method": "step", "args": {"then": ""}}],
+        "calls": [{"service": "cache", "endpoint": "Get", "request": {"key": "k"}}],
+        "events": [{"name": "stepped", "data": 1.0}],
+        "rows": [{"key": "c", "value": 1.0}],
+    });
+    let expected = json!({"state": {"count": 1.0, "step": 1.0}, "state_version": 2, "outcomes": [outcome]});
+    assert_eq!(run(Value::Null, 0, &[("step", Value::Null)]).await, expected);
+}
+
+#[tokio::test]
+async fn a_failed_message_and_a_watch_leave_nothing_behind() {
+    for (message, error) in [
+        (step("refuse"), json!([409, "no"])),
+        (step("panic"), json!([500, "actor_failed"])),
+        (step("nan"), json!([500, "actor_failed"])),
+        (step("wide"), json!([500, "actor_failed"])),
+        (("step", json!(7)), json!([400, "bad_args"])),
+        (("jump", Value::Null), json!([404, "method_not_found"])),
+        (("watch", json!({})), json!([null, null])),
+    ] {
+        let commit = run(Value::Null, 0, &[message, ("list", json!([false, 9])), step("")]).await;
+        let failed = &commit["outcomes"][0];
+        assert_eq!(json!([failed["error"]["code"], failed["error"]["reason"]]), error);
+        assert!(failed.as_object().unwrap().keys().all(|field| field == "id" || field == "error"), "{failed}");
+        assert_eq!(commit["outcomes"][1]["result"], json!([["a", 0.0], ["b", 0.0], ["d", 0.0]]));
+        assert_eq!(commit["outcomes"][2]["events"], json!([{"name": "stepped", "data": 1.0}]));
+    }
+}
+
+#[tokio::test]
+async fn old_state_is_upgraded_once_and_filled_from_the_default() {
+    let commit = run(json!({"total": 5}), 1, &[step(""), step("")]).await;
+    assert_eq!((&commit["state"], &commit["state_version"]), (&json!({"count": 7.0, "step": 1.0}), &json!(2)));
+}
+
+#[tokio::test]
+async fn a_listing_sees_the_writes_of_earlier_messages() {
+    let commit = run(Value::Null, 0, &[step("delete"), ("list", json!([false, 2])), ("list", json!([true, 9]))]).await;
+    assert_eq!(commit["outcomes"][1]["result"], json!([["b", 0.0], ["cdelete", 1.0]]));
+    assert_eq!(commit["outcomes"][2]["result"], json!([["d", 0.0], ["cdelete", 1.0], ["b", 0.0]]));
+}
+
+#[tokio::test]
+async fn a_failed_read_leaves_its_message_for_a_later_turn_even_if_the_method_ignores_it() {
+    let commit = run(Value::Null, 0, &[step(""), step("read"), step("")]).await;
+    assert_eq!((commit["outcomes"].as_array().unwrap().len(), &commit["state"]["count"]), (1, &json!(1.0)));
+    assert!(run(Value::Null, 0, &[step("read")]).await["crash"].is_string());
+}

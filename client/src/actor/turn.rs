@@ -1,0 +1,126 @@
+//! Runs a turn: the waiting messages of one actor, in order. The result is the request of `actor.Commit`.
+
+use super::context::{Effects, Envelope};
+use super::failure::shorten;
+use super::rows::Reader;
+use super::{Actor, Context, Failure, Methods, Rows, WATCH};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::any::Any;
+use std::mem::take;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::pin;
+use std::task::Poll;
+use std::time::{Duration, Instant};
+
+// A turn leaves its remaining messages to the next turn once it has reached one of these.
+const TURN_EFFECTS: usize = 256;
+const TURN_BYTES: usize = 256 << 10;
+const TURN_TIME: Duration = Duration::from_millis(500);
+
+/// A turn as `actor.Take` returns it.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Turn {
+    pub key: String,
+    pub revision: String,
+    state: Value,
+    state_version: u32,
+    messages: Vec<Envelope>,
+}
+
+/// Returns the fields of the commit that hold the state and the outcomes, or else the crash.
+pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Reader) -> Value {
+    let Turn { key, mut state, mut state_version, messages, .. } = turn;
+    let mut cx = Context::<A>::new(Rows::new(reader, A::NAME, key));
+    let (began, mut outcomes, mut effects, mut bytes) = (Instant::now(), Vec::new(), 0, 0);
+    for envelope in messages {
+        cx.envelope = envelope;
+        let handled = catch_panic(handle(methods, &state, state_version, &mut cx)).await;
+        let (Effects { sends, timers, calls, events }, written) = (take(&mut cx.effects), take(&mut cx.rows.written));
+        match cx.rows.interruption.take() {
+            Some(error) if outcomes.is_empty() => return crash(format_args!("cannot read a row: {error}")),
+            Some(_) => break,
+            None => {}
+        }
+        let mut outcome = json!({"id": cx.envelope.id});
+        match cx.failure.take().map_or(handled, Err) {
+            Ok(_) if cx.envelope.method == WATCH => {}
+            Ok((result, new_state)) => {
+                (outcome["result"], state, state_version) = (result, new_state, A::STATE_VERSION);
+                let rows = written.iter().map(|(key, value)| json!({"key": key, "value": value})).collect();
+                cx.rows.earlier.extend(written);
+                let lists =
+                    [("sends", sends), ("timers", timers), ("calls", calls), ("events", events), ("rows", rows)];
+                for (name, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
+                    effects += list.len();
+                    outcome[name] = list.into();
+                }
+            }
+            Err(failure) => {
+                if failure.is_exception() {
+                    tracing::warn!(class = A::NAME, key = cx.key(), method = cx.envelope.method, %failure, "a message failed");
+                }
+                outcome["error"] = json!(failure);
+            }
+        }
+        bytes += outcome.to_string().len();
+        outcomes.push(outcome);
+        if effects >= TURN_EFFECTS || bytes >= TURN_BYTES || began.elapsed() >= TURN_TIME {
+            break;
+        }
+    }
+    json!({"state": state, "state_version": state_version, "outcomes": outcomes})
+}
+
+/// Returns the fields of a commit that reports a turn without outcomes.
+pub(super) fn crash(why: impl std::fmt::Display) -> Value {
+    json!({"crash": shorten(why)})
+}
+
+/// Handles one message with a new copy of the state, and returns the result and the changed state.
+async fn handle<A: Actor>(
+    methods: &Methods<A>,
+    stored: &Value,
+    version: u32,
+    cx: &mut Context<A>,
+) -> Result<(Value, Value), Failure> {
+    let method = methods.find(&cx.envelope.method)?;
+    let mut actor = match stored {
+        Value::Null => A::default(),
+        _ if version < A::STATE_VERSION => load(&A::upgrade(stored.clone(), version)?)?,
+        _ => load(stored)?,
+    };
+    let result = method(&mut actor, cx.envelope.args.take(), cx).await?;
+    let unfit = |why| Failure::exception(format!("the new state does not survive as JSON: {why}"));
+    let state = serde_json::to_value(&actor).map_err(unfit)?;
+    // A state that cannot be read back, for example because it has a NaN, would fail every later message.
+    A::deserialize(&state).map_err(unfit)?;
+    Ok((result, state))
+}
+
+/// Decodes a state. If it does not fit, its missing top-level fields are taken from the default.
+fn load<A: Actor>(stored: &Value) -> Result<A, Failure> {
+    let filled = |error| match (serde_json::to_value(A::default())?, stored) {
+        (Value::Object(mut fields), Value::Object(stored)) => {
+            fields.extend(stored.clone());
+            A::deserialize(Value::Object(fields))
+        }
+        _ => Err(error),
+    };
+    A::deserialize(stored).or_else(filled).map_err(|why| Failure::exception(format!("cannot read the state: {why}")))
+}
+
+async fn catch_panic<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let mut work = pin!(work);
+    std::future::poll_fn(|task| {
+        catch_unwind(AssertUnwindSafe(|| work.as_mut().poll(task)))
+            .unwrap_or_else(|panic| Poll::Ready(Err(of_panic(&*panic))))
+    })
+    .await
+}
+
+fn of_panic(panic: &(dyn Any + Send)) -> Failure {
+    let text = panic.downcast_ref::<&str>().copied().or(panic.downcast_ref::<String>().map(String::as_str));
+    Failure::exception(format_args!("the method panicked: {}", text.unwrap_or("no message")))
+}
