@@ -1,85 +1,120 @@
-// `TextEncoder`, `TextDecoder` and `structuredClone`.
+// `TextEncoder` and `TextDecoder`. The host has the encodings.
 
 import { host } from "./host.js";
+import { concat, dictionary, expose, usv, viewOf } from "./webidl.js";
 
 /**
- * Converts a value to text without lone surrogates.
- * @param {unknown} value
- * @returns {string}
+ * Converts any value, even a symbol, to text without lone surrogates.
+ * @type {(value: unknown) => string}
  */
-export const wellFormed = (value) => /** @type {any} */ (String(value)).toWellFormed();
+export const wellFormed = (value) => usv(String(value));
 
 /**
  * Returns a copy of the bytes of a buffer or a view.
- * @param {unknown} source
- * @returns {ArrayBuffer}
+ * @type {(source: unknown) => ArrayBuffer}
  */
-export function bufferOf(source) {
-  if (source instanceof ArrayBuffer) return source.slice(0);
-  if (!ArrayBuffer.isView(source)) throw new TypeError("expected an ArrayBuffer, a typed array or a DataView");
-  return new Uint8Array(source.buffer, source.byteOffset, source.byteLength).slice().buffer;
-}
+export const bufferOf = (source) => viewOf(source).slice().buffer;
 
 /** @type {(text: string) => ArrayBuffer} */
-export const encode = (text) => host("encode", "", wellFormed(text));
+export const encode = (text) => host("encode", "", usv(text));
 /** @type {(bytes: ArrayBuffer) => string} */
 export const decode = (bytes) => host("decode", '["utf-8",false,false]', bytes);
+/** @type {(bytes: Uint8Array) => string} */
+export const decodeWithBom = (bytes) => host("decode", '["utf-8",false,true]', bufferOf(bytes));
 
 export class TextEncoder {
-  encoding = "utf-8";
+  get encoding() {
+    return "utf-8";
+  }
 
   encode(text = "") {
     return new Uint8Array(encode(text));
   }
+
+  /** @param {string} text @param {Uint8Array} destination */
+  encodeInto(text, destination) {
+    if (!(destination instanceof Uint8Array)) throw new TypeError("the destination must be a Uint8Array");
+    const bytes = new Uint8Array(encode(`${text}`.slice(0, destination.length)));
+    let written = Math.min(bytes.length, destination.length);
+    while ((bytes[written] & 0xc0) === 0x80) written--;
+    const fitting = bytes.subarray(0, written);
+    if (written) destination.set(fitting);
+    return { read: decodeWithBom(fitting).length, written };
+  }
 }
 
+/**
+ * Returns how many of the bytes can be decoded without knowing those that follow.
+ * @param {string} encoding @param {Uint8Array} bytes
+ */
+function completeLength(encoding, bytes) {
+  let end = bytes.length;
+  if (encoding === "utf-8") {
+    let lead = end - 1;
+    while (lead > end - 3 && (bytes[lead] & 0xc0) === 0x80) lead--;
+    const [first, second] = [bytes[lead], bytes[lead + 1]];
+    const length = first > 0xf4 ? 1 : first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : first >= 0xc2 ? 2 : 1;
+    const isLow = second < (first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80);
+    const isHigh = second > (first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf);
+    return lead + length > end && !isLow && !isHigh ? lead : end;
+  }
+  if (encoding.startsWith("utf-16")) {
+    end -= end % 2;
+    return (bytes[end - (encoding === "utf-16le" ? 1 : 2)] & 0xfc) === 0xd8 ? end - 2 : end;
+  }
+  // This encoding has modes that last, so it is decoded when the input ends.
+  if (encoding === "iso-2022-jp") return 0;
+  // In the other encodings with several bytes for a character, a byte below "0" always stands alone.
+  if (/^(gb|big5|euc|shift)/.test(encoding)) while (end > 0 && bytes[end - 1] >= 0x30) end--;
+  return end;
+}
+
+const NOTHING = new Uint8Array(0);
+
 export class TextDecoder {
-  /** @param {{ fatal?: boolean, ignoreBOM?: boolean }} options */
-  constructor(label = "utf-8", options = {}) {
-    /** @type {string} */
-    this.encoding = host("encoding", "", String(label));
-    if (!this.encoding) throw new RangeError(`the encoding ${label} is not supported`);
-    this.fatal = Boolean(options.fatal);
-    this.ignoreBOM = Boolean(options.ignoreBOM);
+  #encoding;
+  #fatal;
+  #ignoreBOM;
+  /** The start of a character whose end has not arrived. */
+  #rest = NOTHING;
+  #hasStarted = false;
+
+  /** @param {unknown} label @param {unknown} options */
+  constructor(label = "utf-8", options = undefined) {
+    const { fatal, ignoreBOM } = dictionary(options);
+    this.#encoding = /** @type {string} */ (host("encoding", "", usv(label)) ?? "replacement");
+    if (this.#encoding === "replacement") throw new RangeError(`the encoding ${label} is not supported`);
+    this.#fatal = Boolean(fatal);
+    this.#ignoreBOM = Boolean(ignoreBOM);
   }
 
-  /**
-   * @param {unknown} source
-   * @param {{ stream?: boolean }} options
-   * @returns {string}
-   */
-  decode(source = new ArrayBuffer(0), options = {}) {
-    if (options.stream) throw new TypeError("decoding in pieces is not supported");
-    const text = host("decode", JSON.stringify([this.encoding, this.fatal, this.ignoreBOM]), bufferOf(source));
-    if (text === undefined) throw new TypeError(`the data is not valid ${this.encoding}`);
+  get encoding() {
+    return this.#encoding;
+  }
+
+  get fatal() {
+    return this.#fatal;
+  }
+
+  get ignoreBOM() {
+    return this.#ignoreBOM;
+  }
+
+  /** @type {(source?: unknown, options?: unknown) => string} */
+  decode(source = NOTHING, options = undefined) {
+    const goesOn = Boolean(dictionary(options).stream);
+    const bytes = concat([this.#rest, viewOf(source)]);
+    const end = goesOn ? completeLength(this.#encoding, bytes) : bytes.length;
+    const settings = JSON.stringify([this.#encoding, this.#fatal, this.#ignoreBOM || this.#hasStarted]);
+    const text = host("decode", settings, end === bytes.length ? bytes.buffer : bytes.buffer.slice(0, end));
+    this.#rest = bytes.slice(end);
+    this.#hasStarted = goesOn && (this.#hasStarted || end > 0);
+    if (text === undefined) throw new TypeError(`the data is not valid ${this.#encoding}`);
     return text;
   }
 }
 
-/** @param {unknown} original */
-export function structuredClone(original) {
-  const seen = new Map();
-  /** @type {(value: any) => any} */
-  const clone = (value) => {
-    if (["function", "symbol"].includes(typeof value)) {
-      throw new DOMException(`a ${typeof value} cannot be cloned`, "DataCloneError");
-    }
-    if (typeof value !== "object" || value === null) return value;
-    if (seen.has(value)) return seen.get(value);
-    if (value instanceof ArrayBuffer) return value.slice(0);
-    if (ArrayBuffer.isView(value)) return Reflect.construct(value.constructor, [bufferOf(value)]);
-    if (value instanceof Date || value instanceof RegExp) return Reflect.construct(value.constructor, [value]);
-    if (value instanceof Error) return Object.assign(new Error(value.message), { name: value.name });
-    /** @type {any} */
-    const copy = value instanceof Map ? new Map() : value instanceof Set ? new Set() : Array.isArray(value) ? [] : {};
-    seen.set(value, copy);
-    if (value instanceof Map) for (const [key, item] of value) copy.set(clone(key), clone(item));
-    else if (value instanceof Set) for (const item of value) copy.add(clone(item));
-    else for (const key of Object.keys(value)) define(copy, key, clone(value[key]));
-    return copy;
-  };
-  return clone(original);
-}
+expose(TextEncoder, TextDecoder);
 
 /**
  * Sets an own property, also if its name is `__proto__`.

@@ -1,205 +1,247 @@
-// `fetch` with `Headers`, `Request` and `Response`. Bodies are held whole, and there are no streams.
+// `Request` and `Response`.
+//
+// Released scripts may rely on what the standard refuses, so these are allowed: a body with GET or with a status such as
+// 204, a stream without `duplex`, a relative URL in `Response.redirect`, and changes to the headers that `fetch` returns.
 
-import { bufferOf, decode, encode, wellFormed } from "./encoding.js";
+import { Body, Message } from "./body.js";
+import { AbortController, AbortSignal } from "./events.js";
+import { Headers, TOKEN, freeze, pairsOfHeaders } from "./headers.js";
 import { request } from "./host.js";
-import { URL, URLSearchParams, pairsOf } from "./url.js";
+import { URL } from "./url.js";
+import { INTERNAL, attributes, dictionary, expose, need, oneOf, usv } from "./webidl.js";
 
-/** @param {unknown} name */
-function headerName(name) {
-  if (!/^[\w!#$%&'*+.^`|~-]+$/.test(String(name))) throw new TypeError(`"${name}" is not a valid header name`);
-  return String(name).toLowerCase();
+export { Headers };
+
+/** @typedef {import("./body.js").Fields & Record<string, any>} Fields */
+/** @typedef {ArrayBuffer | ReadableStream | null} Received */
+
+/** @type {(message: Request | Response) => Fields} */
+const fieldsOf = (message) => (message instanceof Request ? requestFields(message) : responseFields(message));
+/** @type {(request: Request) => Fields} */
+let requestFields;
+/** @type {(response: Response) => Fields} */
+let responseFields;
+
+/** The options of a request that have fixed values, with the default first. Only `redirect` has an effect. */
+const CHOICES = {
+  cache: ["default", "no-store", "reload", "no-cache", "force-cache", "only-if-cached"],
+  credentials: ["same-origin", "omit", "include"],
+  duplex: ["half"],
+  mode: ["cors", "no-cors", "same-origin"],
+  priority: ["auto", "high", "low"],
+  redirect: ["follow", "error", "manual"],
+  referrerPolicy: [
+    ...["", "no-referrer", "no-referrer-when-downgrade", "same-origin", "origin", "strict-origin"],
+    ...["origin-when-cross-origin", "strict-origin-when-cross-origin", "unsafe-url"],
+  ],
+};
+
+/** The prototype of each request's fields. */
+const DEFAULTS = {
+  ...Object.fromEntries(Object.entries(CHOICES).map(([name, values]) => [name, values[0]])),
+  ...{ method: "GET", body: null, destination: "", referrer: "about:client", integrity: "", keepalive: false },
+  ...{ isReloadNavigation: false, isHistoryNavigation: false },
+};
+
+/** @param {Fields} fields @param {unknown} init */
+function setBody(fields, init) {
+  const [body, type] = Body.from(init);
+  fields.body = body;
+  if (type && !fields.headers.has("content-type")) fields.headers.set("content-type", type);
 }
 
-export class Headers {
-  /** @type {Map<string, string[]>} */
-  #values = new Map();
-
-  /** @param {unknown} [init] */
-  constructor(init) {
-    if (init) for (const [name, value] of pairsOf(init)) this.append(name, value);
+/** @type {(input: unknown, init: Record<string, any>) => Fields} */
+function newRequest(input, init) {
+  const base = input instanceof Request ? requestFields(input) : undefined;
+  const fields = Object.assign(Object.create(DEFAULTS), base ?? { url: `${new URL(input)}` });
+  for (const [name, values] of Object.entries(CHOICES)) {
+    if (init[name] !== undefined) fields[name] = oneOf(init[name], values, name);
   }
-
-  /** @param {unknown} name @param {unknown} value */
-  append(name, value) {
-    const [key, text] = [headerName(name), wellFormed(value).trim()];
-    if (/[\r\n]/.test(text) || text.includes("\0")) throw new TypeError(`the header ${key} has a line break or NUL`);
-    this.#values.set(key, [...(this.#values.get(key) ?? []), text]);
+  if (init.method !== undefined) fields.method = `${init.method}`.toUpperCase();
+  if (!TOKEN.test(fields.method) || /^(CONNECT|TRAC[EK])$/.test(fields.method)) {
+    throw new TypeError(`"${fields.method}" is not a method that a request can have`);
   }
-
-  /** @param {unknown} name @param {unknown} value */
-  set(name, value) {
-    this.delete(name);
-    this.append(name, value);
+  if (init.referrer !== undefined) fields.referrer = init.referrer === "" ? "" : `${new URL(init.referrer)}`;
+  if (init.integrity !== undefined) fields.integrity = `${init.integrity}`;
+  if (init.keepalive !== undefined) fields.keepalive = Boolean(init.keepalive);
+  if (init.window !== undefined && init.window !== null) throw new TypeError("window must be null");
+  if (fields.cache === "only-if-cached" && fields.mode !== "same-origin") {
+    throw new TypeError("only-if-cached needs the mode same-origin");
   }
-
-  /** @param {unknown} name */
-  delete(name) {
-    this.#values.delete(headerName(name));
+  if (fields.mode === "no-cors" && !/^(GET|HEAD|POST)$/.test(fields.method)) {
+    throw new TypeError(`the mode no-cors does not allow ${fields.method}`);
   }
-
-  /** @param {unknown} name */
-  get(name) {
-    return this.#values.get(headerName(name))?.join(", ") ?? null;
-  }
-
-  /** @param {unknown} name */
-  has(name) {
-    return this.#values.has(headerName(name));
-  }
-
-  getSetCookie() {
-    return [...(this.#values.get("set-cookie") ?? [])];
-  }
-
-  /** @param {(value: string, name: string, headers: Headers) => void} callback */
-  forEach(callback) {
-    for (const [name, value] of this) callback(value, name, this);
-  }
-
-  entries() {
-    /** @type {[string, string][]} */
-    const pairs = [];
-    for (const [name, values] of [...this.#values].sort(([a], [b]) => (a < b ? -1 : 1))) {
-      for (const value of name === "set-cookie" ? values : [values.join(", ")]) pairs.push([name, value]);
-    }
-    return pairs.values();
-  }
-
-  keys() {
-    return [...this].map(([name]) => name).values();
-  }
-
-  values() {
-    return [...this].map(([, value]) => value).values();
-  }
-
-  [Symbol.iterator]() {
-    return this.entries();
-  }
+  fields.follows = init.signal === undefined ? base && (base.signal ?? followed(base)) : init.signal;
+  if (fields.follows && !(fields.follows instanceof AbortSignal)) throw new TypeError("signal must be an AbortSignal");
+  fields.signal = fields.controller = undefined;
+  fields.headers = new Headers(init.headers ?? base?.headers);
+  if (init.body !== undefined && init.body !== null) setBody(fields, init.body);
+  else fields.body = base?.body?.move() ?? null;
+  return fields;
 }
 
 /**
- * Returns the content of a request or response as the host takes it.
- * @type {(message: Body) => string | ArrayBuffer}
+ * Returns the signal that a request's own signal follows. That of a received request is made when it is first needed.
+ * @type {(fields: Fields) => AbortSignal | undefined}
  */
-export let contentOf;
+const followed = (fields) => (fields.isReceived ? (fields.controller ??= new AbortController()).signal : fields.follows);
 
-class Body {
-  /** @type {string | ArrayBuffer | null} */
-  #content = null;
-  bodyUsed = false;
+export class Request extends Message {
+  /** @type {Fields} */
+  #fields;
 
   static {
-    contentOf = (message) => message.#content ?? "";
+    requestFields = (request) => request.#fields;
+    const names = Object.keys(DEFAULTS).filter((name) => name !== "body" && name !== "priority");
+    attributes(this, names, requestFields);
   }
 
-  /** @param {unknown} content @param {unknown} headers */
-  constructor(content, headers) {
-    this.headers = new Headers(headers);
-    if (content === undefined || content === null) return;
-    if (content instanceof ArrayBuffer || ArrayBuffer.isView(content)) {
-      this.#content = bufferOf(content);
-      return;
-    }
-    this.#content = wellFormed(content);
-    const type = content instanceof URLSearchParams ? "application/x-www-form-urlencoded" : "text/plain";
-    if (!this.headers.has("content-type")) this.headers.set("content-type", `${type};charset=UTF-8`);
+  /** @param {unknown} input @param {any} init */
+  constructor(input, init = undefined) {
+    need(arguments, 1);
+    const fields = input === INTERNAL ? init : Object.assign(newRequest(input, dictionary(init)), { isReceived: false });
+    super(fields);
+    this.#fields = fields;
   }
 
-  /** The bytes instead of a stream, so that `new Response(other.body, other)` works. */
-  get body() {
-    return this.#content === null ? null : new Uint8Array(this.#buffer());
+  /** @returns {string} */
+  get url() {
+    return this.#fields.url;
   }
 
-  #buffer() {
-    const content = contentOf(this);
-    return typeof content === "string" ? encode(content) : content.slice(0);
-  }
-
-  async arrayBuffer() {
-    this.bodyUsed = true;
-    return this.#buffer();
-  }
-
-  async bytes() {
-    return new Uint8Array(await this.arrayBuffer());
-  }
-
-  async text() {
-    this.bodyUsed = true;
-    const content = contentOf(this);
-    return typeof content === "string" ? content : decode(content);
-  }
-
-  async json() {
-    return JSON.parse(await this.text());
-  }
-}
-
-/** @typedef {import("./events.js").AbortSignal} Signal */
-/** @typedef {{ method?: string, headers?: unknown, body?: unknown, signal?: Signal }} Init */
-
-export class Request extends Body {
-  /** @param {unknown} input @param {Init} init */
-  constructor(input, init = {}) {
-    /** @type {Init & { url?: string }} */
-    const base = input instanceof Request ? input : {};
-    super(init.body ?? base.body, init.headers ?? base.headers);
-    /** @type {string} */
-    this.url = base.url ?? String(new URL(input));
-    /** @type {string} */
-    this.method = String(init.method ?? base.method ?? "GET").toUpperCase();
-    /** @type {Init["signal"]} */
-    this.signal = init.signal ?? base.signal;
+  /** @returns {AbortSignal} */
+  get signal() {
+    const source = followed(this.#fields);
+    return (this.#fields.signal ??= AbortSignal.any(source ? [source] : []));
   }
 
   clone() {
-    return new Request(this);
+    const own = { ...copyOf(this.#fields), follows: followed(this.#fields), signal: undefined, isReceived: false };
+    return new Request(INTERNAL, Object.assign(Object.create(DEFAULTS), own));
   }
 }
 
-export class Response extends Body {
-  url = "";
+/** @type {(fields: Fields) => Fields} */
+const copyOf = (fields) => ({ ...fields, body: fields.body?.clone() ?? null, headers: new Headers(fields.headers) });
 
-  /** @param {unknown} [body] @param {{ status?: number, statusText?: string, headers?: unknown }} init */
-  constructor(body, init = {}) {
-    super(body, init.headers);
-    this.status = Math.trunc(init.status ?? 200);
-    this.statusText = init.statusText ?? "";
-    if (!(this.status >= 200 && this.status <= 599)) throw new RangeError("a status must be from 200 to 599");
+/** @type {(status: number) => boolean} */
+const hasNoBody = (status) => status === 204 || status === 205 || status === 304;
+
+/** @type {(body: unknown, init: Record<string, any>) => Fields} */
+function newResponse(body, init) {
+  const status = init.status === undefined || init.status === null ? 200 : Math.trunc(init.status);
+  if (!(status >= 200 && status <= 599)) throw new RangeError("a status must be from 200 to 599");
+  const statusText = init.statusText === undefined ? "" : `${init.statusText}`;
+  if (statusText && /[^\t -~\x80-\xff]/.test(statusText)) throw new TypeError("statusText must be one line of Latin-1");
+  const headers = new Headers(init.headers ?? undefined);
+  const fields = { status, statusText, headers, body: null, type: "default", url: "", redirected: false };
+  if (body !== undefined && body !== null && !hasNoBody(status)) setBody(fields, body);
+  return fields;
+}
+
+export class Response extends Message {
+  /** @type {Fields} */
+  #fields;
+
+  static {
+    responseFields = (response) => response.#fields;
+    attributes(this, ["type", "url", "redirected", "statusText"], responseFields);
   }
 
-  /** @param {unknown} value @param {{ status?: number, headers?: unknown }} init */
-  static json(value, init = {}) {
-    const headers = new Headers(init.headers);
-    if (!headers.has("content-type")) headers.set("content-type", "application/json");
-    return new Response(JSON.stringify(value), { ...init, headers });
+  /** @param {unknown} body @param {any} init */
+  constructor(body = null, init = undefined) {
+    const fields = body === INTERNAL ? init : newResponse(body, dictionary(init));
+    super(fields);
+    this.#fields = fields;
+  }
+
+  /** @param {unknown} value @param {unknown} init */
+  static json(value, init = undefined) {
+    const [fields, json] = [newResponse(null, dictionary(init)), JSON.stringify(value)];
+    if (json === undefined) throw new TypeError("the value has no JSON form");
+    if (!fields.headers.has("content-type")) fields.headers.set("content-type", "application/json");
+    if (!hasNoBody(fields.status)) fields.body = new Body(json);
+    return new Response(INTERNAL, fields);
   }
 
   /** @param {unknown} url */
   static redirect(url, status = 302) {
-    return new Response(null, { status, headers: { location: String(url) } });
+    if (![301, 302, 303, 307, 308].includes(Number(status))) throw new RangeError(`${status} is not a redirect's status`);
+    const text = usv(url);
+    const location = /^[a-z][a-z\d+.-]*:/i.test(text) ? `${new URL(text)}` : text;
+    return new Response(null, { status, headers: { location } });
+  }
+
+  static error() {
+    const fields = Object.assign(newResponse(null, {}), { type: "error", status: 0 });
+    freeze(fields.headers);
+    return new Response(INTERNAL, fields);
+  }
+
+  /** @returns {number} */
+  get status() {
+    return this.#fields.status;
   }
 
   get ok() {
-    return this.status < 300;
+    return this.#fields.status >= 200 && this.#fields.status < 300;
   }
 
   clone() {
-    return Object.assign(new Response(this.body, this), { url: this.url });
+    return new Response(INTERNAL, copyOf(this.#fields));
   }
 }
 
-/** @param {unknown} input @param {Init} [init] */
+expose(Message, Request, Response);
+
+/**
+ * Returns the content of a request or response if it is whole, and otherwise its stream.
+ * @type {(message: Request | Response) => string | ArrayBuffer | ReadableStream}
+ */
+export const contentOf = (message) => fieldsOf(message).body?.content ?? "";
+
+/**
+ * Returns the headers of a request or response as the host takes them.
+ * @type {(message: Request | Response) => [string, string][]}
+ */
+export const headersOf = (message) => pairsOfHeaders(fieldsOf(message).headers);
+
+/** @type {(content: Received) => Body | null} */
+const receivedBody = (content) => content && (content instanceof ArrayBuffer ? new Body(content) : new Body(undefined, content));
+
+/** @type {(head: { method: string, url: string, headers: [string, string][] }, content: Received) => Request} */
+export function receivedRequest({ method, url, headers }, content) {
+  const own = { method, url, headers: new Headers(headers), body: receivedBody(content), isReceived: true };
+  return new Request(INTERNAL, Object.assign(Object.create(DEFAULTS), own));
+}
+
+/**
+ * @param {{ status: number, headers: [string, string][], url: string, redirected?: boolean }} head
+ * @param {Received} content
+ */
+export function receivedResponse({ status, headers, url, redirected = false }, content) {
+  const body = hasNoBody(status) ? null : receivedBody(content);
+  const fields = { status, statusText: "", headers: new Headers(headers), body, type: "basic", url, redirected };
+  return new Response(INTERNAL, fields);
+}
+
+/**
+ * Aborts the signal of a request that `receivedRequest` returned.
+ * @type {(request: Request, reason?: unknown) => void}
+ */
+export const abortRequest = (request, reason) => (requestFields(request).controller ??= new AbortController()).abort(reason);
+
+/** @param {unknown} input @param {unknown} [init] */
 export async function fetch(input, init) {
   const sent = new Request(input, init);
-  const { method, url, headers, signal } = sent;
-  signal?.throwIfAborted();
+  const { url, signal } = sent;
+  signal.throwIfAborted();
+  const body = await sent.arrayBuffer();
   /** @type {import("./host.js").Reply} */
   const reply = await new Promise((resolve, reject) => {
-    signal?.addEventListener("abort", () => reject(signal.reason));
-    request("fetch", [method, url.split("#")[0], [...headers]], contentOf(sent)).then(resolve);
+    signal.addEventListener("abort", () => reject(signal.reason));
+    request("fetch", [requestFields(sent).method, url.split("#")[0], headersOf(sent)], body).then(resolve);
   });
   if (reply.error) throw new TypeError(`fetch failed: ${reply.error.detail}`, { cause: reply.error });
-  return Object.assign(new Response(reply.body, reply), { url });
+  return receivedResponse({ ...reply, url }, reply.body);
 }

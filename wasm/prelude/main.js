@@ -7,13 +7,11 @@
 import { runTransaction } from "../../client/typescript/transaction.js";
 import { ACTOR_ENTRYPOINT, answerActorRequest } from "./actor.js";
 import { console, describe } from "./console.js";
-import { crypto, random } from "./crypto.js";
-import { TextDecoder, TextEncoder, decode, structuredClone, wellFormed } from "./encoding.js";
-import { AbortController, AbortSignal } from "./events.js";
+import { decode, wellFormed } from "./encoding.js";
 import { ServerResponse, makeRequest } from "./express.js";
-import { Headers, Request, Response, contentOf, fetch } from "./fetch.js";
-import { advance, clearTimeout, elapsed, hasCalls, hasTimers, host, request, setInterval, setTimeout } from "./host.js";
-import { URL, URLSearchParams } from "./url.js";
+import { Response, contentOf, fetch, headersOf, receivedRequest } from "./fetch.js";
+import { rejectionIsHandled } from "./globals.js";
+import { advance, clearTimeout, hasCalls, hasTimers, host, request, setInterval, setTimeout } from "./host.js";
 
 export { describe };
 
@@ -57,10 +55,7 @@ const process = {
   },
 };
 
-Math.random = random;
-Object.assign(globalThis, { console, crypto, commons, CommonsError, process, self: globalThis, structuredClone });
-Object.assign(globalThis, { fetch, Headers, Request, Response, AbortController, AbortSignal });
-Object.assign(globalThis, { URL, URLSearchParams, TextDecoder, TextEncoder, performance: { now: elapsed } });
+Object.assign(globalThis, { commons, CommonsError, process, fetch });
 Object.assign(globalThis, { setTimeout, setInterval, clearTimeout, clearInterval: clearTimeout });
 
 /** @param {unknown} error */
@@ -110,7 +105,7 @@ async function invoke(evaluated) {
   const body = host("body");
   if (typeof handler.fetch === "function") {
     const context = { waitUntil: (/** @type {unknown} */ promise) => waitUntil(promise, console.error) };
-    const received = new Request(head.url, { ...head, body: body.byteLength ? body : null });
+    const received = receivedRequest(head, body.byteLength ? body : null);
     response = await handler.fetch(received, env, context);
     if (!(response instanceof Response)) throw new TypeError("the fetch handler must return a Response");
     return;
@@ -147,6 +142,12 @@ export function step() {
   const isFinished = response && pending === 0 && !hasCalls();
   if (!isFinished && (hasCalls() || hasTimers())) return advance();
   if (!response) return fail(unhandled.size ? [...unhandled.values()][0] : "the handler ended without a response");
-  for (const reason of unhandled.values()) console.error("Unhandled rejection:", reason);
-  host("respond", JSON.stringify([response.status, [...response.headers]]), contentOf(response));
+  for (const [promise, reason] of unhandled) {
+    if (!rejectionIsHandled(promise, reason)) console.error("Unhandled rejection:", reason);
+  }
+  const content = contentOf(response);
+  if (!(content instanceof ReadableStream)) return host("respond", JSON.stringify([response.status, headersOf(response)]), content);
+  const streamed = response;
+  response = undefined;
+  waitUntil(streamed.arrayBuffer().then((bytes) => (response = new Response(bytes, streamed))), fail);
 }

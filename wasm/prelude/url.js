@@ -1,12 +1,13 @@
 // `URL` and `URLSearchParams`. The host parses URLs.
 
-import { decode, wellFormed } from "./encoding.js";
+import { decodeWithBom } from "./encoding.js";
 import { host } from "./host.js";
+import { expose, isObject, iterable, need, pairsOf, usv, withPair } from "./webidl.js";
 
 /** @param {string} text */
 const unescapeForm = (text) =>
   text.replaceAll("+", " ").replace(/(%[0-9a-f]{2})+/gi, (run) => {
-    return decode(Uint8Array.from(run.slice(1).split("%"), (hex) => parseInt(hex, 16)).buffer);
+    return decodeWithBom(Uint8Array.from(run.slice(1).split("%"), (hex) => parseInt(hex, 16)));
   });
 
 /** @param {string} text */
@@ -16,20 +17,13 @@ const escapeForm = (text) =>
     .replaceAll("%20", "+");
 
 /** @type {(query: string) => [string, string][]} */
-const parseQuery = (query) =>
-  query.replace(/^\?/, "").split("&").filter(Boolean).map((pair) => {
+export const parseQuery = (query) =>
+  query.split("&").filter(Boolean).map((pair) => {
     const [name, ...value] = pair.split("=");
     return [unescapeForm(name), unescapeForm(value.join("="))];
   });
 
-/**
- * Returns the pairs of an iterable, or the entries of an object.
- * @type {(init: any) => any[][]}
- */
-export const pairsOf = (init) =>
-  Symbol.iterator in init ? Array.from(init, (pair) => [...pair]) : Object.entries(init);
-
-/** @type {(params: URLSearchParams, query: string, onChange: (query: string) => void) => void} */
+/** @type {(params: URLSearchParams, search: string, onChange: (query: string) => void) => void} */
 let attach;
 
 export class URLSearchParams {
@@ -39,18 +33,19 @@ export class URLSearchParams {
   #onChange;
 
   static {
-    attach = (params, query, onChange) => {
-      params.#pairs = parseQuery(query);
+    attach = (params, search, onChange) => {
+      params.#pairs = parseQuery(search.slice(1));
       params.#onChange = onChange;
     };
+    iterable(this, (params) => params.#pairs);
   }
 
-  /** @param {unknown} init */
+  /** @param {any} init */
   constructor(init = "") {
-    this.#pairs =
-      typeof init === "object" && init !== null
-        ? pairsOf(init).map(([name, value]) => [wellFormed(name), wellFormed(value)])
-        : parseQuery(wellFormed(init));
+    if (!isObject(init)) this.#pairs = parseQuery(usv(init ?? "").replace(/^\?/, ""));
+    else this.#pairs = pairsOf(init).map(([name, value]) => [usv(name), usv(value)]);
+    // Different keys of an object can become the same text.
+    if (isObject(init) && !init[Symbol.iterator]) this.#pairs = [...new Map(this.#pairs)];
   }
 
   /** @param {[string, string][]} pairs */
@@ -65,18 +60,21 @@ export class URLSearchParams {
 
   /** @param {unknown} name @param {unknown} value */
   append(name, value) {
-    this.#replace([...this.#pairs, [wellFormed(name), wellFormed(value)]]);
+    need(arguments, 2);
+    this.#pairs.push([usv(name), usv(value)]);
+    this.#replace(this.#pairs);
   }
 
-  /** @param {unknown} name @param {unknown} [value] */
-  delete(name, value) {
+  /** @param {unknown} name @param {unknown} value */
+  delete(name, value = undefined) {
     const isAny = value === undefined;
-    this.#replace(this.#pairs.filter(([key, old]) => !(key === String(name) && (isAny || old === String(value)))));
+    this.#replace(this.#pairs.filter(([key, old]) => !(key === usv(name) && (isAny || old === usv(value)))));
   }
 
   /** @param {unknown} name */
   getAll(name) {
-    return this.#pairs.filter(([key]) => key === String(name)).map(([, value]) => value);
+    const wanted = usv(name);
+    return this.#pairs.filter(([key]) => key === wanted).map(([, value]) => value);
   }
 
   /** @param {unknown} name */
@@ -84,42 +82,19 @@ export class URLSearchParams {
     return this.getAll(name)[0] ?? null;
   }
 
-  /** @param {unknown} name @param {unknown} [value] */
-  has(name, value) {
-    return this.getAll(name).some((one) => value === undefined || one === String(value));
+  /** @param {unknown} name @param {unknown} value */
+  has(name, value = undefined) {
+    return this.getAll(name).some((one) => value === undefined || one === usv(value));
   }
 
   /** @param {unknown} name @param {unknown} value */
   set(name, value) {
-    const first = this.#pairs.findIndex(([key]) => key === String(name));
-    const others = this.#pairs.filter(([key]) => key !== String(name));
-    others.splice(first < 0 ? others.length : first, 0, [wellFormed(name), wellFormed(value)]);
-    this.#replace(others);
+    need(arguments, 2);
+    this.#replace(withPair(this.#pairs, [usv(name), usv(value)]));
   }
 
   sort() {
-    this.#replace([...this.#pairs].sort(([a], [b]) => Number(a > b) - Number(a < b)));
-  }
-
-  /** @param {(value: string, name: string, params: URLSearchParams) => void} callback */
-  forEach(callback) {
-    for (const [name, value] of this) callback(value, name, this);
-  }
-
-  entries() {
-    return this.#pairs.map(([name, value]) => [name, value]).values();
-  }
-
-  keys() {
-    return this.#pairs.map(([name]) => name).values();
-  }
-
-  values() {
-    return this.#pairs.map(([, value]) => value).values();
-  }
-
-  [Symbol.iterator]() {
-    return this.entries();
+    this.#replace(this.#pairs.sort(([a], [b]) => Number(a > b) - Number(a < b)));
   }
 
   toString() {
@@ -129,7 +104,7 @@ export class URLSearchParams {
 
 /** @type {(input: unknown, base?: unknown, part?: string, value?: unknown) => Record<string, string>} */
 function parse(input, base, part = "", value = "") {
-  const head = [wellFormed(input), base === undefined ? null : wellFormed(base), part, wellFormed(value)];
+  const head = [usv(input), base === undefined ? null : usv(base), part, usv(value)];
   const parts = host("url", JSON.stringify(head));
   if (parts === undefined) throw new TypeError(`Invalid URL: ${input}`);
   return JSON.parse(parts);
@@ -148,15 +123,17 @@ export class URL {
       };
       /** @type {(this: URL, value: unknown) => void} */
       const set = function (value) {
-        this.#parts = part === "href" ? parse(value) : parse(this, undefined, part, value);
+        this.#parts = part === "href" ? parse(value) : parse(this.#parts.href, undefined, part, value);
         if (this.#params) this.#attach(this.#params);
       };
-      Object.defineProperty(this.prototype, part, { get, set, enumerable: true, configurable: true });
+      const accessors = part === "origin" ? { get } : { get, set };
+      Object.defineProperty(this.prototype, part, { ...accessors, enumerable: true, configurable: true });
     }
   }
 
   /** @param {unknown} input @param {unknown} [base] */
   constructor(input, base) {
+    need(arguments, 1);
     this.#parts = parse(input, base);
   }
 
@@ -176,7 +153,9 @@ export class URL {
 
   /** @param {URLSearchParams} params */
   #attach(params) {
-    attach(params, this.#parts.search, (query) => (this.#parts = parse(this, undefined, "search", query)));
+    attach(params, this.#parts.search, (query) => {
+      this.#parts = parse(this.#parts.href, undefined, "search", query);
+    });
     return params;
   }
 
@@ -192,3 +171,5 @@ export class URL {
     return this.#parts.href;
   }
 }
+
+expose(URL, URLSearchParams);

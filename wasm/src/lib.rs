@@ -23,6 +23,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 const QUICKJS: &[u8] = include_bytes!("../data/quickjs.wasm");
 /// The script that strips TypeScript's types.
 const SUCRASE: &str = include_str!("../data/sucrase.bundle");
+/// The npm packages that the prelude imports.
+const PACKAGES: &str = include_str!("../data/packages.bundle");
+/// The locale data of `Intl`.
+const LOCALES: &[u8] = include_bytes!("../data/locales.bin");
 
 /// Returns an engine that keeps compiled code in `cache`. It starts no process and creates no file until it is used.
 /// The program must call [`run_child`] at the start of `main`.
@@ -61,7 +65,13 @@ mod tests {
 
     #[test]
     fn the_embedded_files_have_their_pinned_checksums() {
-        let sums = format!("{}  quickjs.wasm\n{}  sucrase.bundle\n", sha256(QUICKJS), sha256(SUCRASE.as_bytes()));
+        let files = [
+            ("locales.bin", LOCALES),
+            ("packages.bundle", PACKAGES.as_bytes()),
+            ("quickjs.wasm", QUICKJS),
+            ("sucrase.bundle", SUCRASE.as_bytes()),
+        ];
+        let sums = files.map(|(name, bytes)| format!("{}  {name}\n", sha256(bytes))).concat();
         assert_eq!(sums, include_str!("../data/SHA256SUMS"));
     }
 }

@@ -137,7 +137,8 @@ fn sentiment(dir: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The JavaScript engine and the TypeScript stripper of `function`. They must match the checksums in `wasm/data`.
+/// The JavaScript engine of `function`, with its TypeScript stripper, the packages of its prelude and its locales. They
+/// must match the checksums in `wasm/data`. The locales come from the ICU in Node 20.20.2, and take a few minutes.
 fn wasm(dir: &Path) -> Result<()> {
     let data = paths::root().join("wasm/data");
     npm(dir, "quickjs-wasi@3.7.1", "quickjs")?;
@@ -149,12 +150,31 @@ fn wasm(dir: &Path) -> Result<()> {
         "@jridgewell/resolve-uri@3.1.3",
         "@jridgewell/sourcemap-codec@1.6.0",
         "@jridgewell/trace-mapping@0.3.31",
+        "web-streams-polyfill@4.5.1",
+        "urlpattern-polyfill@10.1.0",
+        "buffer@6.0.3",
+        "base64-js@1.5.1",
+        "ieee754@1.2.1",
+        "pako@3.0.3",
+        "@noble/curves@2.5.1",
+        "@noble/hashes@2.5.1",
+        "make-plural@8.1.0",
+        "cldr-bcp47@48.2.0",
     ];
     tool(dir, "npm", &[&["install", "--silent", "--prefix", ".", "esbuild@0.28.2"], &bundled[..]].concat())?;
-    fs::write(dir.join("entry.js"), r#"export { transform } from "sucrase";"#)?;
-    let bundle =
-        ["entry.js", "--bundle", "--minify", "--format=iife", "--global-name=sucrase", "--outfile=sucrase.bundle"];
-    tool(dir, &dir.join("node_modules/.bin/esbuild").to_string_lossy(), &bundle)?;
+    for file in fs::read_dir(paths::root().join("xtask/src/data/wasm"))? {
+        let file = file?;
+        fs::copy(file.path(), dir.join(file.file_name()))?;
+    }
+    let bundles: [&[&str]; 2] = [
+        &["typescript.mjs", "--format=iife", "--global-name=sucrase", "--outfile=sucrase.bundle"],
+        &["packages.mjs", "--format=esm", "--keep-names", "--outfile=packages.bundle"],
+    ];
+    for bundle in bundles {
+        let esbuild = dir.join("node_modules/.bin/esbuild");
+        tool(dir, &esbuild.to_string_lossy(), &[bundle, &["--bundle", "--minify"]].concat())?;
+    }
+    tool(dir, "node", &["locales.mjs", "locales.bin"])?;
     let mut licences = format!("==== quickjs-wasi@3.7.1\n\n{}", fs::read_to_string(dir.join("quickjs/LICENSE"))?);
     for package in bundled {
         let name = package.rsplit_once('@').map_or(package, |(name, _)| name);
@@ -163,7 +183,9 @@ fn wasm(dir: &Path) -> Result<()> {
     }
     fs::write(data.join("LICENSE-packages"), licences)?;
     fs::copy(dir.join("quickjs/quickjs.wasm"), data.join("quickjs.wasm"))?;
-    fs::copy(dir.join("sucrase.bundle"), data.join("sucrase.bundle"))?;
+    for file in ["sucrase.bundle", "packages.bundle", "locales.bin"] {
+        fs::copy(dir.join(file), data.join(file))?;
+    }
     tool(&data, "sha256sum", &["--check", "SHA256SUMS"])
         .context("after a change of versions, update wasm/data/SHA256SUMS")
 }

@@ -1,7 +1,7 @@
 //! The imports of QuickJS, and the one host function on which the prelude is built: `host(operation, json, data)`.
 
 use super::vm::{Value, Vm};
-use super::web;
+use super::{prelude, web};
 use crate::child::call::{CANCEL_CHECKED_EVERY, check_size};
 use crate::child::wasi::Core;
 use serde_json::{Value as Json, from_slice, json};
@@ -10,21 +10,6 @@ use service_support_guest::http::{Header, HttpRequest, HttpResponse};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use wasmtime::{AsContextMut, Caller, Instance, Linker, Memory, Result, bail, ensure, format_err};
-
-/// The modules of the prelude.
-const PRELUDE: [(&str, &str); 11] = [
-    ("commons:./main.js", include_str!("../../../prelude/main.js")),
-    ("commons:./actor.js", include_str!("../../../prelude/actor.js")),
-    ("commons:./console.js", include_str!("../../../prelude/console.js")),
-    ("commons:./crypto.js", include_str!("../../../prelude/crypto.js")),
-    ("commons:./encoding.js", include_str!("../../../prelude/encoding.js")),
-    ("commons:./events.js", include_str!("../../../prelude/events.js")),
-    ("commons:./express.js", include_str!("../../../prelude/express.js")),
-    ("commons:./fetch.js", include_str!("../../../prelude/fetch.js")),
-    ("commons:./host.js", include_str!("../../../prelude/host.js")),
-    ("commons:./url.js", include_str!("../../../prelude/url.js")),
-    ("commons:../../client/typescript/transaction.js", include_str!("../../../../client/typescript/transaction.js")),
-];
 
 pub type State = Core<Session>;
 
@@ -110,7 +95,7 @@ pub fn define(linker: &mut Linker<State>) -> Result<()> {
     linker.func_wrap("env", "host_module_load", |mut caller: Caller<'_, State>, name: u32, length: u32| {
         let mut vm = Vm::new(caller.as_context_mut())?;
         let name = vm.c_string(name)?;
-        let (_, source) = PRELUDE.iter().find(|(known, _)| *known == name).ok_or_else(|| format_err!("no {name}"))?;
+        let source = name.strip_prefix("commons:").and_then(prelude::source).ok_or_else(|| format_err!("no {name}"))?;
         vm.memory().put(length, &(source.len() as u32).to_le_bytes())?;
         vm.allocate(source.as_bytes())
     })?;

@@ -5,6 +5,7 @@
 //! bytecode in it. The snapshot never contains users' code or data.
 
 mod host;
+mod prelude;
 mod vm;
 mod web;
 

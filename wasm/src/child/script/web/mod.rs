@@ -1,9 +1,16 @@
-//! The host operations behind `URL`, `TextEncoder`, `TextDecoder` and `crypto`. Each returns nothing for bad input, and
-//! the prelude then throws the standard's error.
+//! The host operations behind `URL`, `TextEncoder`, `TextDecoder`, `crypto` and `Intl`. Each returns nothing for bad
+//! input, and the prelude then throws the standard's error.
+//!
+//! They run on the call's thread, so their CPU time counts towards its limit. None can be interrupted, so each bounds
+//! its input, and the prelude splits longer work into several operations.
+
+mod ciphers;
+mod crypto;
+mod intl;
+mod signatures;
 
 use super::host::Returned;
 use rand::RngCore;
-use ring::{digest, hmac};
 use serde_json::{from_slice, json};
 use url::{Url, quirks};
 use wasmtime::{Result, bail};
@@ -25,26 +32,13 @@ pub fn operate(operation: &str, json: &[u8], data: Vec<u8>) -> Result<Returned> 
             rand::rng().fill_bytes(&mut bytes);
             Some(Returned::Buffer(bytes))
         }
-        "digest" => algorithm(&from_slice::<String>(json)?)
-            .map(|known| Returned::Buffer(digest::digest(known.digest_algorithm(), &data).as_ref().into())),
-        "hmac" => {
-            let (name, key): (String, Vec<u8>) = from_slice(json)?;
-            algorithm(&name)
-                .map(|known| Returned::Buffer(hmac::sign(&hmac::Key::new(known, &key), &data).as_ref().into()))
-        }
+        "crypto" => crypto::compute(from_slice(json)?, &data).map(Returned::Buffer),
+        "sign" => crypto::sign(from_slice(json)?, &data).map(Returned::Buffer),
+        "zone" => from_slice(json).ok().and_then(intl::zone).map(Returned::Text),
+        "locale" => std::str::from_utf8(&data).ok().and_then(intl::section).map(Returned::Text),
         _ => bail!("there is no host operation {operation}"),
     };
     Ok(returned.unwrap_or(Returned::Nothing))
-}
-
-fn algorithm(name: &str) -> Option<hmac::Algorithm> {
-    match name {
-        "SHA-1" => Some(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY),
-        "SHA-256" => Some(hmac::HMAC_SHA256),
-        "SHA-384" => Some(hmac::HMAC_SHA384),
-        "SHA-512" => Some(hmac::HMAC_SHA512),
-        _ => None,
-    }
 }
 
 fn decode((label, is_fatal, keeps_bom): (String, bool, bool), bytes: &[u8]) -> Option<String> {

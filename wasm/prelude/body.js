@@ -1,0 +1,216 @@
+// The body of a `Request` or `Response`.
+//
+// A body is *whole* if all its content is known, and then gets a stream only if the script asks for one. Unlike in the
+// standard, a body that was read whole can be read, cloned and sent again, because released scripts may do that.
+
+import { Blob, bytesOf, streamOf } from "./blob.js";
+import { bufferOf, decode, decodeWithBom, encode } from "./encoding.js";
+import { FormData, encodeMultipart, parseMultipart } from "./form.js";
+import { TOKEN } from "./headers.js";
+import { streams } from "./packages.js";
+import { URLSearchParams, parseQuery } from "./url.js";
+import { concat, isBytes, usv } from "./webidl.js";
+
+/** The content of a stream is kept for another read only up to this size. */
+const KEPT_BYTES_MAX = 1 << 20;
+
+/**
+ * The bodies that made a stream of their whole content.
+ * @type {WeakMap<ReadableStream, Body>}
+ */
+const owners = new WeakMap();
+
+/** @type {(stream: any) => boolean} */
+const isDisturbed = (stream) => stream._disturbed;
+/** @type {(stream: ReadableStream) => boolean} */
+const isUntouched = (stream) => !stream.locked && !isDisturbed(stream);
+/** @type {(content: string | ArrayBuffer) => ArrayBuffer} */
+const copyOf = (content) => (typeof content === "string" ? encode(content) : content.slice(0));
+
+export class Body {
+  /** Whether the content was read whole, or has moved to another request. */
+  #isTaken = false;
+  #whole;
+  #stream;
+
+  /** @param {string | ArrayBuffer | undefined} whole @param {ReadableStream} [stream] */
+  constructor(whole, stream) {
+    this.#whole = whole;
+    this.#stream = stream;
+  }
+
+  /**
+   * Returns the body for a constructor's argument, and the content type that it implies.
+   * @param {any} init
+   * @returns {[Body, string?]}
+   */
+  static from(init) {
+    if (typeof init === "object") {
+      if (isBytes(init)) return [new Body(bufferOf(init))];
+      if (init instanceof streams.ReadableStream) return [Body.#around(init)];
+      if (init instanceof Blob) return [new Body(bytesOf(init).buffer), init.type];
+      if (init instanceof URLSearchParams) return [new Body(`${init}`), "application/x-www-form-urlencoded;charset=UTF-8"];
+      if (init instanceof FormData) {
+        const [bytes, type] = encodeMultipart(init);
+        return [new Body(bytes), type];
+      }
+      if (init[Symbol.asyncIterator]) return [new Body(undefined, streams.ReadableStream.from(init))];
+    }
+    return [new Body(usv(init)), "text/plain;charset=UTF-8"];
+  }
+
+  /** @param {ReadableStream} stream */
+  static #around(stream) {
+    const owner = owners.get(stream);
+    if (owner && owner.#isTaken) return new Body(owner.#whole);
+    if (!isUntouched(stream)) throw new TypeError("the stream is locked or has already been read");
+    return new Body(owner && owner.#whole, stream);
+  }
+
+  get isUsed() {
+    return this.#isTaken || (this.#stream !== undefined && isDisturbed(this.#stream));
+  }
+
+  get stream() {
+    if (!this.#stream) {
+      this.#stream = streamOf(() => new Uint8Array(copyOf(this.#whole ?? "")));
+      owners.set(this.#stream, this);
+      if (this.#isTaken) this.#stream.getReader().cancel();
+    }
+    return this.#stream;
+  }
+
+  /** Returns the whole content if it is known and the script has not begun to read it as a stream, or else the stream. */
+  get content() {
+    const isWhole = this.#whole !== undefined && (this.#isTaken || !this.#stream || isUntouched(this.#stream));
+    return isWhole ? /** @type {string | ArrayBuffer} */ (this.#whole) : this.stream;
+  }
+
+  #usable() {
+    const content = this.content;
+    if (content === this.#stream && (this.#isTaken || !isUntouched(this.stream))) {
+      throw new TypeError("the body is locked or has already been read");
+    }
+    return content;
+  }
+
+  /** Marks the body as used, and returns its content. */
+  take() {
+    const content = this.#usable();
+    if (content !== this.#stream && !this.#isTaken) this.#stream?.getReader().cancel();
+    this.#isTaken = true;
+    return content;
+  }
+
+  /** Returns a body that takes over the content. */
+  move() {
+    const content = this.take();
+    return content instanceof streams.ReadableStream ? new Body(undefined, content) : new Body(content);
+  }
+
+  clone() {
+    if (this.#usable() !== this.#stream) return new Body(this.#whole);
+    const [own, other] = this.stream.tee();
+    this.#stream = own;
+    return new Body(undefined, other);
+  }
+
+  /**
+   * Returns all the content, as text or as a buffer that the caller may keep.
+   * @returns {Promise<string | ArrayBuffer>}
+   */
+  async read() {
+    const content = this.take();
+    if (!(content instanceof streams.ReadableStream)) return content.slice(0);
+    const [reader, chunks] = [content.getReader(), /** @type {Uint8Array[]} */ ([])];
+    for (let next; !(next = await reader.read()).done; ) {
+      if (!(next.value instanceof Uint8Array)) throw new TypeError("the chunks of a body must be Uint8Arrays");
+      chunks.push(next.value);
+    }
+    const { buffer } = concat(chunks);
+    if (buffer.byteLength <= KEPT_BYTES_MAX) {
+      this.#whole = buffer.slice(0);
+      owners.set(content, this);
+    }
+    return buffer;
+  }
+}
+
+/**
+ * Returns the last valid media type of a `Content-Type` header in its normal form, or else "".
+ * @param {string | null} header
+ */
+function mediaType(header) {
+  const types = (header?.match(/(?:"(?:\\.|[^"\\])*"|[^,])+/g) ?? []).map((type) => type.trim().replace(/\s*;\s*/g, ";"));
+  const essences = types.map((type) => type.split(";")[0].split("/"));
+  const isValid = essences.map((parts) => parts.length === 2 && parts.every((part) => TOKEN.test(part)));
+  return types[isValid.lastIndexOf(true)] ?? "";
+}
+
+/**
+ * The members that `Request` and `Response` share.
+ * @typedef {{ body: Body | null, headers: import("./headers.js").Headers }} Fields
+ */
+export class Message {
+  #fields;
+
+  /** @param {Fields} fields */
+  constructor(fields) {
+    this.#fields = fields;
+  }
+
+  get headers() {
+    return this.#fields.headers;
+  }
+
+  get body() {
+    return this.#fields.body?.stream ?? null;
+  }
+
+  get bodyUsed() {
+    return this.#fields.body?.isUsed ?? false;
+  }
+
+  async #buffer() {
+    const content = (await this.#fields.body?.read()) ?? "";
+    return typeof content === "string" ? encode(content) : content;
+  }
+
+  async #text() {
+    const content = (await this.#fields.body?.read()) ?? "";
+    if (typeof content !== "string") return decode(content);
+    return content.startsWith("\ufeff") ? content.slice(1) : content;
+  }
+
+  async arrayBuffer() {
+    return this.#buffer();
+  }
+
+  async bytes() {
+    return new Uint8Array(await this.#buffer());
+  }
+
+  async text() {
+    return this.#text();
+  }
+
+  async json() {
+    return JSON.parse(await this.#text());
+  }
+
+  async blob() {
+    return new Blob([await this.#buffer()], { type: mediaType(this.#fields.headers.get("content-type")) });
+  }
+
+  async formData() {
+    const bytes = new Uint8Array(await this.#buffer());
+    const type = mediaType(this.#fields.headers.get("content-type"));
+    if (/^multipart\/form-data(;|$)/i.test(type)) return parseMultipart(bytes, type);
+    if (!/^application\/x-www-form-urlencoded(;|$)/i.test(type)) {
+      throw new TypeError(`a form must be multipart/form-data or application/x-www-form-urlencoded, but is "${type}"`);
+    }
+    const form = new FormData();
+    for (const [name, value] of parseQuery(decodeWithBom(bytes))) form.append(name, value);
+    return form;
+  }
+}

@@ -1,0 +1,51 @@
+//! The modules of the prelude, which import each other by relative paths.
+
+macro_rules! modules {
+    ($($name:literal,)*) => {
+        &[$((concat!("./", $name), include_str!(concat!("../../../prelude/", $name)))),*]
+    };
+}
+
+const MODULES: &[(&str, &str)] = modules![
+    "actor.js",
+    "blob.js",
+    "body.js",
+    "buffer.js",
+    "clone.js",
+    "collator.js",
+    "console.js",
+    "crypto.js",
+    "curves.js",
+    "dates.js",
+    "decimals.js",
+    "der.js",
+    "encoding.js",
+    "events.js",
+    "express.js",
+    "fetch.js",
+    "form.js",
+    "globals.js",
+    "headers.js",
+    "host.js",
+    "intl.js",
+    "keys.js",
+    "locales.js",
+    "main.js",
+    "messages.js",
+    "numbers.js",
+    "rsa.js",
+    "subtle.js",
+    "symmetric.js",
+    "transforms.js",
+    "url.js",
+    "webidl.js",
+];
+
+/// Returns the source of the module that the prelude imports as `path`.
+pub fn source(path: &str) -> Option<&'static str> {
+    match path {
+        "./packages.js" => Some(crate::PACKAGES),
+        "../../client/typescript/transaction.js" => Some(include_str!("../../../../client/typescript/transaction.js")),
+        _ => MODULES.iter().find(|(known, _)| *known == path).map(|(_, source)| *source),
+    }
+}
