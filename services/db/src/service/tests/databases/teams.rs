@@ -87,8 +87,8 @@ fn a_tried_rule_gives_the_verdict_that_the_user_would_get() {
     assert_eq!(tried(request).unwrap(), [false, true]);
 
     // Only the rules of a database are strict about types.
-    let ask = |table: &str, rule: &str| tried(json!({"table": table, "rule": rule, "records": [{"n": "18"}]}));
-    assert_eq!([ask("app/tasks", "n == 18").unwrap(), ask("notes", "n == 18").unwrap()], [[false], [true]]);
+    let ask = |table: &str, rule: &str| tried(json!({"table": table, "rule": rule, "records": [{"n": 18}]}));
+    assert_eq!([ask("app/tasks", "n == '18'").unwrap(), ask("notes", "n == '18'").unwrap()], [[false], [true]]);
     for table in ["app/tasks", "notes"] {
         assert_eq!(ask(table, " ").unwrap(), [false]);
         refused(ask(table, "team in $unknown"), BAD_RULE, "rule");
