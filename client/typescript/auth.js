@@ -16,7 +16,12 @@ const RENEW_AFTER = 0.8;
 const RENEWAL_PAUSE_MS = 30_000;
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const VERIFIER_KEY = "commons.verifier";
+/** It holds the id of the user who is linking a provider, and is missing during an ordinary sign-in. */
+const LINKING_KEY = "commons.linking";
 const PROVIDER_PARAMETERS = ["state", "code", "error", "error_description", "iss", "session_state"];
+const LINK_PREFIX = "#sign_in=";
+/** After these errors the page can ask the user for more, and call `finishSignIn` again. */
+const REPEATABLE = ["second_factor", "sign_in_again"];
 
 /** @type {(reason: string, detail: string) => Error} */
 const unauthorized = (reason, detail) => nodeError({ detail, code: 401, reason, outcome: "not_run", source: "client" });
@@ -95,7 +100,7 @@ export class Auth {
    * @param {CallOptions} [options]
    */
   signUp(request, options) {
-    return this.#begin("SignUp", request, options);
+    return this.#begin("SignUp", { session_id: this.#guestSessionId, ...request }, options);
   }
 
   /**
@@ -106,11 +111,44 @@ export class Auth {
     return this.#begin("SignIn", request, options);
   }
 
+  /** @param {CallOptions} [options] */
+  async signInAsGuest(options) {
+    // A guest's session is their only way in, so a second click must not replace it.
+    return this.user ?? this.#begin("SignInAsGuest", {}, options);
+  }
+
+  /**
+   * @param {{ email: string, redirectUrl?: string }} request
+   * @param {CallOptions} [options]
+   */
+  async sendLink({ email, redirectUrl }, options) {
+    const request = { email, redirect_url: redirectUrl, session_id: this.#guestSessionId };
+    await this.#transport.write("/v1/user/SendSignInLink", request, options);
+  }
+
   /**
    * @param {string} provider
    * @param {{ redirectUrl?: string }} [options]
    */
-  async signInWith(provider, { redirectUrl = location.origin + location.pathname } = {}) {
+  signInWith(provider, { redirectUrl } = {}) {
+    return this.#visit(provider, redirectUrl);
+  }
+
+  /**
+   * @param {string} provider
+   * @param {{ redirectUrl?: string }} [options]
+   */
+  async link(provider, { redirectUrl } = {}) {
+    if (!this.user) throw unauthorized("sign_in_required", "link needs a user who is signed in");
+    return this.#visit(provider, redirectUrl, this.user.id);
+  }
+
+  /**
+   * @param {string} provider
+   * @param {string} [redirectUrl]
+   * @param {string} [linkingUserId]
+   */
+  async #visit(provider, redirectUrl = location.origin + location.pathname, linkingUserId = undefined) {
     if (!crypto.subtle) throw new Error("signInWith needs a page that is served over HTTPS or from localhost");
     const verifier = randomKey() + randomKey();
     const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(verifier)));
@@ -118,31 +156,54 @@ export class Auth {
     const request = { provider, redirect_url: redirectUrl, code_challenge: challenge };
     const { url } = await this.#transport.write("/v1/user/StartOidc", request);
     sessionStorage.setItem(VERIFIER_KEY, verifier);
+    if (linkingUserId) sessionStorage.setItem(LINKING_KEY, linkingUserId);
+    else sessionStorage.removeItem(LINKING_KEY);
     location.assign(url);
   }
 
   /** @param {CallOptions & { totpCode?: string }} [options] */
   async finishSignIn({ totpCode, ...options } = {}) {
     const url = new URL(location.href);
-    const { state, code, error, error_description: description } = Object.fromEntries(url.searchParams);
-    // Only the tab that began the sign-in has the verifier, so a link from somebody else signs nobody in.
-    const verifier = state && (code || error) && sessionStorage.getItem(VERIFIER_KEY);
-    if (!verifier) return null;
-    let needsSecondFactor = false;
-    try {
-      if (error) throw unauthorized("provider_refused", `the provider refused the sign-in: ${description ?? error}`);
-      const proofs = { code_verifier: verifier, totp_code: totpCode, session_id: this.#session?.stored.session_id };
-      return await this.#begin("FinishOidc", { state, code, ...proofs }, options);
-    } catch (failure) {
-      needsSecondFactor = asCommonsError(failure).reason === "second_factor";
-      throw failure;
-    } finally {
-      if (!needsSecondFactor) {
-        sessionStorage.removeItem(VERIFIER_KEY);
-        for (const name of PROVIDER_PARAMETERS) url.searchParams.delete(name);
-        history.replaceState(history.state, "", url);
-      }
+    const proofs = { totp_code: totpCode, session_id: this.#session?.stored.session_id };
+    if (url.hash.startsWith(LINK_PREFIX)) {
+      const signIn = this.#begin("SignInWithLink", { token: url.hash.slice(LINK_PREFIX.length), ...proofs }, options);
+      return afterwards(signIn, () => history.replaceState(history.state, "", url.href.slice(0, -url.hash.length)));
     }
+    // Only the tab that began the sign-in has the verifier, so a link from somebody else signs nobody in.
+    const isReturn = url.searchParams.get("state") && (url.searchParams.get("code") || url.searchParams.get("error"));
+    const verifier = isReturn && sessionStorage.getItem(VERIFIER_KEY);
+    if (!verifier) return null;
+    return afterwards(this.#finishVisit(url, verifier, proofs, options), () => {
+      for (const key of [VERIFIER_KEY, LINKING_KEY]) sessionStorage.removeItem(key);
+      for (const name of PROVIDER_PARAMETERS) url.searchParams.delete(name);
+      history.replaceState(history.state, "", url);
+    });
+  }
+
+  /**
+   * @param {URL} url
+   * @param {string} verifier
+   * @param {{ totp_code?: string, session_id?: string }} proofs
+   * @param {CallOptions} options
+   */
+  async #finishVisit(url, verifier, proofs, options) {
+    const { state, code, error, error_description: description } = Object.fromEntries(url.searchParams);
+    if (error) throw unauthorized("provider_refused", `the provider refused the sign-in: ${description ?? error}`);
+    const request = { state, code, code_verifier: verifier };
+    const linking = sessionStorage.getItem(LINKING_KEY);
+    if (!linking) return this.#begin("FinishOidc", { ...request, ...proofs }, options);
+    const user = this.user;
+    if (user?.id !== linking) throw unauthorized("signed_out", "the user who began to link the provider is signed out");
+    await this.#transport.write("/v1/user/LinkProvider", { ...request, session_id: proofs.session_id }, options);
+    return user;
+  }
+
+  /** @param {CallOptions} [options] */
+  async deleteUser(options) {
+    const session = this.#session;
+    if (!session) throw unauthorized("sign_in_required", "deleteUser needs a user who is signed in");
+    await this.#transport.write("/v1/user/Delete", { id: session.stored.user.id }, { ...options, session });
+    if (session === this.#session) this.#save(undefined);
   }
 
   /** @param {CallOptions} [options] */
@@ -156,6 +217,10 @@ export class Auth {
   onChange(listener) {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
+  }
+
+  get #guestSessionId() {
+    return this.user?.email === "" ? this.#session?.stored.session_id : undefined;
   }
 
   /**
@@ -226,6 +291,22 @@ export class Auth {
     this.#timer = setTimeout(() => this.#session?.renew(), Math.min(Math.max(ms, 0), TIMER_MS_MAX));
     // In Node, the timer must not keep the process alive.
     this.#timer.unref?.();
+  }
+}
+
+/**
+ * Waits for the last step of a sign-in, and then calls `cleanUp` unless the step can be repeated.
+ * @param {Promise<User>} step
+ * @param {() => void} cleanUp
+ */
+async function afterwards(step, cleanUp) {
+  try {
+    const user = await step;
+    cleanUp();
+    return user;
+  } catch (error) {
+    if (!REPEATABLE.includes(asCommonsError(error).reason)) cleanUp();
+    throw error;
   }
 }
 

@@ -105,6 +105,7 @@ export type ActorFactory<Classes> = [keyof Classes] extends [never]
 /** An end user, as of the last sign-in or renewal. */
 export interface User {
   id: string;
+  /** It is empty for a guest. */
   email: string;
   username: string;
   verified: boolean;
@@ -115,20 +116,29 @@ export interface User {
 export interface Auth {
   /** The user who is signed in. */
   readonly user: User | null;
-  /** Creates a user and signs them in. */
+  /** Creates a user and signs them in. A guest keeps their id. */
   signUp(
     request: { email: string; password: string; username?: string; profile?: User["profile"] },
     options?: CallOptions,
   ): Promise<User>;
   /** `code` is the second factor, if the user has one. */
   signIn(request: { email: string; password: string; code?: string }, options?: CallOptions): Promise<User>;
-  /** Sends the browser to an OpenID Connect provider, which sends it back to `redirectUrl`. Default: this page. */
+  /** Creates a guest, unless somebody is signed in already. The account must allow `guests`. */
+  signInAsGuest(options?: CallOptions): Promise<User>;
+  /** Mails a link that signs its recipient in or up. It leads to one of the account's `magic_link_urls`. */
+  sendLink(request: { email: string; redirectUrl?: string }, options?: CallOptions): Promise<void>;
+  /** Sends the browser to a provider, which sends it back to `redirectUrl`. Default: this page. */
   signInWith(provider: string, options?: { redirectUrl?: string }): Promise<void>;
+  /** Works like `signInWith`, but adds the provider to the current user. The account must allow `linking`. */
+  link(provider: string, options?: { redirectUrl?: string }): Promise<void>;
   /**
-   * Completes `signInWith` on the page that the provider has opened. On any other page it returns `null`. After the
-   * error `second_factor`, call it again with `totpCode`.
+   * Completes `signInWith`, `link` or `sendLink` on the page that the provider or the link has opened. On any other page
+   * it returns `null`. After the error `second_factor`, call it again with `totpCode`. After `sign_in_again`, call it
+   * again once the user has signed in.
    */
   finishSignIn(options?: CallOptions & { totpCode?: string }): Promise<User | null>;
+  /** Deletes the current user, who must be a guest or have signed in within 10 minutes. It needs `self_deletion`. */
+  deleteUser(options?: CallOptions): Promise<void>;
   /** Forgets the session at once, and then ends it on the node. */
   signOut(options?: CallOptions): Promise<void>;
   /** Calls `listener` whenever somebody signs in or out, also in another tab. It returns a function that stops this. */

@@ -26,6 +26,7 @@ mod registers;
 #[cfg(test)]
 mod relay;
 mod searches;
+mod sign_ins;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -68,16 +69,17 @@ pub fn storm(seed: u64) -> (Plan, Vec<Workload>) {
     (plan, workloads)
 }
 
-/// Returns the services and workloads of the world `apps`: end users under rules, transactions, and functions.
+/// Returns the services and workloads of the world `apps`: end users under rules, transactions, functions and sign-ins.
 pub(crate) fn apps() -> (Services, Vec<Workload>) {
     let services = || {
-        use services::{cache, db, event, function, wallet};
-        vec![cache::service(), db::service(), event::service(), function::service(), wallet::service()]
+        use services::{cache, db, event, function, user, wallet};
+        vec![cache::service(), db::service(), event::service(), function::service(), user::service(), wallet::service()]
     };
     // A failed event waits up to 64 s for its retry.
     let functions = Workload::new("functions", functions::run).within_ms(120_000);
     let transactions = Workload::new("transactions", transactions::run);
-    (Arc::new(services), vec![Workload::new("end_users", end_users::run), functions, transactions])
+    let sign_ins = Workload::new("sign_ins", sign_ins::run);
+    (Arc::new(services), vec![Workload::new("end_users", end_users::run), functions, transactions, sign_ins])
 }
 
 /// Returns the services that the workloads need: some built-in ones and the probe.

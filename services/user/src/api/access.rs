@@ -19,6 +19,9 @@ wire::api_types! {
         /// Data about the user, which the user can read and change. Names and values may have 8 KiB in total.
         #[schemars(transform = PROFILE.on())]
         pub profile: BTreeMap<String, String>,
+        /// The session of a guest, who then keeps their id and profile. That session ends.
+        #[schemars(transform = SHORT.on())]
+        pub session_id: String,
     }
 
     /// Check a password, and return an access token that acts as the user.
@@ -39,7 +42,7 @@ wire::api_types! {
         pub device: String,
     }
 
-    /// Get a new access token for a session. This does not extend the session.
+    /// Get a new access token for a session. With the option `sliding_sessions`, this extends the session.
     pub struct RefreshRequest {
         /// The session's id.
         #[schemars(transform = SESSION.on())]
@@ -54,7 +57,7 @@ wire::api_types! {
         pub access_token: String,
         /// The end of the access token, in Unix seconds. It is at most 15 minutes away.
         pub expires: i64,
-        /// The secret that Refresh and Logout take. The session lasts seven days.
+        /// The secret that Refresh and Logout take. The session lasts seven days by default.
         pub session_id: String,
     }
 }

@@ -17,7 +17,7 @@ pub struct Account {
     pub id: String,
     /// It is in lower case and unique among your users.
     pub username: String,
-    /// It is in lower case and unique among your users.
+    /// It is in lower case and unique among your users. It is empty for a guest.
     pub email: String,
     /// The time of sign-up, in Unix seconds.
     pub created: i64,
@@ -102,6 +102,8 @@ pub struct UpdateRequest {
 }
 
 /// Delete a user with their sessions and tokens, and free the username and email address.
+///
+/// With the option `self_deletion`, end users can delete themselves within 10 minutes of signing in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {

@@ -1,6 +1,6 @@
 //! The internal requests of a sign-in through an OpenID Connect provider. The rules of [`super::internal`] apply.
 
-use super::oidc::{STATE, VERIFIER};
+use super::oidc::{CLAIMS, SCOPES, STATE, VERIFIER};
 use super::{PROFILE, URL};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
@@ -30,7 +30,7 @@ wire::api_types! {
         /// Where a code is exchanged for tokens.
         #[schemars(transform = LONG.on())]
         pub token_endpoint: String,
-        /// Where the signing keys are published.
+        /// Where the signing keys are published. It is empty for a provider that has only OAuth 2.0.
         #[schemars(transform = LONG.on())]
         pub jwks_uri: String,
         /// Where an access token is exchanged for the user's claims, or empty.
@@ -38,8 +38,25 @@ wire::api_types! {
         pub userinfo_endpoint: String,
         /// Whether the secret goes into the request's body, because the provider does not take Basic authentication.
         pub posts_secret: bool,
-        /// Whether the scope `profile` is asked for. It is set only from format 5 on.
+        /// Whether the scope `profile` is asked for. This and the following fields are set only from format 5 on.
         pub profile: bool,
+        /// The preset, or empty.
+        #[schemars(transform = TEXT.on())]
+        pub preset: String,
+        /// Whether the issuer comes from the preset.
+        pub has_default_issuer: bool,
+        /// The value that the caller gave.
+        #[schemars(transform = SCOPES.on())]
+        pub scopes: Vec<String>,
+        /// The value that the caller gave.
+        #[schemars(transform = CLAIMS.on())]
+        pub claims: BTreeMap<String, String>,
+        /// The value that the caller gave.
+        #[schemars(transform = TEXT.on())]
+        pub team_id: String,
+        /// The value that the caller gave.
+        #[schemars(transform = TEXT.on())]
+        pub key_id: String,
     }
 
     /// Store a provider.
@@ -65,7 +82,7 @@ wire::api_types! {
     pub struct Started {
         /// The provider.
         pub client: OidcClient,
-        /// The page that was given to StartOidc.
+        /// The URL to which the provider sent the browser back.
         pub redirect_url: String,
     }
 
@@ -80,6 +97,9 @@ wire::api_types! {
         /// The person's name and picture. They are set only from format 5 on.
         #[schemars(transform = PROFILE.on())]
         pub profile: BTreeMap<String, String>,
+        /// The provider's name. It is set only from format 5 on.
+        #[schemars(transform = TEXT.on())]
+        pub provider: String,
     }
 
     /// Read the identity for which an authorization code was exchanged. Its name is empty if there is none.

@@ -3,25 +3,31 @@
 mod access;
 mod accounts;
 pub(super) mod entity_keys;
+mod import;
 pub(super) mod internal;
 pub(super) mod internal_oidc;
+pub(super) mod internal_sign_in;
 mod mails;
 mod oidc;
 mod sessions;
+mod sign_in;
 mod templates;
 
 pub use access::*;
 pub use accounts::*;
+pub use import::*;
 pub use mails::*;
 pub use oidc::*;
 pub use service_otp::{EnrollResponse, VerifyResponse};
 pub use service_support_common::changes::{BAD_POSITION, POSITION_EXPIRED};
 pub use sessions::*;
+pub use sign_in::*;
 pub use templates::*;
 
 use entity_keys::{of_id, of_token};
 use internal::*;
 use internal_oidc::*;
+use internal_sign_in::*;
 use sdk::public::Served;
 use sdk::{EndUser, Format};
 use wire::limits::Bound;
@@ -73,6 +79,18 @@ endpoints! { user:
         sensitive Handler FinishOidc(FinishOidcRequest) -> SignInResponse;
     }
 
+    since(Format::V5) {
+        Command SetSignInOptions(SetSignInOptionsRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+        Query GetSignInOptions(GetSignInOptionsRequest) -> GetSignInOptionsResponse, key(|_| SETTINGS.into(), "the settings");
+        sensitive Handler SignInAsGuest(SignInAsGuestRequest) -> SignInResponse;
+        sensitive Handler SendSignInLink(SendSignInLinkRequest) -> Done;
+        sensitive Handler SignInWithLink(SignInWithLinkRequest) -> SignInResponse;
+        sensitive Handler LinkProvider(LinkProviderRequest) -> Done;
+        Query ListLinkedProviders(ListLinkedProvidersRequest) -> ListLinkedProvidersResponse, key(|r: &ListLinkedProvidersRequest| of_id(&r.user_id), "user_id");
+        frees settles Command UnlinkProvider(UnlinkProviderRequest) -> Done, key(|r: &UnlinkProviderRequest| of_id(&r.user_id), "user_id");
+        sensitive Handler Import(ImportRequest) -> ImportResponse;
+    }
+
     internal sensitive Command Draw(DrawRequest)           -> Drawn,           key new;
     internal settles   Command Insert(InsertRequest)       -> AccountResponse, key(|r: &InsertRequest| of_id(&r.id), "id");
     internal           Query   Find(FindRequest)           -> Found,           key name;
@@ -102,6 +120,21 @@ endpoints! { user:
     }
     since(Format::V5) {
         internal sensitive Command Prove(ProveRequest) -> Done, key(|r: &ProveRequest| of_token(&r.token), "the token's user");
+        internal Command SetSessionEnd(SetSessionEndRequest) -> Done, key key;
+        internal Command SessionOpened(SessionOpenedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+        internal sensitive settles Command InsertGuest(InsertGuestRequest) -> LoginResponse, key(|r: &InsertGuestRequest| of_id(&r.id), "id");
+        internal sensitive settles Command UpgradeGuest(UpgradeGuestRequest) -> Verdict, key key;
+        internal Command ExpireGuest(ExpireGuestRequest) -> Done, key key;
+        internal frees settles Command DeleteSelf(DeleteSelfRequest) -> Done, key key;
+        internal frees Command UserDeleted(UserDeletedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+        internal sensitive Command IssueLink(IssueLinkRequest) -> Issued, key name;
+        internal Command CheckLink(CheckLinkRequest) -> CheckedLink, key name;
+        internal Command SpendLink(SpendLinkRequest) -> Done, key name;
+        internal sensitive Command AdmitByLink(AdmitByLinkRequest) -> Admitted, key key;
+        internal settles Command LinkToSession(LinkToSessionRequest) -> Done, key key;
+        internal sensitive Query Callback(CallbackRequest) -> Served, key(|_| SETTINGS.into(), "the settings");
+        internal Query DeriveIds(DeriveIdsRequest) -> DerivedIds, key(|_| SETTINGS.into(), "the settings");
+        internal sensitive settles Command InsertImported(InsertImportedRequest) -> Verdict, key(|r: &InsertImportedRequest| of_id(&r.id), "id");
     }
 }
 
@@ -150,13 +183,13 @@ pub const BAD_ACCESS_TOKEN: Reason = Reason::unauthorized("bad_access_token");
 pub const PROFILE_TOO_LARGE: Reason = Reason::bad_request("profile_too_large");
 /// The call needs a verified email address.
 pub const EMAIL_NOT_VERIFIED: Reason = Reason::forbidden("email_not_verified");
-/// An end user can change their second factor only within 10 minutes of signing in.
+/// An end user can change their second factor or providers, or delete themselves, only within 10 minutes of signing in.
 pub const SIGN_IN_AGAIN: Reason = Reason::forbidden("sign_in_again");
 /// A provider's settings or its discovery document cannot be used. The detail says why.
 pub const BAD_PROVIDER: Reason = Reason::bad_request("bad_provider");
 /// The account has no OpenID Connect provider of this name.
 pub const UNKNOWN_PROVIDER: Reason = Reason::not_found("unknown_provider");
-/// `redirect_url` is not one of the provider's `redirect_urls`.
+/// `redirect_url` is not one of the provider's `redirect_urls`, or of the `magic_link_urls`.
 pub const BAD_REDIRECT_URL: Reason = Reason::bad_request("bad_redirect_url");
 /// `code_challenge` or `code_verifier` is malformed.
 pub const BAD_PKCE: Reason = Reason::bad_request("bad_pkce");
@@ -166,6 +199,16 @@ pub const BAD_STATE: Reason = Reason::bad_request("bad_state");
 pub const BAD_AUTHORIZATION_CODE: Reason = Reason::bad_request("bad_authorization_code");
 /// The OpenID Connect provider could not be reached, refused the client's credentials or sent an invalid ID token.
 pub const PROVIDER_FAILED: Reason = Reason { code: 502, word: "oidc_provider_failed" };
+/// The call needs a sign-in option that is off. The detail names it.
+pub const NOT_ENABLED: Reason = Reason::forbidden("not_enabled");
+/// A sign-in option has a value that cannot be used. The detail names it.
+pub const BAD_OPTION: Reason = Reason::bad_request("bad_option");
+/// The account at the provider is linked to another user.
+pub const IDENTITY_TAKEN: Reason = Reason::conflict("identity_taken");
+/// The user has 32 linked providers.
+pub const TOO_MANY_IDENTITIES: Reason = Reason::conflict("too_many_identities");
+/// An imported user's `created` is negative or in the future.
+pub const BAD_CREATED: Reason = Reason::bad_request("bad_created");
 
 /// The hints that accompany these errors. Their wording may change.
 pub const HINTS: &[(Reason, &str)] = &[
@@ -175,6 +218,7 @@ pub const HINTS: &[(Reason, &str)] = &[
     (NOT_FOUND, "The user or session does not exist. A session also disappears when it expires or its user logs out."),
     (SUSPENDED, "The user is suspended. Lift the suspension with user.Suspend."),
     (BAD_TOKEN, "A code works once and for a limited time. Request a new email and use the code in it."),
+    (NOT_ENABLED, "Turn it on with user.SetSignInOptions."),
     (MAIL_NOT_CONFIGURED, "Add a mail server with `commons config set email.smtp_url`."),
 ];
 

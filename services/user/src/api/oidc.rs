@@ -1,33 +1,40 @@
-//! The API types for signing in through an OpenID Connect provider.
+//! The API types for signing in through an OpenID Connect or OAuth 2.0 provider.
 
 use super::{CODE, SHORT, URL, given};
+use std::collections::BTreeMap;
 use wire::limits::Bound;
 
 const NAME: Bound = given(64, "missing name");
 const PROVIDER: Bound = given(64, "missing provider");
-const ISSUER: Bound = given(512, "missing issuer");
+const ISSUER: Bound = Bound::bytes(0, 512);
+pub(super) const SCOPES: Bound = Bound::items(0, 16).each(&SHORT);
+pub(super) const CLAIMS: Bound = Bound::entries(0, 5).names(&Bound::chars(0, 64)).each(&SHORT);
 const CLIENT_ID: Bound = given(512, "missing client_id");
 const CLIENT_SECRET: Bound = Bound::bytes(0, 2048);
 const REDIRECT_URLS: Bound = Bound::items(0, 16).each(&URL);
 const REDIRECT_URL: Bound = given(1024, "missing redirect_url");
 const CHALLENGE: Bound = given(128, "missing code_challenge");
 pub(super) const STATE: Bound = given(256, "missing state");
-const AUTHORIZATION_CODE: Bound = given(4096, "missing code");
+pub(super) const AUTHORIZATION_CODE: Bound = given(4096, "missing code");
 pub(super) const VERIFIER: Bound = given(128, "missing code_verifier");
 
 wire::api_types! {
-    /// Add or replace an OpenID Connect provider. This reads and stores the provider's discovery document.
+    /// Add or replace a provider: one with OpenID Connect, a preset, or one that has only OAuth 2.0.
+    ///
+    /// Without `preset` or `authorization_url`, this reads and stores the issuer's discovery document.
     pub struct SetOidcProviderRequest {
         /// The name that pages pass to StartOidc, such as `google`. It consists of a-z, 0-9, `_` and `-`.
         #[schemars(transform = NAME.on())]
         pub name: String,
-        /// The provider's issuer URL, such as `https://accounts.google.com`.
+        /// The provider's issuer URL, such as `https://accounts.google.com`. A preset has a default. For OAuth 2.0 it is
+        /// any URL that stands for the provider. Users are recognised by it, so never change it.
         #[schemars(transform = ISSUER.on())]
         pub issuer: String,
         /// The id that the provider gave your application.
         #[schemars(transform = CLIENT_ID.on())]
         pub client_id: String,
         /// The application's secret, which is stored encrypted and never returned. It is empty for a public client.
+        /// For Apple it is the text of the `.p8` key.
         #[schemars(transform = CLIENT_SECRET.on())]
         pub client_secret: String,
         /// The pages to which the provider may send users back. Give at least one, and register them with the provider.
@@ -35,6 +42,31 @@ wire::api_types! {
         pub redirect_urls: Vec<String>,
         /// Whether to ask for the scope `profile`. A new user's profile gets the `name` and `picture` that the provider sends.
         pub profile: bool,
+        /// A provider whose endpoints are built in: `github`, `microsoft` or `apple`.
+        #[schemars(transform = CODE.on())]
+        pub preset: String,
+        /// For OAuth 2.0, the URL at which users sign in.
+        #[schemars(transform = URL.on())]
+        pub authorization_url: String,
+        /// For OAuth 2.0, the URL at which a code is exchanged for an access token.
+        #[schemars(transform = URL.on())]
+        pub token_url: String,
+        /// For OAuth 2.0, the URL that describes the user of an access token, in JSON.
+        #[schemars(transform = URL.on())]
+        pub userinfo_url: String,
+        /// For OAuth 2.0, the scopes to ask for.
+        #[schemars(transform = SCOPES.on())]
+        pub scopes: Vec<String>,
+        /// For OAuth 2.0, where that JSON has `sub`, `email`, `email_verified`, `name` and `picture` if it names them
+        /// differently, such as `{"sub":"data.id"}`. `sub` must be an id that never changes.
+        #[schemars(transform = CLAIMS.on())]
+        pub claims: BTreeMap<String, String>,
+        /// For Apple, the id of your developer team.
+        #[schemars(transform = CODE.on())]
+        pub team_id: String,
+        /// For Apple, the id of the key.
+        #[schemars(transform = CODE.on())]
+        pub key_id: String,
     }
 
     /// List the OpenID Connect providers. An end user sees only their names.
@@ -44,7 +76,7 @@ wire::api_types! {
     pub struct OidcProvider {
         /// The name that pages pass to StartOidc.
         pub name: String,
-        /// The provider's issuer URL.
+        /// The provider's issuer URL. It is empty if a preset's default is used.
         pub issuer: String,
         /// The id that the provider gave your application.
         pub client_id: String,
@@ -52,6 +84,26 @@ wire::api_types! {
         pub redirect_urls: Vec<String>,
         /// Whether the scope `profile` is asked for.
         pub profile: bool,
+        /// The preset, or empty.
+        pub preset: String,
+        /// For OAuth 2.0, the URL at which users sign in.
+        pub authorization_url: String,
+        /// For OAuth 2.0, the URL at which a code is exchanged for an access token.
+        pub token_url: String,
+        /// For OAuth 2.0, the URL that describes the user of an access token.
+        pub userinfo_url: String,
+        /// For OAuth 2.0, the scopes that are asked for.
+        pub scopes: Vec<String>,
+        /// For OAuth 2.0, the paths of the claims that the provider names differently.
+        pub claims: BTreeMap<String, String>,
+        /// For Apple, the id of your developer team.
+        pub team_id: String,
+        /// For Apple, the id of the key.
+        pub key_id: String,
+        /// Whether a `client_secret` is stored.
+        pub has_secret: bool,
+        /// For Apple, the return URL to register there instead of the `redirect_urls`.
+        pub callback_url: String,
     }
 
     /// The account's providers.
@@ -103,7 +155,7 @@ wire::api_types! {
         /// The user's device, which ListSessions shows.
         #[schemars(transform = SHORT.on())]
         pub device: String,
-        /// The current session. It is needed to link a provider to a user who has a password.
+        /// The current session. It is needed to link a provider to a user who has a password. A guest keeps their id by it.
         #[schemars(transform = SHORT.on())]
         pub session_id: String,
     }

@@ -11,7 +11,7 @@ const OLD_PASSWORD: Bound = given(256, "missing old_password");
 const HANDLE: Bound = given(64, "missing handle");
 const APP_CODE: Bound = given(64, "missing code");
 
-/// A login session. It lasts seven days.
+/// A login session. It lasts seven days, unless the account's sign-in options say otherwise.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Session {
     /// The secret that identifies the user in later requests.

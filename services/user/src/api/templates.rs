@@ -10,7 +10,7 @@ const TEXT: Bound = Bound::bytes(0, 16 << 10);
 wire::api_types! {
     /// Set the text of a mail that end users can request. This replaces the whole template.
     pub struct SetMailTemplateRequest {
-        /// The kind of mail: `verification` or `password_reset`.
+        /// The kind of mail: `verification`, `password_reset` or `magic_link`.
         #[schemars(transform = KIND.on())]
         pub kind: String,
         /// The subject. Leave it empty for the built-in one.
@@ -35,7 +35,7 @@ wire::api_types! {
 
     /// The text of one kind of mail.
     pub struct MailTemplate {
-        /// The kind of mail: `verification` or `password_reset`.
+        /// The kind of mail: `verification`, `password_reset` or `magic_link`.
         pub kind: String,
         /// The subject.
         pub subject: String,
@@ -51,7 +51,8 @@ wire::api_types! {
 
     /// The templates in use.
     pub struct ListMailTemplatesResponse {
-        /// One template for each kind of mail, including those that are built in.
+        /// One template for each kind of mail, including those that are built in. `magic_link` is listed only while
+        /// it is set or magic links are on.
         pub templates: Vec<MailTemplate>,
     }
 

@@ -5,8 +5,8 @@
 //! or its session ends. The handle does not reveal the session's id, so an access token cannot renew itself.
 
 use super::keys;
-use super::{accounts, email, passwords, proof, sessions, signatures};
-use crate::api::{internal::*, *};
+use super::{accounts, email, guests, options, passwords, proof, sessions, signatures};
+use crate::api::{internal::*, internal_sign_in::UpgradeGuestRequest, *};
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
 use sdk::EndUser;
@@ -23,9 +23,17 @@ pub async fn sign_up(cx: Cx, caller: EndUser, req: SignUpRequest) -> Result<Sign
     passwords::check_first(&req.password, "")?;
     accounts::check_own_profile(&req.profile)?;
     let Drawn { id, salt } = inner::call(&cx, DrawRequest {}).await?;
-    let (key, username) = (keys::of_id(&id), chosen.unwrap_or_else(|| keys::generated_username(&id)));
     let hash = passwords::hash(&cx, req.password, salt).await?;
-    inner::call(&cx, InsertRequest { id, username, email, profile: req.profile, hash: hash.clone() }).await?;
+    let upgrade = UpgradeGuestRequest::default().email(email.clone()).username(chosen.clone().unwrap_or_default());
+    let upgrade = upgrade.profile(req.profile.clone()).hash(hash.clone());
+    let key = match guests::try_upgrade(&cx, &req.session_id, &id, upgrade).await? {
+        Some(key) => key,
+        None => {
+            let (key, username) = (keys::of_id(&id), chosen.unwrap_or_else(|| keys::generated_username(&id)));
+            inner::call(&cx, InsertRequest { id, username, email, profile: req.profile, hash: hash.clone() }).await?;
+            key
+        }
+    };
     let session = passwords::first_session(&cx, key, &hash).await?;
     grant_for(&cx, caller, session.id).await
 }
@@ -38,11 +46,21 @@ pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInRequest) -> Result<Sign
 }
 
 pub async fn refresh(cx: Cx, caller: EndUser, req: RefreshRequest) -> Result<SignInResponse> {
-    grant_for(&cx, caller, req.session_id).await
+    let granted = grant_for(&cx, caller.clone(), req.session_id.clone()).await?;
+    // A session that cannot be extended now is still valid, and the next renewal tries again.
+    match options::slide(&cx, &req.session_id).await {
+        Ok(true) => grant_for(&cx, caller, req.session_id).await,
+        Ok(false) | Err(_) => Ok(granted),
+    }
+}
+
+/// Gives the account's length to a session that a command has just opened, and returns an access token for it.
+pub async fn grant_for_new(cx: &Cx, caller: EndUser, session: Session) -> Result<SignInResponse> {
+    grant_for(cx, caller, options::with_length(cx, session).await?.id).await
 }
 
 /// Returns an access token for a session, bound to the caller's token.
-pub async fn grant_for(cx: &Cx, caller: EndUser, session_id: String) -> Result<SignInResponse> {
+async fn grant_for(cx: &Cx, caller: EndUser, session_id: String) -> Result<SignInResponse> {
     let granted = inner::call(cx, GrantRequest { session_id, token: caller.token }).await?;
     Ok(SignInResponse { access_token: end_user::access_token(&cx.account(), &granted.access_token), ..granted })
 }
@@ -88,8 +106,7 @@ fn parse(claims: &str) -> Option<(&str, i64, String)> {
 
 /// Returns the user and the end of the session. Suspending or deleting a user ends their sessions.
 fn signed_in(view: &View, handle: &str) -> Result<(Account, i64)> {
-    let end = sessions::end_of(view, handle)?;
-    let end = end.ok_or_else(|| SESSION_ENDED.because("the session has ended: sign in again"))?;
+    let end = sessions::end_of(view, handle)?.ok_or_else(sessions::ended)?;
     Ok((accounts::need(view)?, end))
 }
 

@@ -6,8 +6,8 @@
 
 use super::keys;
 use super::oidc::identities;
-use super::{email, passwords, proof, sessions, tokens};
-use crate::api::{internal::*, internal_oidc::InsertVerifiedRequest, *};
+use super::{email, guests, import, passwords, proof, sessions, tokens};
+use crate::api::{internal::*, internal_oidc::InsertVerifiedRequest, internal_sign_in::*, *};
 use sdk::names::{self, Claimed, Names};
 use sdk::prelude::*;
 use service_support_common::changes::{self, Event, Followed};
@@ -23,23 +23,36 @@ pub static PENDING: Row<Pending> = Row::new("pending").large();
 
 #[derive(Clone, Serialize, Deserialize)]
 pub enum Pending {
-    SignUp { account: Account, hash: String },
+    SignUp {
+        account: Account,
+        hash: String,
+    },
     Change(Change),
+    /// A guest signs up. This and the following variant are written only from format 5 on.
+    Upgrade {
+        change: Change,
+        hash: String,
+    },
+    Import {
+        account: Account,
+        hash: String,
+    },
 }
 
 /// The fields that change. Other changes that happen to the account in the meantime are kept.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Change {
-    email: Option<String>,
-    username: Option<String>,
-    profile: BTreeMap<String, String>,
+    pub email: Option<String>,
+    pub username: Option<String>,
+    pub profile: BTreeMap<String, String>,
 }
 
 impl Pending {
     fn names(&self) -> Vec<String> {
         match self {
-            Pending::SignUp { account, .. } => names_of(account).into(),
-            Pending::Change(Change { email, username, .. }) => {
+            Pending::SignUp { account, .. } | Pending::Import { account, .. } => names_of(account),
+            Pending::Change(Change { email, username, .. })
+            | Pending::Upgrade { change: Change { email, username, .. }, .. } => {
                 let (email, username) = (email.as_deref().map(email::key), username.as_deref().map(keys::of_username));
                 email.into_iter().chain(username).collect()
             }
@@ -105,8 +118,9 @@ pub fn save(tx: &mut Tx, account: Account) -> Result<()> {
     changes::publish(tx, Event::Update, &account)
 }
 
-fn names_of(account: &Account) -> [String; 2] {
-    [email::key(&account.email), keys::of_username(&account.username)]
+fn names_of(account: &Account) -> Vec<String> {
+    let email = (!guests::is_guest(account)).then(|| email::key(&account.email));
+    email.into_iter().chain([keys::of_username(&account.username)]).collect()
 }
 
 /// Limits the storage that anybody can take by signing up.
@@ -181,7 +195,7 @@ pub fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-fn begin(tx: &mut Tx, pending: Pending) -> Result<()> {
+pub fn begin(tx: &mut Tx, pending: Pending) -> Result<()> {
     if tx.get(&PENDING)?.is_some() {
         return Err(IN_FLIGHT.because("another call is setting this user's email or username").retry_after_ms(100));
     }
@@ -198,13 +212,22 @@ fn advance(tx: &mut Tx, pending: Pending) -> Result<()> {
     }
     tx.delete(&PENDING)?;
     match pending {
-        Pending::SignUp { account, hash } => {
-            passwords::store(tx, hash)?;
-            tx.put(&ACCOUNT, &account)?;
-            changes::publish(tx, Event::Create, &account)
-        }
+        Pending::SignUp { account, hash } => created(tx, &account, hash),
         Pending::Change(change) => apply(tx, change),
+        Pending::Upgrade { change, hash } => guests::upgraded(tx, change, hash),
+        Pending::Import { account, hash } => import::mark(tx, &account).and_then(|()| created(tx, &account, hash)),
     }
+}
+
+fn created(tx: &mut Tx, account: &Account, hash: String) -> Result<()> {
+    passwords::store(tx, hash)?;
+    tx.put(&ACCOUNT, account)?;
+    changes::publish(tx, Event::Create, account)
+}
+
+pub fn rename(tx: &mut Tx, account: &mut Account, username: String) -> Result<()> {
+    let old = std::mem::replace(&mut account.username, username);
+    names::give_up::<UserNames>(tx, &keys::of_username(&old))
 }
 
 fn apply(tx: &mut Tx, change: Change) -> Result<()> {
@@ -217,8 +240,7 @@ fn apply(tx: &mut Tx, change: Change) -> Result<()> {
         (account.email, account.verified, account.verification_date) = (email, false, 0);
     }
     if let Some(username) = change.username {
-        names::give_up::<UserNames>(tx, &keys::of_username(&account.username))?;
-        account.username = username;
+        rename(tx, &mut account, username)?;
     }
     if !change.profile.is_empty() {
         account.profile = change.profile;
@@ -233,13 +255,28 @@ fn abandon(tx: &mut Tx) -> Result<()> {
     tx.delete(&PENDING)
 }
 
+/// A guest cannot sign in again, so any session of theirs is enough.
+pub fn delete_self(tx: &mut Tx, req: DeleteSelfRequest) -> Result<Done> {
+    if !guests::is_guest(&need(tx)?) || sessions::end_of(tx, &req.session)?.is_none() {
+        sessions::check_recent(tx, &req.session)?;
+    }
+    remove(tx)
+}
+
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<Done> {
+    remove(tx)
+}
+
+pub fn remove(tx: &mut Tx) -> Result<Done> {
     let account = need(tx)?;
     abandon(tx)?;
     for name in names_of(&account) {
         names::give_up::<UserNames>(tx, &name)?;
     }
     identities::unlink_all(tx)?;
+    if tx.is_active(sdk::Format::V5) {
+        tx.send(UserDeletedRequest { id: account.id.clone() })?.or_parked();
+    }
     tx.delete_all()?;
     changes::publish(tx, Event::Delete, &account)?;
     Ok(Done {})

@@ -1,16 +1,13 @@
 //! The endpoints that an end user may call for their own account. All other endpoints are closed to end users.
 
 use super::keys;
-use super::{access, accounts, email, oidc, passwords};
-use crate::api::{internal::ProveRequest, internal::ShowRequest, *};
+use super::{access, accounts, email, guests, links, oidc, options, passwords, sessions};
+use crate::api::{internal::ProveRequest, internal::ShowRequest, internal_sign_in::DeleteSelfRequest, *};
 use sdk::Audience::{AnyToken, Anybody, SignedIn};
-use sdk::end_user::NOT_ALLOWED;
+use sdk::end_user::{CLOSED, NOT_ALLOWED, SIGN_IN_REQUIRED};
 use sdk::prelude::*;
 use sdk::{EndUser, Request};
 use service_support_common::inner;
-
-/// A session may change the second factor for this long after it began.
-const RECENT_SECS: i64 = 10 * 60;
 
 pub fn open(service: Service) -> Service {
     service
@@ -35,6 +32,14 @@ pub fn open(service: Service) -> Service {
         .user_handler(SignedIn, |cx, user, req: VerifyTotpRequest| for_self(cx, user, req.user_id.clone(), req))
         .user_handler(SignedIn, enroll_totp)
         .user_handler(SignedIn, disable_totp)
+        // Each of these needs one of the account's sign-in options.
+        .user_handler(AnyToken, guests::sign_in)
+        .user_handler(AnyToken, links::sign_in)
+        .user_handler(Anybody, forward::<SendSignInLinkRequest>)
+        .user_handler(Anybody, |cx, _, req: LinkProviderRequest| oidc::linking::link(cx, req))
+        .user_handler(SignedIn, list_linked_providers)
+        .user_handler(SignedIn, unlink_provider)
+        .user_handler(Anybody, delete)
 }
 
 async fn forward<R: Request>(cx: Cx, _: EndUser, req: R) -> Result<R::Response> {
@@ -137,12 +142,40 @@ async fn disable_totp(cx: Cx, user: EndUser, req: DisableTotpRequest) -> Result<
     inner::call(&cx, req).await
 }
 
-/// Keeps a session that was stolen or left open from changing the second factor.
+async fn list_linked_providers(
+    cx: Cx,
+    user: EndUser,
+    req: ListLinkedProvidersRequest,
+) -> Result<ListLinkedProvidersResponse> {
+    options::require(options::load(&cx).await?.linking, "linking")?;
+    for_self(cx, user, req.user_id.clone(), req).await
+}
+
+async fn unlink_provider(cx: Cx, user: EndUser, req: UnlinkProviderRequest) -> Result<Done> {
+    options::require(options::load(&cx).await?.linking, "linking")?;
+    check_self(&user, &req.user_id)?;
+    check_recent(&cx, &user).await?;
+    inner::call(&cx, req).await
+}
+
+/// While the option is off, every end user gets the error that earlier releases gave.
+async fn delete(cx: Cx, user: EndUser, req: DeleteRequest) -> Result<Done> {
+    if !options::load(&cx).await?.self_deletion {
+        return Err(CLOSED.because("user.Delete is closed to end users while the sign-in option self_deletion is off"));
+    }
+    if !user.is_signed_in() {
+        return Err(SIGN_IN_REQUIRED.because("this endpoint needs a user's access token: call user.SignIn first"));
+    }
+    check_self(&user, &req.id)?;
+    inner::call(&cx, DeleteSelfRequest { key: keys::of_id(&user.id), session: user.session }).await
+}
+
+/// Keeps a session that was stolen or left open from changing the second factor or the providers.
 async fn check_recent(cx: &Cx, user: &EndUser) -> Result<()> {
     let ListSessionsResponse { sessions } = inner::call(cx, ListSessionsRequest { user_id: user.id.clone() }).await?;
-    let earliest = cx.node_context().now().0 / 1_000_000_000 - RECENT_SECS;
+    let earliest = cx.node_context().now().0 / 1_000_000_000 - sessions::RECENT_SECS;
     match sessions.iter().any(|session| session.handle == user.session && session.created >= earliest) {
         true => Ok(()),
-        false => Err(SIGN_IN_AGAIN.because("this needs a session that began within the last 10 minutes")),
+        false => Err(sessions::not_recent()),
     }
 }

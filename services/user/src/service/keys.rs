@@ -53,6 +53,13 @@ pub fn generated_username(id: &str) -> String {
     format!("user-{}", id.rsplit('-').next().unwrap_or_default())
 }
 
+/// Whether a username has the form of those that are generated from a UUID.
+pub fn is_generated(username: &str) -> bool {
+    username
+        .strip_prefix("user-")
+        .is_some_and(|rest| rest.len() == 12 && rest.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
 fn not_blank(given: &str, detail: &str) -> Result<String> {
     Some(normalize(given)).filter(|name| !name.is_empty()).ok_or_else(|| MISSING_FIELD.because(detail))
 }

@@ -1,11 +1,11 @@
-//! The three kinds of mail. Each issues a token, inserts it into the caller's text and sends the result.
+//! The kinds of mail that a server sends. Each issues a token, inserts it into the caller's text and sends the result.
 //!
 //! A call that is repeated under its request id finds the recorded result of its mail and sends no other. The `email`
 //! service never sends it twice. With `--mail sendgrid` it goes out twice if no result is recorded: a node failed before
 //! recording it, the provider did not answer, or the repeat overlaps the first call.
 
 use super::limits::Rate;
-use super::provider::MailProvider;
+use super::provider::{Destination, MailProvider};
 use super::{email, tokens};
 use crate::api::{internal::*, *};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -97,14 +97,26 @@ pub fn check_url(field: &str, url: &str) -> Result<()> {
 }
 
 /// Puts a token into a text.
-type Fill<'a> = &'a (dyn Fn(&str, &str) -> String + Sync);
+pub type Fill<'a> = &'a (dyn Fn(&str, &str) -> String + Sync);
 
 async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest, fill: Fill<'_>) -> Result<Done> {
     let destination = provider.destination(cx)?;
     let name = email::key(&mail.to);
     let Found { key } = inner::call(cx, AllowRequest { name: name.clone() }).await?;
-    let Issued { token, mail_id } =
-        inner::call(cx, IssueRequest { key: key.clone(), name: name.clone(), ..issue }).await?;
+    let issued = inner::call(cx, IssueRequest { key: key.clone(), name, ..issue }).await?;
+    deliver(cx, destination, mail, key, issued, fill).await
+}
+
+/// Sends a mail that has been counted, and records the result in the entity `key`, which issued its token.
+pub async fn deliver(
+    cx: &Cx,
+    destination: Destination<'_>,
+    mail: Mail,
+    key: String,
+    issued: Issued,
+    fill: Fill<'_>,
+) -> Result<Done> {
+    let (Issued { token, mail_id }, name) = (issued, email::key(&mail.to));
     match inner::call(cx, DeliveryRequest { key: key.clone(), mail_id: mail_id.clone() }).await?.sent {
         Some(true) => return Ok(Done {}),
         Some(false) => return Err(MAIL_NOT_SENT.because("mail not sent: try again under a new request id")),

@@ -5,11 +5,15 @@ mod accounts;
 mod email;
 mod end_users;
 mod examples;
+mod guests;
 mod hashes;
+mod import;
 mod keys;
 mod limits;
+mod links;
 mod mails;
 mod oidc;
+mod options;
 mod passwords;
 mod proof;
 mod provider;
@@ -83,8 +87,17 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .query(oidc::providers::list)
         .command(oidc::providers::delete)
         .query(oidc::state::start)
-        .handler(|cx, req: FinishOidcRequest| oidc::finish(cx, EndUser::default(), req));
-    examples::add(sign_in_refusals(refusals(end_users::open(internal(service)))))
+        .handler(|cx, req: FinishOidcRequest| oidc::finish(cx, EndUser::default(), req))
+        .command(options::set)
+        .query(options::get)
+        .handler(|cx, req: SignInAsGuestRequest| guests::sign_in(cx, EndUser::default(), req))
+        .handler(move |cx, req: SendSignInLinkRequest| links::send(cx, provider, req))
+        .handler(|cx, req: SignInWithLinkRequest| links::sign_in(cx, EndUser::default(), req))
+        .handler(oidc::linking::link)
+        .query(oidc::linking::list)
+        .command(oidc::linking::unlink)
+        .handler(import::import);
+    examples::add(optional_refusals(sign_in_refusals(refusals(end_users::open(internal(service))))))
 }
 
 fn rows(service: Service) -> Service {
@@ -110,6 +123,10 @@ fn rows(service: Service) -> Service {
         .row(&oidc::EXCHANGED)
         .table(&oidc::identities::IDENTITIES)
         .table(&oidc::identities::FINISHED)
+        .table(&oidc::identities::DETAILS)
+        .row(&options::OPTIONS)
+        .table(&links::LINKS)
+        .row(&import::IMPORTED)
 }
 
 fn internal(service: Service) -> Service {
@@ -142,6 +159,22 @@ fn internal(service: Service) -> Service {
         .command(oidc::identities::link)
         .command(oidc::identities::admit)
         .command(proof::prove)
+        .command(sessions::set_end)
+        .command(options::session_opened)
+        .command(guests::insert)
+        .command(guests::upgrade)
+        .command(guests::expire)
+        .command(accounts::delete_self)
+        .command(options::user_deleted)
+        .command(links::issue)
+        .command(links::check)
+        .command(links::spend)
+        .command(links::admit)
+        .command(oidc::linking::link_to_session)
+        .query(oidc::apple::callback)
+        .query(import::derive_ids)
+        .command(import::insert)
+        .route(&oidc::apple::CALLBACK, oidc::apple::callback_request)
         .route(&mails::VERIFY, |visit| Ok(ClickRequest { token: visit.param("token").into(), is_head: visit.is_head }))
 }
 
@@ -210,6 +243,7 @@ fn sign_in_refusals(service: Service) -> Service {
             BAD_EMAIL,
             SHORT_PASSWORD,
             PROFILE_TOO_LARGE,
+            IN_FLIGHT,
             EMAIL_TAKEN,
             USERNAME_TAKEN,
             SESSION_ENDED,
@@ -240,4 +274,47 @@ fn sign_in_refusals(service: Service) -> Service {
             SECOND_FACTOR,
             SESSION_ENDED,
         ])
+}
+
+fn optional_refusals(service: Service) -> Service {
+    service
+        .refuses::<SetSignInOptionsRequest>(&[BAD_OPTION])
+        .refuses::<GetSignInOptionsRequest>(&[])
+        .refuses::<SignInAsGuestRequest>(&[NOT_ENABLED, SESSION_ENDED])
+        .refuses::<SendSignInLinkRequest>(&[
+            MISSING_FIELD,
+            NOT_ENABLED,
+            BAD_REDIRECT_URL,
+            BAD_EMAIL,
+            MAIL_NOT_CONFIGURED,
+            TOO_MANY_MAILS,
+            MAIL_NOT_SENT,
+        ])
+        .refuses::<SignInWithLinkRequest>(&[
+            MISSING_FIELD,
+            NOT_ENABLED,
+            BAD_TOKEN,
+            EMAIL_TAKEN,
+            IN_FLIGHT,
+            SUSPENDED,
+            SECOND_FACTOR,
+            SESSION_ENDED,
+        ])
+        .refuses::<LinkProviderRequest>(&[
+            MISSING_FIELD,
+            NOT_ENABLED,
+            BAD_PKCE,
+            BAD_STATE,
+            BAD_AUTHORIZATION_CODE,
+            PROVIDER_FAILED,
+            IDENTITY_TAKEN,
+            SESSION_ENDED,
+            SIGN_IN_AGAIN,
+            EMAIL_NOT_VERIFIED,
+            TOO_MANY_IDENTITIES,
+            IN_FLIGHT,
+        ])
+        .refuses::<ListLinkedProvidersRequest>(&[MISSING_FIELD, NOT_FOUND])
+        .refuses::<UnlinkProviderRequest>(&[MISSING_FIELD])
+        .refuses::<ImportRequest>(&[IN_FLIGHT])
 }

@@ -7,7 +7,7 @@
 use super::keys;
 use super::limits::Rate;
 use super::oidc::identities;
-use super::{accounts, email, hashes, proof, second_factor, sessions, tokens};
+use super::{accounts, email, hashes, options, proof, second_factor, sessions, tokens};
 use crate::api::{internal::*, *};
 use sdk::prelude::*;
 use service_otp::draw;
@@ -62,7 +62,7 @@ pub async fn first_session(cx: &Cx, key: String, hash: &str) -> Result<Session> 
 
 async fn open_session(cx: &Cx, req: AdmitRequest) -> Result<Session> {
     match inner::call(cx, req).await? {
-        Admitted { session: Some(session), .. } => Ok(session),
+        Admitted { session: Some(session), .. } => options::with_length(cx, session).await,
         Admitted { password_fits: true, .. } => Err(SECOND_FACTOR.because(second_factor::NEEDED)),
         Admitted { .. } => Err(wrong_credentials()),
     }
@@ -188,7 +188,7 @@ pub fn reset(tx: &mut Tx, req: ResetRequest) -> Result<Verdict> {
 }
 
 /// Sets a new password, ends all sessions and cancels every token that allows a login.
-fn replace(tx: &mut Tx, hash: String) -> Result<Verdict> {
+pub fn replace(tx: &mut Tx, hash: String) -> Result<Verdict> {
     sessions::end_all(tx);
     tokens::void_logins(tx)?;
     tx.delete(&FAILURES.row)?;

@@ -5,8 +5,9 @@
 //!
 //! - A password reset proves the address, because it replaces the password and ends all sessions.
 //! - A mailed token or a provider proves it in a session that the password opened, or if there is no password.
+//! - Otherwise a magic link from a page proves it by removing the password, the providers and all sessions.
 
-use super::oidc::identities;
+use super::oidc::{identities, linking};
 use super::{keys, passwords, sessions, tokens};
 use crate::api::{internal::ProveRequest, *};
 use sdk::Format;
@@ -38,9 +39,27 @@ pub fn address_changed(tx: &mut Tx) -> Result<()> {
 }
 
 pub fn password_was_reset(tx: &mut Tx) -> Result<()> {
-    if tx.get(&PROOF)? == Some(Proof::Changed) {
+    if has_changed(tx)? {
         identities::unlink_all(tx)?;
     }
+    linking::unlink_other_addresses(tx)?;
+    set(tx, Proof::Proved)
+}
+
+/// Whether the address has changed and the new one is not proved yet.
+pub fn has_changed(rows: &impl Read) -> Result<bool> {
+    Ok(rows.get(&PROOF)? == Some(Proof::Changed))
+}
+
+/// Proves the address for the owner of its mailbox, who holds the session `handle` or none. If somebody else may have a
+/// way into the account, all ways are removed.
+pub fn hand_to_mailbox_owner(tx: &mut Tx, handle: &str) -> Result<()> {
+    mailbox_shown(tx, handle)?;
+    if is_proved(tx)? {
+        return Ok(());
+    }
+    identities::unlink_all(tx)?;
+    passwords::replace(tx, String::new())?;
     set(tx, Proof::Proved)
 }
 
@@ -58,8 +77,17 @@ pub fn opened_without_password(tx: &mut Tx, session: &Session) -> Result<()> {
     if !tx.is_active(Format::V5) || is_proved(tx)? {
         return Ok(());
     }
-    let end = Time(session.expires.saturating_mul(1_000_000_000));
-    tx.put_at_until(&WITHOUT_PASSWORD, &keys::digest(&session.id), &(), end)
+    tx.put_at_until(&WITHOUT_PASSWORD, &keys::digest(&session.id), &(), sessions::time(session.expires))
+}
+
+/// A session that outlived its row in [`WITHOUT_PASSWORD`] would pass for one that the password opened.
+pub fn session_end_moved(tx: &mut Tx, handle: &str, end: Time) -> Result<()> {
+    let handle = handle.to_owned();
+    if tx.get_at(&WITHOUT_PASSWORD, &handle)?.is_some() {
+        tx.put_at_until(&WITHOUT_PASSWORD, &handle, &(), end)
+    } else {
+        Ok(())
+    }
 }
 
 /// The token's row is deleted when the address changes, so it shows that the token was sent to the current address.

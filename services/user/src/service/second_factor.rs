@@ -11,8 +11,8 @@ use service_otp::{self as otp, apps};
 pub const NEEDED: &str = "code: must be the current code of the user's authenticator app, or a recovery code";
 
 pub fn enroll(tx: &mut Tx, req: EnrollTotpRequest) -> Result<EnrollResponse> {
-    let Account { id, username, email, .. } = accounts::need(tx)?;
-    let account = if username == keys::generated_username(&id) { email } else { username };
+    let Account { username, email, .. } = accounts::need(tx)?;
+    let account = if keys::is_generated(&username) { email } else { username };
     apps::enroll(tx, otp::EnrollRequest { id: req.user_id, issuer: req.issuer, account })
 }
 
@@ -25,6 +25,11 @@ pub fn disable(tx: &mut Tx, req: DisableTotpRequest) -> Result<Done> {
     accounts::need(tx)?;
     apps::unenroll(tx, otp::UnenrollRequest { id: req.user_id })?;
     Ok(Done {})
+}
+
+/// Returns the error of a sign-in whose field for the code is `totp_code`.
+pub fn totp_code_needed() -> Error {
+    SECOND_FACTOR.because(format!("totp_{NEEDED}"))
 }
 
 /// Returns true if the user has no app or if the code is right.

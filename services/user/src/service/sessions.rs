@@ -1,11 +1,14 @@
 //! Login sessions. Each is stored under the digest of its id.
 
 use super::keys;
-use super::{accounts, limits};
-use crate::api::*;
+use super::{accounts, guests, limits, proof};
+use crate::api::{internal_sign_in::SetSessionEndRequest, *};
 use sdk::prelude::*;
 
-const LIFETIME_SECS: i64 = 7 * 86_400;
+/// The length of a session, unless the account's options set another.
+pub const LIFETIME_SECS: i64 = 7 * 86_400;
+/// A session may change the ways into the account, or delete it, for this long after it began.
+pub const RECENT_SECS: i64 = 10 * 60;
 const SESSIONS_MAX: usize = 100;
 const ID_CHARS: usize = 128;
 
@@ -25,8 +28,37 @@ pub fn open(tx: &mut Tx, user_id: String, device: String, ip: String) -> Result<
     let (id, created) = (keys::token(tx, ID_CHARS), accounts::now_secs(tx));
     let expires = created + LIFETIME_SECS;
     let login = Login { serial, created, expires, device, ip };
-    tx.put_at_until(&SESSIONS, &keys::digest(&id), &login, Time(expires.saturating_mul(1_000_000_000)))?;
+    tx.put_at_until(&SESSIONS, &keys::digest(&id), &login, time(expires))?;
     Ok(Session { id, user_id, created, expires })
+}
+
+pub fn time(unix_secs: i64) -> Time {
+    Time(unix_secs.saturating_mul(1_000_000_000))
+}
+
+pub fn set_end(tx: &mut Tx, req: SetSessionEndRequest) -> Result<Done> {
+    let Some(login) = tx.get_at(&SESSIONS, &req.session)? else { return Ok(Done {}) };
+    let expires = req.seconds + if req.from_now { accounts::now_secs(tx) } else { login.created };
+    tx.put_at_until(&SESSIONS, &req.session, &Login { expires, ..login }, time(expires))?;
+    proof::session_end_moved(tx, &req.session, time(expires))?;
+    if guests::is_guest(&accounts::need(tx)?) {
+        guests::expire_after(tx, time(expires))?;
+    }
+    Ok(Done {})
+}
+
+/// Fails unless the session began within the last 10 minutes. Sliding does not move its start.
+pub fn check_recent(rows: &impl Read, handle: &str) -> Result<()> {
+    let login = rows.get_at(&SESSIONS, &handle.to_owned())?.ok_or_else(ended)?;
+    if login.created >= accounts::now_secs(rows) - RECENT_SECS { Ok(()) } else { Err(not_recent()) }
+}
+
+pub fn ended() -> Error {
+    SESSION_ENDED.because("the session has ended: sign in again")
+}
+
+pub fn not_recent() -> Error {
+    SIGN_IN_AGAIN.because("this needs a session that began within the last 10 minutes")
 }
 
 pub fn end_all(tx: &mut Tx) {

@@ -1,10 +1,12 @@
 //! The account's mail templates. An end user can ask for a mail, but cannot put any text or link into it.
 
 use super::mails::{self, CODE, LINK};
+use super::options::OPTIONS;
 use super::provider::MailProvider;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner;
+use wire::error::reasons::UPGRADE_PENDING;
 
 /// The templates that the account has set, by kind. An empty subject or text stands for the built-in one.
 pub static TEMPLATES: Table<String, MailTemplate> = Table::new("mail_templates");
@@ -30,25 +32,41 @@ const PASSWORD_RESET: Kind = Kind {
     text: "Enter this code to choose a new password:\n\n$code\n\n\
         If you did not ask for it, you can ignore this mail. Your password has not changed.\n",
 };
-const KINDS: [Kind; 2] = [VERIFICATION, PASSWORD_RESET];
+const MAGIC_LINK: Kind = Kind {
+    name: "magic_link",
+    placeholder: LINK,
+    subject: "Your sign-in link",
+    text: "Open this link within 15 minutes to sign in:\n\n$micro_verification_link\n\n\
+        If you did not ask for it, you can ignore this mail.\n",
+};
+const KINDS: [Kind; 3] = [VERIFICATION, PASSWORD_RESET, MAGIC_LINK];
 
 pub fn set(tx: &mut Tx, req: SetMailTemplateRequest) -> Result<Done> {
     let SetMailTemplateRequest { kind, subject, text_content, from_name, redirect_url, failure_redirect_url } = req;
     let known = KINDS.iter().find(|known| known.name == kind);
-    let known = known.ok_or_else(|| BAD_MAIL.because("kind: must be verification or password_reset"))?;
+    let known = known.ok_or_else(|| BAD_MAIL.because("kind: must be verification, password_reset or magic_link"))?;
+    if known.name == MAGIC_LINK.name && !tx.is_active(sdk::Format::V5) {
+        return Err(
+            UPGRADE_PENDING.refuse("kind: magic_link needs format 5, which becomes active once every node is upgraded")
+        );
+    }
     mails::check_text(&from_name, &subject, &text_content)?;
-    let has_token = known.placeholder == LINK && text_content.contains(mails::TOKEN);
+    let has_token = known.name == VERIFICATION.name && text_content.contains(mails::TOKEN);
     if !text_content.is_empty() && !text_content.contains(known.placeholder) && !has_token {
         return Err(BAD_MAIL.because(format!("text_content: must contain {}", known.placeholder)));
     }
     for (field, url) in [("redirect_url", &redirect_url), ("failure_redirect_url", &failure_redirect_url)] {
         mails::check_url(field, url)?;
-        if !url.is_empty() && known.placeholder != LINK {
+        if !url.is_empty() && known.name != VERIFICATION.name {
             return Err(BAD_MAIL.because(format!("{field}: only the verification mail has a link that redirects")));
         }
     }
     let template = MailTemplate { kind, subject, text_content, from_name, redirect_url, failure_redirect_url };
-    tx.put_at(&TEMPLATES, &template.kind, &template)?;
+    if template == MailTemplate::default().kind(MAGIC_LINK.name.into()) {
+        tx.delete_at(&TEMPLATES, &template.kind)?;
+    } else {
+        tx.put_at(&TEMPLATES, &template.kind, &template)?;
+    }
     Ok(Done {})
 }
 
@@ -58,7 +76,14 @@ pub fn list(view: &View, _: ListMailTemplatesRequest) -> Result<ListMailTemplate
         let (subject, text_content) = (or(stored.subject, kind.subject), or(stored.text_content, kind.text));
         Ok(MailTemplate { kind: kind.name.into(), subject, text_content, ..stored })
     };
-    Ok(ListMailTemplatesResponse { templates: KINDS.iter().map(in_use).collect::<Result<_>>()? })
+    let has_magic_links = !view.get_or_default(&OPTIONS)?.magic_link_urls.is_empty()
+        || view.get_at(&TEMPLATES, &MAGIC_LINK.name.to_owned())?.is_some();
+    let kinds = KINDS.iter().filter(|kind| kind.name != MAGIC_LINK.name || has_magic_links);
+    Ok(ListMailTemplatesResponse { templates: kinds.map(in_use).collect::<Result<_>>()? })
+}
+
+pub async fn magic_link(cx: &Cx) -> Result<MailTemplate> {
+    defaults(cx, &MAGIC_LINK, "", "").await
 }
 
 pub async fn verification(cx: Cx, provider: &MailProvider, req: SendVerificationEmailV2Request) -> Result<Done> {
@@ -91,7 +116,8 @@ async fn defaults(cx: &Cx, kind: &Kind, subject: &str, text: &str) -> Result<Mai
     match (subject, text) {
         ("", "") => {
             let ListMailTemplatesResponse { templates } = inner::call(cx, ListMailTemplatesRequest {}).await?;
-            Ok(templates.into_iter().find(|template| template.kind == kind.name).expect("every kind is listed"))
+            let listed = templates.into_iter().find(|template| template.kind == kind.name);
+            listed.ok_or_else(|| NOT_ENABLED.because("magic links have just been turned off"))
         }
         ("", _) => Err(MISSING_FIELD.because("missing subject")),
         (_, "") => Err(MISSING_FIELD.because("missing text_content")),

@@ -2,8 +2,8 @@
 //! a verification link does not redeem it.
 
 use super::keys;
-use super::{accounts, limits, proof, second_factor, sessions};
-use crate::api::{internal::*, *};
+use super::{accounts, limits, links, proof, second_factor, sessions};
+use crate::api::{internal::*, internal_sign_in::SessionOpenedRequest, *};
 use sdk::prelude::*;
 use sdk::public::Served;
 use service_otp::draw;
@@ -14,7 +14,7 @@ const VERIFICATIONS_MAX: usize = 5;
 const CODE_TRIES: u8 = 5;
 /// A link that is no longer valid still leads to its failure page for this long.
 const LINK_KNOWN: Duration = Duration::from_secs(30 * 86_400);
-const NOT_VALID: &str = "token is wrong, used or expired";
+pub const NOT_VALID: &str = "token is wrong, used or expired";
 
 pub static VERIFICATIONS: Table<String, Verification> = Table::new("verifications").expiring();
 pub static MAGIC_LINKS: Table<String, ()> = Table::new("magic_links").expiring();
@@ -78,6 +78,9 @@ pub fn void(tx: &mut Tx, token: &str) -> Result<()> {
         tx.delete(&RESET_CODE)?;
     }
     tx.delete_at(&VERIFICATIONS, &keys::digest(token))?;
+    if tx.get_at(&links::LINKS, &keys::digest(token))?.is_some() {
+        tx.delete_at(&links::LINKS, &keys::digest(token))?;
+    }
     tx.delete_at(&MAGIC_LINKS, &keys::digest(token))
 }
 
@@ -159,5 +162,9 @@ pub fn verify_token(tx: &mut Tx, req: VerifyTokenRequest) -> Result<VerifyTokenR
     let session = sessions::open(tx, account.id, String::new(), String::new())?;
     proof::mailbox_shown(tx, "")?;
     proof::opened_without_password(tx, &session)?;
+    if tx.is_active(sdk::Format::V5) {
+        let key = tx.key().into();
+        tx.send(SessionOpenedRequest { key, session: keys::digest(&session.id) })?.or_parked();
+    }
     Ok(VerifyTokenResponse { is_valid: true, session: Some(session), message: String::new() })
 }

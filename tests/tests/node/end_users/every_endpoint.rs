@@ -5,7 +5,7 @@
 //! identifying field refers to the victim's data. The intruder must get the same replies in both accounts, and the
 //! victim's data must not change.
 
-use super::{PASSWORD, call, enter, node, page, reason};
+use super::{PASSWORD, call, enter, node, page, reason, sign_in};
 use anyhow::{Result, ensure};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
@@ -22,6 +22,7 @@ const OPEN: &[(&str, &str)] = &[
     ("user", "SignUp SignIn Refresh Logout ListOidcProviders StartOidc FinishOidc"),
     ("user", "SendVerificationEmail VerifyEmail SendPasswordResetEmail ResetPassword"),
     ("user", "Read Update UpdatePassword LogoutAll ListSessions RevokeSession EnrollTotp VerifyTotp DisableTotp"),
+    ("user", "SignInAsGuest SendSignInLink SignInWithLink LinkProvider ListLinkedProviders UnlinkProvider Delete"),
     ("wallet", "Read Balance Transactions Statement"),
 ];
 /// Endpoints of the node itself that need no `admin` scope.
@@ -68,6 +69,7 @@ async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
         ("search/SetRules", json!({"index": "ruled", "read": own})),
         ("space/SetRules", files.clone()),
         ("image/SetRules", files),
+        ("user/SetSignInOptions", sign_in::options()),
     ] {
         call(&owner, path, body).await?;
     }

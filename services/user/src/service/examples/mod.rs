@@ -3,6 +3,7 @@
 
 mod access;
 pub mod oidc;
+mod sign_in;
 mod templates;
 
 use super::keys;
@@ -28,7 +29,7 @@ const RECOVERY_CODES: &str = "PB7Q6-N4BV7 9W3ZD-6MNBF NB4HN-VCKEZ WG2WV-HZ471 YS
 
 pub fn add(service: Service) -> Service {
     let service = changes(second_factor(links(passwords(sessions(sign_up(service))))));
-    oidc::add(templates::add(access::add(service)))
+    oidc::add_removal(sign_in::add(oidc::add(templates::add(access::add(service)))))
 }
 
 fn joe() -> Account {

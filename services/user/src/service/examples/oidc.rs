@@ -5,30 +5,37 @@ use crate::api::*;
 use crate::service::keys;
 use sdk::Service;
 
-const NAME: &str = "example";
-const ISSUER: &str = "https://id.example.com";
+pub const NAME: &str = "example";
+pub const ISSUER: &str = "https://id.example.com";
 const CLIENT_ID: &str = "photos";
 const PAGE: &str = "https://photos.example.com/";
-const VERIFIER: &str = "use-32-random-bytes-in-url-safe-base64-here";
+pub const VERIFIER: &str = "use-32-random-bytes-in-url-safe-base64-here";
 const CHALLENGE: &str = "4UBQ-0mgQXWky2ndItrjFPZOLbXpkIfLtBD9yPDe2n4";
 pub const STATE: &str = "example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo";
-const ID: &str = "d6fbf2f3-8c02-49b9-88af-2ec45684680f";
-const SESSION: &str = "0mv32CYaB4Zr428UJop5p2Wk13grZYNgAkOw4mPm3DyT37u6XukA53tCTtDH88Nm4F4RSBFNdconw5MVq8AfL8\
+pub const GRACE_ID: &str = "d6fbf2f3-8c02-49b9-88af-2ec45684680f";
+pub const SESSION: &str = "0mv32CYaB4Zr428UJop5p2Wk13grZYNgAkOw4mPm3DyT37u6XukA53tCTtDH88Nm4F4RSBFNdconw5MVq8AfL8\
     CQ3eIaGP7FoNBRSQH1E1oLG4x4zAw1JtqefCmbsUsl";
 const SIGNATURE: &str = "NjAoDycYYtyF454QQjA8-99Ju_523XXYfk6Mg9I7zlk";
 
 pub fn add(service: Service) -> Service {
     let (name, issuer, client_id) = (String::from(NAME), String::from(ISSUER), String::from(CLIENT_ID));
-    let listed = OidcProvider { name, issuer, client_id, redirect_urls: vec![PAGE.into()], profile: false };
-    let OidcProvider { name, issuer, client_id, redirect_urls, profile } = listed.clone();
+    let listed = OidcProvider {
+        name,
+        issuer,
+        client_id,
+        redirect_urls: vec![PAGE.into()],
+        has_secret: true,
+        ..Default::default()
+    };
+    let OidcProvider { name, issuer, client_id, redirect_urls, .. } = listed.clone();
     let url = format!(
         "{ISSUER}/authorize?response_type=code&scope=openid%20email&client_id={CLIENT_ID}\
          &redirect_uri=https%3A%2F%2Fphotos.example.com%2F&state={STATE}&nonce={}\
          &code_challenge={CHALLENGE}&code_challenge_method=S256",
         keys::digest(STATE)
     );
-    let (username, email) = (keys::generated_username(ID), "grace@example.com".into());
-    let grace = Account { id: ID.into(), username, email, verified: true, ..Default::default() };
+    let (username, email) = (keys::generated_username(GRACE_ID), "grace@example.com".into());
+    let grace = Account { id: GRACE_ID.into(), username, email, verified: true, ..Default::default() };
     service
         .example(
             "Add an OpenID Connect provider",
@@ -38,7 +45,7 @@ pub fn add(service: Service) -> Service {
                 client_id,
                 client_secret: "the-secret".into(),
                 redirect_urls,
-                profile,
+                ..Default::default()
             },
             Done {},
         )
@@ -57,5 +64,8 @@ pub fn add(service: Service) -> Service {
             FinishOidcRequest::default().state(STATE.into()).code("the-code".into()).code_verifier(VERIFIER.into()),
             signed_in(grace, SESSION, SIGNATURE),
         )
-        .example("Remove a provider", DeleteOidcProviderRequest { name: NAME.into() }, Done {})
+}
+
+pub fn add_removal(service: Service) -> Service {
+    service.example("Remove a provider", DeleteOidcProviderRequest { name: NAME.into() }, Done {})
 }

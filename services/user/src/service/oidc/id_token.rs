@@ -1,5 +1,6 @@
 //! Validation of ID tokens (OpenID Connect Core 1.0, section 3.1.3.7).
 
+use super::presets;
 use crate::api::internal_oidc::OidcClient;
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
@@ -40,6 +41,7 @@ pub fn verify(token: &str, key_set: &Value, expected: &Expected) -> Result<Value
             && (header["kid"].is_null() || key["kid"] == header["kid"])
             && (key["use"].is_null() || key["use"] == "sig")
             && (key["alg"].is_null() || key["alg"] == algorithm)
+            && presets::may_sign(expected.client, key, &claims)
     };
     let mut keys = key_set["keys"].as_array().into_iter().flatten().filter(fits).take(KEYS_MAX);
     keys.find_map(|key| is_signed_by(key, signed.as_bytes(), &signature)).ok_or("is not signed by a published key")?;
@@ -59,7 +61,10 @@ fn check_claims(claims: &Value, expected: &Expected) -> Result<(), &'static str>
     let audiences = claims["aud"].as_array().map_or(std::slice::from_ref(&claims["aud"]), Vec::as_slice);
     let is_party = claims["azp"] == client_id || (claims["azp"].is_null() && audiences.len() == 1);
     let rules = [
-        (claims["iss"] == expected.client.issuer.as_str(), "has another issuer"),
+        (
+            presets::expected_issuer(expected.client, claims).is_some_and(|issuer| claims["iss"] == issuer),
+            "has another issuer",
+        ),
         (audiences.iter().any(|audience| audience == client_id), "is for another client"),
         (is_party, "was issued to another party"),
         (claims["exp"].as_f64().is_some_and(|end| now < end + CLOCK_SKEW_SECS), "has expired"),

@@ -15,11 +15,13 @@ use sdk::prelude::*;
 
 /// The prefix of the entity keys of identities.
 pub const KEY_PREFIX: &str = "identity:";
-const IDENTITIES_MAX: usize = 32;
+pub const IDENTITIES_MAX: usize = 32;
 
 /// The names of the user's identities.
 pub static IDENTITIES: Table<String, ()> = Table::new("identities");
-/// The sign-ins that have opened a session. Each is kept until its `state` expires.
+/// What ListLinkedProviders shows about the identities that were linked from format 5 on, without their ids.
+pub static DETAILS: Table<String, LinkedProvider> = Table::new("identity_details");
+/// The sign-ins and magic links that have opened a session. Each is kept until its `state` or token expires.
 pub static FINISHED: Table<String, ()> = Table::new("oidc_finished").expiring();
 
 /// An issuer contains no space, so different identities have different names.
@@ -40,24 +42,46 @@ pub fn link(tx: &mut Tx, req: LinkRequest) -> Result<Done> {
             "a user has this email address and a password: sign in with the password first, and then with the provider",
         ));
     }
-    if tx.scan(&IDENTITIES).take(IDENTITIES_MAX)?.len() == IDENTITIES_MAX {
-        return Err(EMAIL_TAKEN.because(format!("the user with this address has {IDENTITIES_MAX} identities already")));
+    // The same holds for whoever had the account before its address was changed.
+    if proof::has_changed(tx)? && sessions::end_of(tx, &req.session)?.is_none() {
+        return Err(EMAIL_TAKEN
+            .because("a user has changed to this email address: sign in as that user first, or reset the password"));
     }
-    tx.put_at(&IDENTITIES, &req.identity.name, &())?;
-    names::take::<UserNames>(tx, &req.identity.name)?;
+    add(tx, &req.identity, EMAIL_TAKEN)?;
     proof::mailbox_shown(tx, &req.session)?;
     Ok(Done {})
 }
 
-/// Removes an identity that another user was granted first.
+/// Claims an identity for the user, or fails with `too_many`.
+pub fn add(tx: &mut Tx, identity: &Identity, too_many: Reason) -> Result<()> {
+    if tx.scan(&IDENTITIES).take(IDENTITIES_MAX)?.len() == IDENTITIES_MAX {
+        return Err(too_many.because(format!("the user with this address has {IDENTITIES_MAX} identities already")));
+    }
+    tx.put_at(&IDENTITIES, &identity.name, &())?;
+    if !identity.provider.is_empty() {
+        let details = LinkedProvider::default().provider(identity.provider.clone()).email(identity.email.clone());
+        tx.put_at(&DETAILS, &identity.name, &details.created(accounts::now_secs(tx)))?;
+    }
+    names::take::<UserNames>(tx, &identity.name).map(drop)
+}
+
+/// Removes an identity that the user has given up, or that another user was granted first.
 pub fn forget(tx: &mut Tx, name: &str) -> Result<()> {
-    tx.delete_at(&IDENTITIES, &name.to_owned())
+    let name = name.to_owned();
+    if tx.get_at(&DETAILS, &name)?.is_some() {
+        tx.delete_at(&DETAILS, &name)?;
+    }
+    tx.delete_at(&IDENTITIES, &name)
+}
+
+pub fn unlink(tx: &mut Tx, name: &str) -> Result<()> {
+    names::give_up::<UserNames>(tx, name)?;
+    forget(tx, name)
 }
 
 pub fn unlink_all(tx: &mut Tx) -> Result<()> {
     for (name, ()) in tx.scan(&IDENTITIES).take(IDENTITIES_MAX)? {
-        names::give_up::<UserNames>(tx, &name)?;
-        forget(tx, &name)?;
+        unlink(tx, &name)?;
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Sign-in through OpenID Connect providers, with the authorization code flow and PKCE.
+//! Sign-in through OpenID Connect and OAuth 2.0 providers, with the authorization code flow and PKCE.
 //!
 //! The page keeps the PKCE verifier, and the service keeps the client secret. Nothing is stored until a provider has
 //! signed somebody in, so a visitor cannot fill the disk by starting sign-ins.
@@ -6,15 +6,18 @@
 //! A provider accepts a code once. The resulting identity is therefore stored for a short time, so that `FinishOidc`
 //! can be retried, or repeated with the code of the second factor.
 
+pub mod apple;
 mod exchange;
 mod id_token;
 pub mod identities;
+pub mod linking;
+mod presets;
 pub mod providers;
 pub mod state;
 
 use super::keys;
-use super::{access, email, second_factor};
-use crate::api::{internal::*, internal_oidc::*, *};
+use super::{access, email, guests, second_factor};
+use crate::api::{internal::*, internal_oidc::*, internal_sign_in::UpgradeGuestRequest, *};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sdk::EndUser;
 use sdk::prelude::*;
@@ -26,26 +29,29 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'
 pub static EXCHANGED: Row<Identity> = Row::new("oidc_exchanged").expiring();
 
 pub async fn finish(cx: Cx, caller: EndUser, req: FinishOidcRequest) -> Result<SignInResponse> {
-    let check = CheckStateRequest { state: req.state.clone(), code_verifier: req.code_verifier.clone() };
-    let started = inner::call(&cx, check).await?;
-    let attempt = format!("attempt:{}", keys::digest(&format!("{} {}", req.state, req.code)));
-    let mut identity = inner::call(&cx, RecallRequest { attempt: attempt.clone() }).await?;
-    if identity.name.is_empty() {
-        identity = exchange::redeem(&cx, &started, &req).await?;
-    }
-    let Drawn { id, .. } =
-        inner::call(&cx, RememberRequest { attempt: attempt.clone(), identity: identity.clone() }).await?;
-    let key = user_of(&cx, &identity, id, &req.session_id).await?;
+    let (identity, attempt, new_id) = identify(&cx, &req).await?;
+    let key = user_of(&cx, &identity, new_id, &req.session_id).await?;
     let admit = AdmitIdentityRequest { key, name: identity.name, attempt, code: req.totp_code, device: req.device };
-    let session = inner::call(&cx, admit)
-        .await?
-        .session
-        .ok_or_else(|| SECOND_FACTOR.because(format!("totp_{}", second_factor::NEEDED)))?;
-    access::grant_for(&cx, caller, session.id).await
+    let session = inner::call(&cx, admit).await?.session.ok_or_else(second_factor::totp_code_needed)?;
+    access::grant_for_new(&cx, caller, session).await
 }
 
-/// Returns the key of the identity's user. A new identity is linked to the user with its address, who is created with
-/// `new_id` if there is none.
+/// Returns the person whom the provider has signed in, the key of the sign-in's entity, and an id for a new user.
+async fn identify(cx: &Cx, req: &FinishOidcRequest) -> Result<(Identity, String, String)> {
+    let check = CheckStateRequest { state: req.state.clone(), code_verifier: req.code_verifier.clone() };
+    let started = inner::call(cx, check).await?;
+    let attempt = format!("attempt:{}", keys::digest(&format!("{} {}", req.state, req.code)));
+    let mut identity = inner::call(cx, RecallRequest { attempt: attempt.clone() }).await?;
+    if identity.name.is_empty() {
+        identity = exchange::redeem(cx, &started, req).await?;
+    }
+    let Drawn { id, .. } =
+        inner::call(cx, RememberRequest { attempt: attempt.clone(), identity: identity.clone() }).await?;
+    Ok((identity, attempt, id))
+}
+
+/// Returns the key of the identity's user. A new identity is linked to the user with its address. If there is none, the
+/// guest who has the session gets the address, or else a new user with `new_id`.
 async fn user_of(cx: &Cx, identity: &Identity, new_id: String, session_id: &str) -> Result<String> {
     let Found { key } = inner::call(cx, ResolveRequest { name: identity.name.clone() }).await?;
     if !key.is_empty() {
@@ -56,9 +62,14 @@ async fn user_of(cx: &Cx, identity: &Identity, new_id: String, session_id: &str)
     }
     let Found { mut key } = inner::call(cx, ResolveRequest { name: email::key(&identity.email) }).await?;
     if key.is_empty() {
-        key = keys::of_id(&new_id);
         let Identity { email, profile, .. } = identity.clone();
-        inner::call(cx, InsertVerifiedRequest { id: new_id, email, profile }).await?;
+        let upgrade = UpgradeGuestRequest::default().email(email.clone()).profile(profile.clone());
+        if let Some(guest) = guests::try_upgrade(cx, session_id, &new_id, upgrade).await? {
+            key = guest;
+        } else {
+            key = keys::of_id(&new_id);
+            inner::call(cx, InsertVerifiedRequest { id: new_id, email, profile }).await?;
+        }
     }
     inner::call(cx, LinkRequest { key: key.clone(), identity: identity.clone(), session: keys::digest(session_id) })
         .await?;

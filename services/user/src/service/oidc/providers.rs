@@ -1,9 +1,9 @@
-//! The account's OpenID Connect providers.
+//! The account's OpenID Connect and OAuth 2.0 providers.
 //!
 //! A provider's discovery document is read when the provider is set. A mistake is then reported to whoever made it, and
 //! starting a sign-in sends no request to the provider.
 
-use super::exchange;
+use super::{apple, exchange, presets};
 use crate::api::{internal_oidc::*, *};
 use crate::service::keys;
 use sdk::fetch::{Fetch, Host, Url};
@@ -20,16 +20,44 @@ pub static PROVIDERS: Table<String, Bytes> = Table::new("oidc_providers");
 
 pub async fn set(cx: Cx, req: SetOidcProviderRequest) -> Result<Done> {
     check(&req)?;
-    let SetOidcProviderRequest { name, issuer, client_id, client_secret, redirect_urls, profile } = req;
-    if profile && !cx.is_active(sdk::Format::V5) {
-        return Err(UPGRADE_PENDING.refuse("profile needs format 5, which becomes active once every node is upgraded"));
+    let is_oauth = !req.authorization_url.is_empty();
+    if (req.profile || is_oauth || !req.preset.is_empty()) && !cx.is_active(sdk::Format::V5) {
+        return Err(UPGRADE_PENDING.refuse(
+            "profile, preset and authorization_url need format 5, which becomes active once every node is upgraded",
+        ));
     }
-    let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
-    let given = OidcClient { issuer, client_id, client_secret, redirect_urls, profile, ..OidcClient::default() };
-    let document = exchange::get_json(&cx, Fetch::get(&url)).await;
+    let given = OidcClient {
+        issuer: req.issuer,
+        client_id: req.client_id,
+        client_secret: req.client_secret,
+        redirect_urls: req.redirect_urls,
+        authorization_endpoint: req.authorization_url,
+        token_endpoint: req.token_url,
+        userinfo_endpoint: req.userinfo_url,
+        profile: req.profile,
+        preset: req.preset,
+        scopes: req.scopes,
+        claims: req.claims,
+        team_id: req.team_id,
+        key_id: req.key_id,
+        ..OidcClient::default()
+    };
+    let client = match given.preset.as_str() {
+        "" if is_oauth => given,
+        "" => discover(&cx, given).await?,
+        presets::APPLE if apple::client_secret(&given, 0).is_none() => {
+            return Err(BAD_PROVIDER.because("client_secret: must be the whole text of the .p8 key from Apple"));
+        }
+        _ => presets::with_endpoints(given).map_err(|why| BAD_PROVIDER.because(why))?,
+    };
+    inner::call(&cx, SaveProviderRequest { name: req.name, client }).await
+}
+
+async fn discover(cx: &Cx, given: OidcClient) -> Result<OidcClient> {
+    let url = format!("{}/.well-known/openid-configuration", given.issuer.trim_end_matches('/'));
+    let document = exchange::get_json(cx, Fetch::get(&url)).await;
     let client = document.and_then(|document| with_endpoints(given, &document));
-    let client = client.map_err(|why| BAD_PROVIDER.because(format!("issuer: {url} {why}")))?;
-    inner::call(&cx, SaveProviderRequest { name, client }).await
+    client.map_err(|why| BAD_PROVIDER.because(format!("issuer: {url} {why}")))
 }
 
 fn check(req: &SetOidcProviderRequest) -> Result<()> {
@@ -37,9 +65,13 @@ fn check(req: &SetOidcProviderRequest) -> Result<()> {
     if !keys::is_word(&req.name, "_-") || req.name != req.name.to_ascii_lowercase() {
         return refuse("name: must consist of a-z, 0-9, '_' and '-'");
     }
-    if !is_secure(&req.issuer) || req.issuer.contains('?') {
+    if req.issuer.is_empty() && req.preset.is_empty() {
+        return Err(MISSING_FIELD.because("missing issuer"));
+    }
+    if !req.issuer.is_empty() && (!is_secure(&req.issuer) || req.issuer.contains('?')) {
         return refuse("issuer: must be an https URL without a query or fragment");
     }
+    check_kind(req)?;
     if req.redirect_urls.is_empty() {
         return Err(MISSING_FIELD.because("missing redirect_urls"));
     }
@@ -49,8 +81,36 @@ fn check(req: &SetOidcProviderRequest) -> Result<()> {
     }
 }
 
+/// Checks the fields that only some kinds of provider have.
+fn check_kind(req: &SetOidcProviderRequest) -> Result<()> {
+    let refuse = |detail: String| Err(BAD_PROVIDER.because(detail));
+    let urls = [
+        ("authorization_url", &req.authorization_url),
+        ("token_url", &req.token_url),
+        ("userinfo_url", &req.userinfo_url),
+    ];
+    if urls.iter().any(|(_, url)| !url.is_empty()) || !req.scopes.is_empty() || !req.claims.is_empty() {
+        if !req.preset.is_empty() {
+            return refuse("preset: leave out authorization_url, token_url, userinfo_url, scopes and claims".into());
+        }
+        if let Some((field, _)) = urls.iter().find(|(_, url)| !is_secure(url)) {
+            return refuse(format!("{field}: an OAuth 2.0 provider needs it, as an https URL without a fragment"));
+        }
+    }
+    if let Some(claim) = req.claims.keys().find(|claim| !exchange::CLAIMS.contains(&claim.as_str())) {
+        return refuse(format!("claims: {claim:?} is not one of {}", exchange::CLAIMS.join(", ")));
+    }
+    if [&req.team_id, &req.key_id].iter().any(|id| id.is_empty() == (req.preset == presets::APPLE)) {
+        return refuse("team_id and key_id: the preset apple needs both, and other providers take neither".into());
+    }
+    if !req.preset.is_empty() && req.client_secret.is_empty() {
+        return Err(MISSING_FIELD.because("missing client_secret"));
+    }
+    Ok(())
+}
+
 /// Returns whether this is an HTTPS URL without a fragment. Plain HTTP is allowed on loopback, for development.
-fn is_secure(text: &str) -> bool {
+pub fn is_secure(text: &str) -> bool {
     let is_loopback = |host: &Host| match host {
         Host::Name(name) => name == "localhost" || name.ends_with(".localhost"),
         Host::Address(address) => address.is_loopback(),
@@ -95,8 +155,26 @@ pub fn get(view: &View, name: &str) -> Result<Option<OidcClient>> {
 
 pub fn list(view: &View, _: ListOidcProvidersRequest) -> Result<ListOidcProvidersResponse> {
     let listed = |(name, sealed): (String, Bytes)| {
-        let OidcClient { issuer, client_id, redirect_urls, profile, .. } = decode(&view.open(&name, &sealed)?)?;
-        Ok(OidcProvider { name, issuer, client_id, redirect_urls, profile })
+        let client: OidcClient = decode(&view.open(&name, &sealed)?)?;
+        let is_oauth = client.preset.is_empty() && client.jwks_uri.is_empty();
+        let if_oauth = |url: String| if is_oauth { url } else { String::new() };
+        Ok(OidcProvider {
+            name,
+            callback_url: apple::callback_url(view, &client).unwrap_or_default(),
+            has_secret: !client.client_secret.is_empty(),
+            issuer: if client.has_default_issuer { String::new() } else { client.issuer },
+            client_id: client.client_id,
+            redirect_urls: client.redirect_urls,
+            profile: client.profile,
+            preset: client.preset,
+            authorization_url: if_oauth(client.authorization_endpoint),
+            token_url: if_oauth(client.token_endpoint),
+            userinfo_url: if_oauth(client.userinfo_endpoint),
+            scopes: client.scopes,
+            claims: client.claims,
+            team_id: client.team_id,
+            key_id: client.key_id,
+        })
     };
     let providers = view.scan(&PROVIDERS).take(PROVIDERS_MAX)?.into_iter().map(listed).collect::<Result<_>>()?;
     Ok(ListOidcProvidersResponse { providers })

@@ -1,9 +1,14 @@
 mod access;
 mod accounts;
+mod guests;
+mod import;
+mod linking;
 mod logins;
 mod mails;
 mod oidc;
 mod oidc_provider;
+mod options;
+mod presets;
 mod proof;
 mod provider;
 mod races;
@@ -19,6 +24,7 @@ const PASSWORD: &str = "Password1";
 /// The hash of the password `U*U`, from Openwall's test vectors. Importing it avoids computing a hash.
 const BCRYPT: &str = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW";
 const JOE: &str = "joe@example.com";
+const PAGE: &str = "https://photos.example.com/";
 
 fn secs(secs: u64) -> Duration {
     Duration::from_secs(secs)
@@ -114,6 +120,37 @@ fn authenticate(on: &Sandbox, access_token: &str) -> Result<EndUser> {
 
 fn signed_in_joe(on: &Sandbox) -> EndUser {
     authenticate(on, &sign_in(on, PASSWORD).unwrap().access_token).unwrap()
+}
+
+/// Returns options that turn everything on.
+fn everything() -> SignInOptions {
+    let options = SignInOptions::default().guests(true).magic_link_urls(vec![PAGE.into()]).linking(true);
+    options.self_deletion(true).deletion_topic("deleted".into()).sliding_sessions(true)
+}
+
+fn enable(on: &Sandbox, options: SignInOptions) {
+    on.call(SetSignInOptionsRequest { options }).unwrap();
+}
+
+fn guest(on: &Sandbox) -> SignInResponse {
+    on.call_as_user(&visitor(), SignInAsGuestRequest::default()).unwrap()
+}
+
+/// Asks for a magic link as a page does, and returns its token.
+fn mailed_link(on: &Sandbox, email: &str, session_id: &str) -> String {
+    on.call_as_user(&visitor(), SendSignInLinkRequest::default().email(email.into()).session_id(session_id.into()))
+        .unwrap();
+    last_mail(on).lines().nth(2).unwrap().strip_prefix(&format!("{PAGE}#sign_in=")).unwrap().into()
+}
+
+fn follow_link(on: &Sandbox, token: &str, session_id: &str) -> Result<SignInResponse> {
+    on.call_as_user(&visitor(), SignInWithLinkRequest::default().token(token.into()).session_id(session_id.into()))
+}
+
+/// Verifies an address as a mail scanner does.
+fn verify_by_link(on: &Sandbox, email: &str) {
+    on.call(SendVerificationEmailV2Request::default().email(email.into())).unwrap();
+    on.public_get(last_mail(on).lines().nth(2).unwrap()).unwrap();
 }
 
 #[test]

@@ -9,17 +9,16 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 
-const PAGE: &str = "https://photos.example.com/";
 const DISCOVERY: &str = "/.well-known/openid-configuration";
 const GRACE: &str = "grace@example.com";
 
 fn settings() -> SetOidcProviderRequest {
     let [name, issuer, client_id, client_secret] = ["id", ISSUER, "photos", "s3cret:+"].map(String::from);
     let redirect_urls = vec!["http://localhost:3000/".into(), PAGE.into()];
-    SetOidcProviderRequest { name, issuer, client_id, client_secret, redirect_urls, profile: false }
+    SetOidcProviderRequest { name, issuer, client_id, client_secret, redirect_urls, ..Default::default() }
 }
 
-fn with_provider() -> (Sandbox, Arc<Provider>) {
+pub fn with_provider() -> (Sandbox, Arc<Provider>) {
     let on = Sandbox::new(service());
     let provider = Provider::serve(&on);
     on.call(settings()).unwrap();
@@ -53,7 +52,7 @@ fn visit_with(on: &Sandbox, provider: &Provider, id_token: impl Fn(&str) -> Stri
     FinishOidcRequest::default().state(parameter(&url, "state").into()).code(code).code_verifier(verifier)
 }
 
-fn visit(on: &Sandbox, provider: &Provider, changes: Value) -> FinishOidcRequest {
+pub fn visit(on: &Sandbox, provider: &Provider, changes: Value) -> FinishOidcRequest {
     visit_with(on, provider, |nonce| provider.sign(&header(), &claims(nonce, changes.clone())))
 }
 
@@ -61,11 +60,11 @@ fn finish(on: &Sandbox, request: FinishOidcRequest) -> Result<SignInResponse> {
     on.call_as_user(&visitor(), request)
 }
 
-fn sign_in_with(on: &Sandbox, provider: &Provider, changes: Value) -> Result<Account> {
+pub fn sign_in_with(on: &Sandbox, provider: &Provider, changes: Value) -> Result<Account> {
     Ok(finish(on, visit(on, provider, changes))?.user)
 }
 
-fn reset_password(on: &Sandbox, email: &str) {
+pub fn reset_password(on: &Sandbox, email: &str) {
     on.call(SendPasswordResetEmailV2Request::default().email(email.into())).unwrap();
     let mail = last_mail(on);
     let code = mail.lines().nth(2).unwrap();
@@ -290,7 +289,11 @@ fn a_provider_is_checked_when_it_is_set_and_its_secret_is_never_shown() {
 pub fn for_examples() -> Sandbox {
     let on = Sandbox::new(service());
     let provider = Provider::serve(&on);
-    let id_token = provider.sign(&header(), &claims(&keys::digest(examples::oidc::STATE), json!({})));
-    provider.codes.lock().unwrap().insert("the-code".into(), id_token);
+    for (code, changes) in
+        [("the-code", json!({})), ("another-code", json!({"sub": "w", "email": "grace@work.example"}))]
+    {
+        let id_token = provider.sign(&header(), &claims(&keys::digest(examples::oidc::STATE), changes));
+        provider.codes.lock().unwrap().insert(code.into(), id_token);
+    }
     on
 }

@@ -3,6 +3,7 @@
 //! A route is served below `/NAME/` on any host. It is also served at the root of the subdomain `NAME` of the public
 //! URL's host, where nothing else is served. Likewise, an app's host serves only that app.
 
+mod form;
 mod get;
 mod guests;
 mod put;
@@ -159,11 +160,18 @@ async fn answer(
         // Links expire by the cluster's time. They must not stay valid for longer when that time is ahead of the wall
         // clock.
         let lead = ingress.dispatch.clock_lead().map(|lead| lead.0).unwrap_or_default();
-        let (account, visit) = routes.site.open(&route, &found.rest, sdk::Time(SystemEnv.wall_ns()).plus(lead))?;
+        let is_form = parts.method == Method::POST && route.name() == form::ROUTE;
+        let form = if is_form { Some(form::as_query(&found.rest, std::mem::take(&mut body)).await?) } else { None };
+        let (account, visit) = routes.site.open(
+            &route,
+            form.as_ref().unwrap_or(&found.rest),
+            sdk::Time(SystemEnv.wall_ns()).plus(lead),
+        )?;
         let mut route_call = RouteCall { ingress, found, account, visit };
         route_call.visit.is_head = parts.method == Method::HEAD;
         match (&parts.method, route.is_upload()) {
             (&Method::GET | &Method::HEAD, false) => get::get(route_call, &parts, &routes.held).await,
+            _ if is_form => get::get(route_call, &parts, &routes.held).await,
             (&Method::PUT, true) => put::put(route_call, &parts, &mut body).await,
             (&Method::HEAD, true) => put::how_far(route_call).await,
             (method, _) => Err(METHOD.refuse(format!("{method} is not for this link: use {allowed}"))),

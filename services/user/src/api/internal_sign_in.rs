@@ -1,0 +1,229 @@
+//! The internal requests for sessions' lengths, guests, magic links, linking, deletion and imports. They need format 5.
+//! The rules of [`super::internal`] apply.
+
+use super::PROFILE;
+use super::import::IMPORTED_MAX;
+use super::internal_oidc::Identity;
+use std::collections::BTreeMap;
+use wire::limits::Bound;
+
+const TEXT: Bound = Bound::bytes(0, 512);
+const ID: Bound = Bound::bytes(0, 256);
+const LONG: Bound = Bound::bytes(0, 2048);
+
+wire::api_types! {
+    /// Move the end of a session, unless it is over.
+    pub struct SetSessionEndRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+        /// The session's handle.
+        #[schemars(transform = TEXT.on())]
+        pub session: String,
+        /// The session's length.
+        #[schemars(transform = Bound::range(0, 365 * 86_400).on())]
+        pub seconds: i64,
+        /// Whether the length counts from now instead of from the session's start.
+        pub from_now: bool,
+    }
+
+    /// Ask the settings to give the account's length to a session that a command has opened.
+    pub struct SessionOpenedRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+        /// The session's handle.
+        #[schemars(transform = TEXT.on())]
+        pub session: String,
+    }
+
+    /// Create a guest and open their session.
+    pub struct InsertGuestRequest {
+        /// The user's id.
+        #[schemars(transform = TEXT.on())]
+        pub id: String,
+        /// The value that the caller gave.
+        #[schemars(transform = TEXT.on())]
+        pub device: String,
+    }
+
+    /// Give an address to a guest. It is not accepted unless the session is a guest's.
+    pub struct UpgradeGuestRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+        /// The handle of the session that the caller presented.
+        #[schemars(transform = TEXT.on())]
+        pub session: String,
+        /// The address in its stored form.
+        #[schemars(transform = TEXT.on())]
+        pub email: String,
+        /// The username in its stored form, or empty to keep the guest's.
+        #[schemars(transform = TEXT.on())]
+        pub username: String,
+        /// The entries to add to the profile.
+        #[schemars(transform = PROFILE.on())]
+        pub profile: BTreeMap<String, String>,
+        /// The hash of the password. It is empty if a provider or a magic link has verified the address.
+        #[schemars(transform = TEXT.on())]
+        pub hash: String,
+    }
+
+    /// Delete a guest whose session ended long ago.
+    pub struct ExpireGuestRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+    }
+
+    /// Delete the user who has this session.
+    pub struct DeleteSelfRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+        /// The handle of the caller's session.
+        #[schemars(transform = TEXT.on())]
+        pub session: String,
+    }
+
+    /// Ask the settings to announce a deletion on the account's topic.
+    pub struct UserDeletedRequest {
+        /// The user's id.
+        #[schemars(transform = TEXT.on())]
+        pub id: String,
+    }
+
+    /// Count a mail to an address, and make the token of its sign-in link.
+    pub struct IssueLinkRequest {
+        /// The key of the address's entity.
+        #[schemars(transform = TEXT.on())]
+        pub name: String,
+        /// The address in its stored form.
+        #[schemars(transform = TEXT.on())]
+        pub email: String,
+        /// The handle of the session that the caller presented.
+        #[schemars(transform = TEXT.on())]
+        pub session: String,
+    }
+
+    /// Read a sign-in link, and generate an id in case its user is new.
+    pub struct CheckLinkRequest {
+        /// The key of the address's entity.
+        #[schemars(transform = TEXT.on())]
+        pub name: String,
+        /// The digest of the token.
+        #[schemars(transform = TEXT.on())]
+        pub link: String,
+    }
+
+    /// A valid sign-in link.
+    pub struct CheckedLink {
+        /// The address in its stored form.
+        pub email: String,
+        /// The handle of the session that asked for the link.
+        pub session: String,
+        /// The key of the entity of the user who has the address, or empty.
+        pub key: String,
+        /// A new user id.
+        pub new_id: String,
+    }
+
+    /// Delete a sign-in link that has opened a session.
+    pub struct SpendLinkRequest {
+        /// The key of the address's entity.
+        #[schemars(transform = TEXT.on())]
+        pub name: String,
+        /// The digest of the token.
+        #[schemars(transform = TEXT.on())]
+        pub link: String,
+    }
+
+    /// Open a session for the owner of a mailbox.
+    pub struct AdmitByLinkRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+        /// The key of the address's entity.
+        #[schemars(transform = TEXT.on())]
+        pub name: String,
+        /// The digest of the token. Each opens one session.
+        #[schemars(transform = TEXT.on())]
+        pub link: String,
+        /// The handle of the session that the caller presented.
+        #[schemars(transform = TEXT.on())]
+        pub session: String,
+        /// The code of the second factor.
+        #[schemars(transform = TEXT.on())]
+        pub code: String,
+        /// The value that the caller gave.
+        #[schemars(transform = TEXT.on())]
+        pub device: String,
+    }
+
+    /// Give an identity to the user who has a recent session.
+    pub struct LinkToSessionRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+        /// The handle of the session that the caller presented.
+        #[schemars(transform = TEXT.on())]
+        pub session: String,
+        /// What the provider said.
+        pub identity: Identity,
+    }
+
+    /// Answer a browser that brings a provider's form.
+    pub struct CallbackRequest {
+        /// The form's field of this name.
+        #[schemars(transform = TEXT.on())]
+        pub state: String,
+        /// The form's field of this name.
+        #[schemars(transform = LONG.on())]
+        pub code: String,
+        /// The form's field of this name.
+        #[schemars(transform = TEXT.on())]
+        pub error: String,
+        /// The form's field of this name, which is JSON with the person's name.
+        #[schemars(transform = LONG.on())]
+        pub user: String,
+    }
+
+    /// Derive a UUID from each address. Nobody outside the cluster can predict it.
+    pub struct DeriveIdsRequest {
+        /// The digests of the addresses.
+        #[schemars(transform = Bound::items(0, IMPORTED_MAX).each(&TEXT).on())]
+        pub addresses: Vec<String>,
+    }
+
+    /// The derived UUIDs.
+    pub struct DerivedIds {
+        /// One for each address.
+        pub ids: Vec<String>,
+    }
+
+    /// Create an imported user. It is not accepted if the user exists already.
+    pub struct InsertImportedRequest {
+        /// The user's id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The address in its stored form.
+        #[schemars(transform = TEXT.on())]
+        pub email: String,
+        /// The username in its stored form.
+        #[schemars(transform = TEXT.on())]
+        pub username: String,
+        /// The hash of the password, or empty.
+        #[schemars(transform = TEXT.on())]
+        pub password_hash: String,
+        /// The value that the caller gave.
+        pub verified: bool,
+        /// The value that the caller gave.
+        #[schemars(transform = Bound::any().on())]
+        pub created: i64,
+        /// The value that the caller gave.
+        pub suspended: bool,
+        /// The value that the caller gave.
+        #[schemars(transform = PROFILE.on())]
+        pub profile: BTreeMap<String, String>,
+    }
+}

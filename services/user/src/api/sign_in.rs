@@ -1,0 +1,142 @@
+//! The API types for the account's sign-in options, and for what they enable: guests, magic links and linked providers.
+
+use super::oidc::{AUTHORIZATION_CODE, STATE, VERIFIER};
+use super::sessions::SESSION;
+use super::{CODE, EMAIL, ID, SHORT, TOKEN, URL, given};
+use wire::limits::Bound;
+
+const URLS: Bound = Bound::items(0, 16).each(&URL);
+const SESSION_SECONDS: Bound = Bound::range(300, 365 * 86_400).or_zero("seven days");
+const IDENTITY: Bound = given(64, "missing id");
+
+wire::api_types! {
+    /// What end users may do, and how long their sessions last. Everything is off by default.
+    pub struct SignInOptions {
+        /// Whether visitors may call SignInAsGuest. Rules treat a guest as a user who is signed in.
+        pub guests: bool,
+        /// The pages to which SendSignInLink may send users. Magic links from a page are off while it is empty.
+        #[schemars(transform = URLS.on())]
+        pub magic_link_urls: Vec<String>,
+        /// Whether users may link, list and unlink providers, including those that know them by another address.
+        pub linking: bool,
+        /// Whether users may call Delete for their own id.
+        pub self_deletion: bool,
+        /// A topic of the `event` service that gets `{"event":"delete","id":ID}` for each deleted user, or empty.
+        #[schemars(transform = SHORT.on())]
+        pub deletion_topic: String,
+        /// The length of a new session, in seconds.
+        #[schemars(transform = SESSION_SECONDS.on())]
+        pub session_seconds: i64,
+        /// Whether Refresh restarts that time, so that a session ends only when it is not used.
+        pub sliding_sessions: bool,
+    }
+
+    /// Replace all sign-in options of the account.
+    pub struct SetSignInOptionsRequest {
+        /// The options. Those that are left out return to their defaults.
+        pub options: SignInOptions,
+    }
+
+    /// Read the account's sign-in options.
+    pub struct GetSignInOptionsRequest {}
+
+    /// The account's sign-in options.
+    pub struct GetSignInOptionsResponse {
+        /// The options as they were set.
+        pub options: SignInOptions,
+    }
+
+    /// Create a user without an email address or a password, and sign them in. It needs the option `guests`.
+    pub struct SignInAsGuestRequest {
+        /// The user's device, which ListSessions shows.
+        #[schemars(transform = SHORT.on())]
+        pub device: String,
+    }
+
+    /// Mail a link that signs its recipient in or up. It needs the option `magic_link_urls`.
+    ///
+    /// The link works once, within 15 minutes. The text comes from the `magic_link` template.
+    pub struct SendSignInLinkRequest {
+        /// The email address. It need not belong to a user yet.
+        #[schemars(transform = EMAIL.on())]
+        pub email: String,
+        /// One of the `magic_link_urls`. The default is the first. The link is this URL and `#sign_in=TOKEN`.
+        #[schemars(transform = URL.on())]
+        pub redirect_url: String,
+        /// The session of a guest who wants to keep their id. Pass it to SignInWithLink too.
+        #[schemars(transform = SHORT.on())]
+        pub session_id: String,
+    }
+
+    /// Sign in with the token of a link from SendSignInLink. If the address has no user, this creates one.
+    ///
+    /// If the user has not proved their address yet, their password, providers and other sessions are removed, because
+    /// somebody else may have signed up with the address.
+    pub struct SignInWithLinkRequest {
+        /// The text after `#sign_in=` in the link.
+        #[schemars(transform = TOKEN.on())]
+        pub token: String,
+        /// A code from the user's authenticator app, or a recovery code. Add it after the error `second_factor`.
+        #[schemars(transform = CODE.on())]
+        pub totp_code: String,
+        /// The user's device, which ListSessions shows.
+        #[schemars(transform = SHORT.on())]
+        pub device: String,
+        /// The current session. A guest keeps their id by it, and a user who signed in with a password keeps that.
+        #[schemars(transform = SHORT.on())]
+        pub session_id: String,
+    }
+
+    /// Finish a StartOidc by linking the provider to a signed-in user. It needs the option `linking`.
+    ///
+    /// The user must have verified their address. The provider may know them by another one.
+    pub struct LinkProviderRequest {
+        /// The query parameter `state` with which the browser returned.
+        #[schemars(transform = STATE.on())]
+        pub state: String,
+        /// The query parameter `code` with which the browser returned.
+        #[schemars(transform = AUTHORIZATION_CODE.on())]
+        pub code: String,
+        /// The secret from which `code_challenge` was made.
+        #[schemars(transform = VERIFIER.on())]
+        pub code_verifier: String,
+        /// A session of the user that began within the last 10 minutes.
+        #[schemars(transform = SESSION.on())]
+        pub session_id: String,
+    }
+
+    /// List the providers through which a user can sign in.
+    pub struct ListLinkedProvidersRequest {
+        /// The user's id.
+        #[schemars(transform = ID.on())]
+        pub user_id: String,
+    }
+
+    /// A user's identity at a provider. One that was linked before release 0.1.2 has only an id.
+    pub struct LinkedProvider {
+        /// The value that identifies it to UnlinkProvider.
+        pub id: String,
+        /// The provider's name.
+        pub provider: String,
+        /// The address that the provider had verified when it was linked, or empty.
+        pub email: String,
+        /// The time at which it was linked, in Unix seconds.
+        pub created: i64,
+    }
+
+    /// The user's identities at providers.
+    pub struct ListLinkedProvidersResponse {
+        /// The identities, oldest first.
+        pub providers: Vec<LinkedProvider>,
+    }
+
+    /// Remove a provider from a user. Their sessions remain. It is not an error if it is not linked.
+    pub struct UnlinkProviderRequest {
+        /// The user's id.
+        #[schemars(transform = ID.on())]
+        pub user_id: String,
+        /// The `id` that ListLinkedProviders shows.
+        #[schemars(transform = IDENTITY.on())]
+        pub id: String,
+    }
+}

@@ -1,0 +1,93 @@
+//! Guests: users who have no email address and no password, and whose only way in is their one session.
+//!
+//! A guest who signs up keeps their id. That ends the guest's session, because it may have been copied, or planted in
+//! somebody else's browser. A guest is never merged with an existing user.
+
+use super::accounts::{self, Pending};
+use super::{access, keys, options, passwords, sessions};
+use crate::api::{entity_keys::of_token, internal::*, internal_sign_in::*, *};
+use sdk::prelude::*;
+use sdk::{EndUser, Format};
+use service_support_common::inner;
+use std::time::Duration;
+
+/// A guest is deleted this long after the end that their session was given.
+const KEPT: Duration = Duration::from_secs(30 * 86_400);
+const TIMER: &str = "guest";
+
+pub fn is_guest(account: &Account) -> bool {
+    account.email.is_empty()
+}
+
+pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInAsGuestRequest) -> Result<SignInResponse> {
+    options::require(options::load(&cx).await?.guests, "guests")?;
+    let Drawn { id, .. } = inner::call(&cx, DrawRequest {}).await?;
+    let LoginResponse { session } = inner::call(&cx, InsertGuestRequest { id, device: req.device }).await?;
+    access::grant_for_new(&cx, caller, session).await
+}
+
+pub fn insert(tx: &mut Tx, req: InsertGuestRequest) -> Result<LoginResponse> {
+    let (username, created) = (keys::generated_username(&req.id), accounts::now_secs(tx));
+    let account = Account { id: req.id.clone(), username, created, updated: created, ..Account::default() };
+    accounts::begin(tx, Pending::SignUp { account, hash: String::new() })?;
+    let session = sessions::open(tx, req.id, req.device, String::new())?;
+    expire_after(tx, sessions::time(session.expires))?;
+    Ok(LoginResponse { session })
+}
+
+pub fn expire_after(tx: &mut Tx, session_end: Time) -> Result<()> {
+    let key = tx.key().into();
+    tx.set_timer(TIMER, session_end.plus(KEPT), ExpireGuestRequest { key })
+}
+
+pub fn expire(tx: &mut Tx, _: ExpireGuestRequest) -> Result<Done> {
+    if tx.get(&accounts::ACCOUNT)?.as_ref().is_some_and(is_guest) { accounts::remove(tx) } else { Ok(Done {}) }
+}
+
+/// Signs up the guest who has this session, and returns the key of their entity. It returns `None` if the session is not
+/// a guest's, and the caller then creates a user with `new_id`.
+///
+/// The call has a request id of its own, so that the handler's other calls keep their positions.
+pub async fn try_upgrade(cx: &Cx, session_id: &str, new_id: &str, req: UpgradeGuestRequest) -> Result<Option<String>> {
+    if session_id.is_empty() || !cx.is_active(Format::V5) {
+        return Ok(None);
+    }
+    let (key, cx) = (of_token(session_id), cx.under(&format!(" upgrade {new_id}")));
+    let Verdict { accepted } = inner::call(&cx, req.key(key.clone()).session(keys::digest(session_id))).await?;
+    Ok(accepted.then_some(key))
+}
+
+pub fn upgrade(tx: &mut Tx, req: UpgradeGuestRequest) -> Result<Verdict> {
+    let guest = tx.get(&accounts::ACCOUNT)?.filter(is_guest);
+    let (Some(guest), Some(_)) = (guest, sessions::end_of(tx, &req.session)?) else {
+        return Ok(Verdict { accepted: false });
+    };
+    let UpgradeGuestRequest { email, username, profile, hash, .. } = req;
+    let mut merged = guest.profile.clone();
+    merged.extend(profile.clone());
+    // A guest's own entries must not fail a sign-in through a provider, so that provider's entries are dropped instead.
+    let profile = match accounts::check_own_profile(&merged) {
+        Err(_) if hash.is_empty() => Default::default(),
+        checked => checked.map(|()| profile)?,
+    };
+    let username = Some(username).filter(|name| !name.is_empty() && *name != guest.username);
+    accounts::begin(tx, Pending::Upgrade { change: accounts::Change { email: Some(email), username, profile }, hash })?;
+    Ok(Verdict { accepted: true })
+}
+
+/// Completes a guest's sign-up once the names are granted.
+pub fn upgraded(tx: &mut Tx, change: accounts::Change, hash: String) -> Result<()> {
+    let mut account = accounts::need(tx)?;
+    account.email = change.email.unwrap_or_default();
+    account.profile.extend(change.profile);
+    if let Some(username) = change.username {
+        accounts::rename(tx, &mut account, username)?;
+    }
+    if hash.is_empty() {
+        (account.verified, account.verification_date) = (true, accounts::now_secs(tx));
+    }
+    sessions::end_all(tx);
+    tx.cancel_timer(TIMER)?;
+    passwords::store(tx, hash)?;
+    accounts::save(tx, account)
+}

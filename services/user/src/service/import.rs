@@ -1,0 +1,115 @@
+//! Imports users from another system. An import only creates users. It never changes one, and never joins two.
+
+use super::accounts::{self, ACCOUNT, Pending};
+use super::{email, hashes, keys, signatures};
+use crate::api::{internal::Verdict, internal_sign_in::*, *};
+use sdk::prelude::*;
+use service_support_common::inner;
+use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
+
+/// How far in the future `created` may be. The other system's clock or time zone may differ.
+const CLOCK_SKEW_SECS: i64 = 86_400;
+
+/// The digest of the address with which the user was imported. A repeated import recognises them by it after a change.
+pub static IMPORTED: Row<String> = Row::new("imported");
+
+pub async fn import(cx: Cx, req: ImportRequest) -> Result<ImportResponse> {
+    let addresses = req.users.iter().map(|user| digest(&user.email)).collect();
+    let DerivedIds { ids } = inner::call(&cx, DeriveIdsRequest { addresses }).await?;
+    let (endpoint, mut seen) = (sdk::Endpoint::of::<InsertImportedRequest>(), BTreeSet::new());
+    let (mut results, mut inserts) = (vec![], vec![]);
+    for (user, derived_id) in req.users.into_iter().zip(ids) {
+        let id = if user.id.trim().is_empty() { derived_id.clone() } else { user.id.trim().into() };
+        let insert = prepare(user, id.clone(), &derived_id).and_then(|insert| {
+            endpoint.check(&wire::endpoint::encode(&insert)?)?;
+            check_first_of_its_names(&insert, &mut seen).map(|()| insert)
+        });
+        let result = ImportResult::default().id(id);
+        results.push(match insert {
+            Ok(insert) => {
+                inserts.push(insert);
+                result
+            }
+            Err(error) => failed(result, error),
+        });
+    }
+    let undecided = results.iter_mut().filter(|result| result.status.is_empty());
+    for (result, reply) in undecided.zip(cx.call_all(&inserts).await) {
+        match reply {
+            Ok(Verdict { accepted }) => result.status = if accepted { "created" } else { "exists" }.into(),
+            Err(error) if [ID_TAKEN, EMAIL_TAKEN, USERNAME_TAKEN, BAD_CREATED].iter().any(|own| error.is(own)) => {
+                *result = failed(result.clone(), error);
+            }
+            // Other users of the call may have been created.
+            Err(error) => return Err(inner::as_own(error).with_outcome(wire::Outcome::Unknown)),
+        }
+    }
+    Ok(ImportResponse { results })
+}
+
+fn digest(address: &str) -> String {
+    keys::digest(&email::key(address))
+}
+
+fn failed(result: ImportResult, error: Error) -> ImportResult {
+    result.status("failed".into()).reason(error.reason.to_string()).detail(error.detail)
+}
+
+fn prepare(user: ImportedUser, id: String, derived_id: &str) -> Result<InsertImportedRequest> {
+    let ImportedUser { email, username, password_hash, verified, created, suspended, profile, .. } = user;
+    let email = email::parse_existing(&email)?;
+    let username =
+        if username.trim().is_empty() { keys::generated_username(derived_id) } else { keys::username(&username)? };
+    let password_hash = password_hash.trim().to_owned();
+    if !password_hash.is_empty() {
+        hashes::check_import(&password_hash)?;
+    }
+    Ok(InsertImportedRequest { id, email, username, password_hash, verified, created, suspended, profile })
+}
+
+/// The users of one call are created concurrently. This lets the first of two with the same id or name win.
+fn check_first_of_its_names(user: &InsertImportedRequest, seen: &mut BTreeSet<String>) -> Result<()> {
+    let names = [
+        (keys::of_id(&user.id), ID_TAKEN, "id"),
+        (email::key(&user.email), EMAIL_TAKEN, "email"),
+        (keys::of_username(&user.username), USERNAME_TAKEN, "username"),
+    ];
+    if let Some((_, reason, field)) = names.iter().find(|(name, ..)| seen.contains(name)) {
+        return Err(reason.because(format!("{field}: an earlier user of this import has the same")));
+    }
+    seen.extend(names.map(|(name, ..)| name));
+    Ok(())
+}
+
+pub fn derive_ids(view: &View, req: DeriveIdsRequest) -> Result<DerivedIds> {
+    let derive = |address: &String| {
+        let hash = Sha256::digest(signatures::sign(view, &["imported user", address]));
+        sdk::runtime::uuid(std::array::from_fn(|at| hash[at]))
+    };
+    Ok(DerivedIds { ids: req.addresses.iter().map(derive).collect() })
+}
+
+pub fn insert(tx: &mut Tx, req: InsertImportedRequest) -> Result<Verdict> {
+    let InsertImportedRequest { id, email, username, password_hash: hash, verified, created, suspended, profile } = req;
+    let (address, now) = (digest(&email), accounts::now_secs(tx));
+    if let Some(existing) = tx.get(&ACCOUNT)? {
+        return match digest(&existing.email) == address || tx.get(&IMPORTED)? == Some(address) {
+            true => Ok(Verdict { accepted: false }),
+            false => Err(ID_TAKEN.because("id: a user with another email address has it")),
+        };
+    }
+    if !(0..=now + CLOCK_SKEW_SECS).contains(&created) {
+        return Err(BAD_CREATED.because("created: must be a time in the past, in Unix seconds"));
+    }
+    let (created, verification_date) = (if created == 0 { now } else { created }, if verified { now } else { 0 });
+    let account =
+        Account { id, username, email, created, updated: now, verified, verification_date, profile, suspended };
+    accounts::begin(tx, Pending::Import { account, hash })?;
+    Ok(Verdict { accepted: true })
+}
+
+/// Records that the user was imported. It runs once their names are granted.
+pub fn mark(tx: &mut Tx, account: &Account) -> Result<()> {
+    tx.put(&IMPORTED, &digest(&account.email))
+}

@@ -1,0 +1,129 @@
+//! Magic links that a page asks for. They sign the owner of a mailbox in, and create the user if there is none.
+//!
+//! A link is stored in the entity of its address, so a known and an unknown address get the same reply in the same time.
+//! Its token is the address in Base64, a dot and a secret.
+
+use super::mails::{self, MAILS};
+use super::oidc::identities::FINISHED;
+use super::provider::MailProvider;
+use super::{access, accounts, email, guests, keys, options, proof, second_factor, sessions, templates, tokens};
+use crate::api::{internal::*, internal_oidc::InsertVerifiedRequest, internal_sign_in::*, *};
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
+use sdk::EndUser;
+use sdk::prelude::*;
+use service_otp::draw;
+use service_support_common::inner;
+use std::time::Duration;
+
+const LIFETIME: Duration = Duration::from_secs(15 * 60);
+const SECRET_CHARS: usize = 43;
+
+/// The links that have been mailed to an address, by the digest of their token.
+pub static LINKS: Table<String, Link> = Table::new("sign_in_links").expiring();
+
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Link {
+    email: String,
+    /// The handle of the session that asked for the link.
+    session: String,
+}
+
+pub async fn send(cx: Cx, provider: &MailProvider, req: SendSignInLinkRequest) -> Result<Done> {
+    let pages = enabled_pages(&cx).await?;
+    let page = pages.iter().find(|page| req.redirect_url.is_empty() || **page == req.redirect_url);
+    let page = page.ok_or_else(|| BAD_REDIRECT_URL.because("redirect_url: must equal one of the magic_link_urls"))?;
+    let (to, destination) = (email::parse_new(&req.email)?, provider.destination(&cx)?);
+    let MailTemplate { from_name, subject, text_content: text, .. } = templates::magic_link(&cx).await?;
+    let (name, session) = (email::key(&to), keys::digest(&req.session_id));
+    let issued = inner::call(&cx, IssueLinkRequest { name: name.clone(), email: to.clone(), session }).await?;
+    let fill = |text: &str, token: &str| text.replace(mails::LINK, &format!("{page}#sign_in={token}"));
+    mails::deliver(&cx, destination, Mail { to, from_name, subject, text, ..Mail::default() }, name, issued, &fill)
+        .await
+}
+
+async fn enabled_pages(cx: &Cx) -> Result<Vec<String>> {
+    let pages = options::load(cx).await?.magic_link_urls;
+    options::require(!pages.is_empty(), "magic_link_urls").map(|()| pages)
+}
+
+pub fn issue(tx: &mut Tx, req: IssueLinkRequest) -> Result<Issued> {
+    MAILS.check(tx)?;
+    MAILS.count(tx)?;
+    let secret = draw::code(tx, keys::ALPHANUMERIC, SECRET_CHARS);
+    let token = format!("{}.{secret}", BASE64.encode(email::ascii(&req.email)));
+    let link = Link { email: req.email, session: req.session };
+    tx.put_at_until(&LINKS, &keys::digest(&token), &link, tx.now().plus(LIFETIME))?;
+    Ok(Issued { token, mail_id: tx.new_id() })
+}
+
+pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInWithLinkRequest) -> Result<SignInResponse> {
+    enabled_pages(&cx).await?;
+    let SignInWithLinkRequest { token, totp_code: code, device, session_id } = req;
+    let name = email::key(&address_of(&token).ok_or_else(not_valid)?);
+    let (link, session) = (keys::digest(&token), keys::digest(&session_id));
+    let checked = inner::call(&cx, CheckLinkRequest { name: name.clone(), link: link.clone() }).await?;
+    // A guest must have asked for the link. Otherwise anybody could send a guest a link for their own address, and so
+    // take over the guest's data.
+    let guest = if checked.session == session { session_id.as_str() } else { "" };
+    let key = user_of(&cx, checked, guest).await?;
+    let admit = AdmitByLinkRequest { key, name: name.clone(), link: link.clone(), session, code, device };
+    let session = inner::call(&cx, admit).await?.session.ok_or_else(second_factor::totp_code_needed)?;
+    inner::call(&cx, SpendLinkRequest { name, link }).await?;
+    access::grant_for_new(&cx, caller, session).await
+}
+
+fn address_of(token: &str) -> Option<String> {
+    let address = String::from_utf8(BASE64.decode(token.split_once('.')?.0).ok()?).ok()?;
+    email::parse_new(&address).ok()
+}
+
+/// Returns the key of the user who has the link's address. If there is none, a guest or a new user gets it.
+async fn user_of(cx: &Cx, link: CheckedLink, guest_session_id: &str) -> Result<String> {
+    let CheckedLink { email, key, new_id, .. } = link;
+    if !key.is_empty() {
+        return Ok(key);
+    }
+    let upgrade = UpgradeGuestRequest::default().email(email.clone());
+    if let Some(key) = guests::try_upgrade(cx, guest_session_id, &new_id, upgrade).await? {
+        return Ok(key);
+    }
+    let key = keys::of_id(&new_id);
+    inner::call(cx, InsertVerifiedRequest::default().id(new_id).email(email)).await?;
+    Ok(key)
+}
+
+pub fn check(tx: &mut Tx, req: CheckLinkRequest) -> Result<CheckedLink> {
+    let Link { email, session } = tx.get_at(&LINKS, &req.link)?.ok_or_else(not_valid)?;
+    Ok(CheckedLink { email, session, key: sdk::names::holder(tx)?.unwrap_or_default(), new_id: tx.new_id() })
+}
+
+pub fn spend(tx: &mut Tx, req: SpendLinkRequest) -> Result<Done> {
+    tx.delete_at(&LINKS, &req.link)?;
+    Ok(Done {})
+}
+
+pub fn admit(tx: &mut Tx, req: AdmitByLinkRequest) -> Result<Admitted> {
+    let account = accounts::named(tx, &req.name)?;
+    let account = account
+        .ok_or_else(|| IN_FLIGHT.because("another call is changing the user of this address").retry_after_ms(100))?;
+    if tx.get_at(&FINISHED, &req.link)?.is_some() {
+        return Err(not_valid());
+    }
+    if account.suspended {
+        return Err(SUSPENDED.because("user is suspended"));
+    }
+    if !second_factor::passes(tx, req.code)? {
+        return Ok(Admitted::default());
+    }
+    tx.put_at_until(&FINISHED, &req.link, &(), tx.now().plus(LIFETIME))?;
+    proof::hand_to_mailbox_owner(tx, &req.session)?;
+    if !account.verified {
+        tokens::mark_verified(tx)?;
+    }
+    Ok(Admitted { session: Some(sessions::open(tx, account.id, req.device, String::new())?), ..Admitted::default() })
+}
+
+fn not_valid() -> Error {
+    BAD_TOKEN.because(tokens::NOT_VALID)
+}

@@ -1,0 +1,65 @@
+//! Lets a signed-in user link a provider that may know them by another address, and list and unlink their providers.
+//!
+//! A linked provider is a lasting way into the account. Linking therefore needs the session's secret and not only an
+//! access token, a session that began minutes ago, and a verified address. A password reset undoes it.
+
+use super::identities::{self, DETAILS, IDENTITIES_MAX, KEY_PREFIX};
+use crate::api::{entity_keys::of_token, internal::Found, internal_oidc::*, internal_sign_in::*, *};
+use crate::service::{accounts, email, keys, options, proof, sessions};
+use sdk::prelude::*;
+use service_support_common::inner;
+
+pub async fn link(cx: Cx, req: LinkProviderRequest) -> Result<Done> {
+    options::require(options::load(&cx).await?.linking, "linking")?;
+    let LinkProviderRequest { state, code, code_verifier, session_id } = req;
+    let (identity, ..) =
+        super::identify(&cx, &FinishOidcRequest { state, code, code_verifier, ..Default::default() }).await?;
+    let (key, session) = (of_token(&session_id), keys::digest(&session_id));
+    let Found { key: holder } = inner::call(&cx, ResolveRequest { name: identity.name.clone() }).await?;
+    if !holder.is_empty() && holder != key {
+        return Err(IDENTITY_TAKEN.because("another user signs in with this account at the provider"));
+    }
+    inner::call(&cx, LinkToSessionRequest { key, session, identity }).await
+}
+
+pub fn link_to_session(tx: &mut Tx, req: LinkToSessionRequest) -> Result<Done> {
+    sessions::check_recent(tx, &req.session)?;
+    let account = accounts::need(tx)?;
+    if !account.verified {
+        return Err(EMAIL_NOT_VERIFIED.because("verify the email address before linking a provider"));
+    }
+    if tx.get_at(&identities::IDENTITIES, &req.identity.name)?.is_none() {
+        identities::add(tx, &req.identity, TOO_MANY_IDENTITIES)?;
+    }
+    if email::key(&req.identity.email) == email::key(&account.email) {
+        proof::mailbox_shown(tx, &req.session)?;
+    }
+    Ok(Done {})
+}
+
+pub fn list(view: &View, _: ListLinkedProvidersRequest) -> Result<ListLinkedProvidersResponse> {
+    accounts::need(view)?;
+    let listed = |(name, ()): (String, ())| {
+        Ok(view.get_at(&DETAILS, &name)?.unwrap_or_default().id(name.trim_start_matches(KEY_PREFIX).into()))
+    };
+    let names = view.scan(&identities::IDENTITIES).take(IDENTITIES_MAX)?;
+    let mut providers = names.into_iter().map(listed).collect::<Result<Vec<LinkedProvider>>>()?;
+    providers.sort_by_key(|provider| provider.created);
+    Ok(ListLinkedProvidersResponse { providers })
+}
+
+pub fn unlink(tx: &mut Tx, req: UnlinkProviderRequest) -> Result<Done> {
+    identities::unlink(tx, &format!("{KEY_PREFIX}{}", req.id))?;
+    Ok(Done {})
+}
+
+/// Unlinks the providers that did not vouch for the user's address. Whoever had the old password may have linked them.
+pub fn unlink_other_addresses(tx: &mut Tx) -> Result<()> {
+    let own = email::key(&accounts::need(tx)?.email);
+    for (name, details) in tx.scan(&DETAILS).take(IDENTITIES_MAX)? {
+        if email::key(&details.email) != own {
+            identities::unlink(tx, &name)?;
+        }
+    }
+    Ok(())
+}

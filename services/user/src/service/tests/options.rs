@@ -1,0 +1,148 @@
+//! The sign-in options, the length of sessions, and self-deletion.
+
+use super::*;
+use sdk::Format;
+use sdk::end_user::{CLOSED, NOT_ALLOWED, SIGN_IN_REQUIRED};
+use serde_json::json;
+use wire::error::reasons::UPGRADE_PENDING;
+
+const DAY: u64 = 86_400;
+
+fn delete_as(on: &Sandbox, user: &EndUser, id: &str) -> Result<Done> {
+    on.call_as_user(user, DeleteRequest { id: id.into() })
+}
+
+#[test]
+fn end_users_gain_nothing_until_the_account_turns_it_on() {
+    let on = with_joe(service());
+    enable(&on.account("other"), everything());
+    let joe = signed_in_joe(&on);
+    let [state, code, code_verifier, session_id] = ["a"; 4].map(String::from);
+    for refusal in [
+        on.call_as_user(&visitor(), SignInAsGuestRequest::default()).map(drop),
+        on.call_as_user(&visitor(), SendSignInLinkRequest::default().email(JOE.into())).map(drop),
+        on.call_as_user(&visitor(), SignInWithLinkRequest::default().token("a".into())).map(drop),
+        on.call_as_user(&joe, LinkProviderRequest { state, code, code_verifier, session_id }).map(drop),
+        on.call_as_user(&joe, ListLinkedProvidersRequest { user_id: "1".into() }).map(drop),
+        on.call_as_user(&joe, UnlinkProviderRequest { user_id: "1".into(), id: "a".into() }).map(drop),
+    ] {
+        refused(refusal, NOT_ENABLED);
+    }
+    for caller in [&joe, &visitor()] {
+        refused(delete_as(&on, caller, "1"), CLOSED);
+        refused(on.call_as_user(caller, SetSignInOptionsRequest { options: everything() }), CLOSED);
+        refused(on.call_as_user(caller, ImportRequest::default()), CLOSED);
+    }
+}
+
+#[test]
+fn options_are_read_back_as_they_were_set() {
+    let on = Sandbox::new(service());
+    for options in [everything().session_seconds(300), SignInOptions::default()] {
+        enable(&on, options.clone());
+        assert_eq!(on.call(GetSignInOptionsRequest {}).unwrap().options, options);
+    }
+    for url in ["http://example.com/", "https://example.com/#in", "javascript:alert(1)", "https://example.com/a b"] {
+        refused(
+            on.call(SetSignInOptionsRequest { options: everything().magic_link_urls(vec![url.into()]) }),
+            BAD_OPTION,
+        );
+    }
+    assert!(on.call(SetSignInOptionsRequest { options: everything().session_seconds(299) }).is_err());
+    assert_eq!(on.row_count(), 0);
+}
+
+#[test]
+fn before_format_5_nothing_new_is_accepted_and_the_rest_works() {
+    let on = Sandbox::new(service());
+    on.set_format(Format::V4);
+    let github = SetOidcProviderRequest::default().name("github".into()).preset("github".into()).client_id("a".into());
+    for refusal in [
+        on.call(SetSignInOptionsRequest { options: everything() }),
+        on.call(github.client_secret("b".into()).redirect_urls(vec![PAGE.into()])),
+        on.call(SetMailTemplateRequest::default().kind("magic_link".into())),
+        on.call(ImportRequest::default()).map(|_| Done {}),
+        on.call(SignInAsGuestRequest::default()).map(|_| Done {}),
+    ] {
+        assert!(refusal.unwrap_err().is(&UPGRADE_PENDING));
+    }
+    let sign_up = SignUpRequest::default().email(JOE.into()).password(PASSWORD.into()).session_id("a".repeat(128));
+    let joe = on.call_as_user(&visitor(), sign_up).unwrap();
+    refresh(&on, &joe.session_id).unwrap();
+    let token = magic_token(&on);
+    on.hold_messages();
+    redeem(&on, &token, "").unwrap();
+    assert!(on.call(DeleteRequest { id: joe.user.id }).is_err(), "its messages are held");
+    assert!(on.waiting().iter().all(|message| message.entity != "settings"));
+}
+
+#[test]
+fn every_kind_of_session_has_the_accounts_length() {
+    let on = with_joe(service());
+    let older = login(&on, "joe", PASSWORD).unwrap();
+    enable(&on, everything().sliding_sessions(false).session_seconds(600));
+    let by_login = login(&on, "joe", PASSWORD).unwrap();
+    let guest = on.call_as_user(&visitor(), SignInAsGuestRequest::default()).unwrap();
+    let by_link = follow_link(&on, &mailed_link(&on, "ada@example.com", ""), "").unwrap();
+    assert_eq!([by_login.expires, guest.expires, by_link.expires], [600; 3]);
+    let ids = [by_login.id, guest.session_id, by_link.session_id, redeem(&on, &magic_token(&on), "").unwrap().id];
+    on.advance(secs(599));
+    ids.iter().for_each(|id| assert_eq!(refresh(&on, id).unwrap().expires, 600));
+    on.advance(secs(1));
+    ids.iter().for_each(|id| drop(refused(refresh(&on, id), SESSION_ENDED)));
+    assert!(is_alive(&on, &older));
+}
+
+#[test]
+fn a_sliding_session_lasts_its_length_from_the_last_renewal() {
+    let on = with_joe(service());
+    enable(&on, everything().session_seconds(30 * DAY as i64));
+    let (used, unused) = (login(&on, "joe", PASSWORD).unwrap(), login(&on, "joe", PASSWORD).unwrap());
+    for _ in 0..3 {
+        on.advance(secs(30 * DAY - 1));
+        refresh(&on, &used.id).unwrap();
+    }
+    assert!(!is_alive(&on, &unused));
+    // Renewals do not make the session recent, and within an hour only the first one writes.
+    let joe = authenticate(&on, &refresh(&on, &used.id).unwrap().access_token).unwrap();
+    refused(delete_as(&on, &joe, "1"), SIGN_IN_AGAIN);
+    on.advance(secs(2));
+    let rows = on.dump();
+    refresh(&on, &used.id).unwrap();
+    assert_eq!(on.dump(), rows);
+    on.advance(secs(30 * DAY - 2));
+    refused(refresh(&on, &used.id), SESSION_ENDED);
+}
+
+#[test]
+fn a_session_that_slides_does_not_come_to_count_as_opened_by_the_password() {
+    let on = with_joe(service());
+    enable(&on, everything());
+    let by_link = redeem(&on, &magic_token(&on), "").unwrap();
+    for _ in 0..2 {
+        on.advance(secs(6 * DAY));
+        refresh(&on, &by_link.id).unwrap();
+    }
+    follow_link(&on, &mailed_link(&on, JOE, ""), &by_link.id).unwrap();
+    refused(login(&on, "joe", PASSWORD), WRONG_CREDENTIALS);
+}
+
+#[test]
+fn users_delete_only_themselves_within_ten_minutes_of_signing_in_and_each_deletion_is_published() {
+    let on = with_joe(service());
+    on.call(imported("2", "ada", "ada@example.com")).unwrap();
+    enable(&on, everything());
+    let early = signed_in_joe(&on);
+    refused(delete_as(&on, &visitor(), "1"), SIGN_IN_REQUIRED);
+    refused(delete_as(&on, &early, "2"), NOT_ALLOWED);
+    on.advance(secs(1));
+    let late = signed_in_joe(&on);
+    on.advance(secs(600));
+    refused(delete_as(&on, &early, "1"), SIGN_IN_AGAIN);
+    assert!(on.sent().is_empty());
+    delete_as(&on, &late, "1").unwrap();
+    refused(read(&on, "", "", JOE), NOT_FOUND);
+    on.call(DeleteRequest { id: "2".into() }).unwrap();
+    let event = |id| json!({"topic": "deleted", "message": {"event": "delete", "id": id}, "key": id});
+    assert_eq!(on.sent().into_iter().map(|message| message.request).collect::<Vec<_>>(), [event("1"), event("2")]);
+}

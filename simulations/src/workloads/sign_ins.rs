@@ -1,0 +1,79 @@
+//! Guests sign up by a magic link and delete themselves, and users are imported, while nodes fail. A retry returns the
+//! first reply, a guest keeps their id, nobody is created twice, and each deletion is published exactly once.
+
+use super::{broken, sure};
+use crate::run::{Client, Run};
+use sdk::end_user::EndUser;
+use sdk::{Request, Service};
+use services::{event, user::*};
+
+const TOPIC: &str = "deleted";
+const ROUNDS_MAX: usize = 10;
+
+/// Makes a call as an end user and repeats it, as a client that has lost the reply would.
+async fn twice<R: Request>(
+    client: &Client,
+    users: &Service,
+    user: &EndUser,
+    id: &str,
+    request: R,
+) -> Result<[R::Response; 2], String> {
+    let first = sure(id, client.call_as_user(users, user, id, request.clone()).await)?;
+    Ok([first, sure(&format!("the retry of {id}"), client.call_as_user(users, user, id, request).await)?])
+}
+
+fn same([first, retry]: [SignInResponse; 2]) -> Result<SignInResponse, String> {
+    if (&first.user.id, &first.session_id) != (&retry.user.id, &retry.session_id) {
+        return broken(format!("a sign-in returned {first:?} and then {retry:?}"));
+    }
+    Ok(first)
+}
+
+pub async fn run(run: Run) -> Result<(), String> {
+    let (client, users, mut deleted) = (run.client(run.account()), service(), vec![]);
+    let options = SignInOptions::default().guests(true).magic_link_urls(vec!["https://example.com/".into()]);
+    let options =
+        options.self_deletion(true).deletion_topic(TOPIC.into()).session_seconds(86_400).sliding_sessions(true);
+    sure("the options", client.call(SetSignInOptionsRequest::default().options(options)).await)?;
+    for n in (0..ROUNDS_MAX).take_while(|n| *n == 0 || run.goes_on()) {
+        deleted.push(visit(&client, &users, n).await?);
+        let imported = (0..=n).map(|n| ImportedUser::default().email(format!("imported{n}@example.com"))).collect();
+        let results = sure("an import", client.call(ImportRequest::default().users(imported)).await)?.results;
+        if !results.iter().map(|result| result.status.as_str()).eq(std::iter::repeat_n("exists", n).chain(["created"]))
+        {
+            return broken(format!("import {n} returned {results:?}"));
+        }
+        run.pause(2000).await;
+    }
+    let left = sure("a listing", client.call(ListRequest::default()).await)?.users;
+    let events =
+        sure("the events", client.call(event::ReadRequest { topic: TOPIC.into(), ..Default::default() }).await)?.events;
+    let published: Vec<_> = events.iter().map(|event| event.message.0["id"].as_str().unwrap_or_default()).collect();
+    if left.len() != deleted.len() || published != deleted {
+        return broken(format!("after the deletion of {deleted:?}, the topic has {published:?} and {left:?} are left"));
+    }
+    Ok(())
+}
+
+/// Takes one visitor from guest to deletion, and returns their id.
+async fn visit(client: &Client, users: &Service, n: usize) -> Result<String, String> {
+    let (page, email) = (EndUser::default(), format!("visitor{n}@example.com"));
+    let guest = same(twice(client, users, &page, &format!("guest-{n}"), SignInAsGuestRequest::default()).await?)?;
+    twice(client, users, &page, &format!("renew-{n}"), RefreshRequest::default().session_id(guest.session_id.clone()))
+        .await?;
+    let send = SendSignInLinkRequest::default().email(email.clone()).session_id(guest.session_id.clone());
+    twice(client, users, &page, &format!("send-{n}"), send).await?;
+    let mails = sure("the outbox", client.call(OutboxRequest { to: email }).await)?.mails;
+    let token = mails.first().and_then(|mail| mail.text.split_once("#sign_in=")?.1.lines().next()).unwrap_or_default();
+    let follow = SignInWithLinkRequest::default().token(token.into()).session_id(guest.session_id);
+    let signed_in = same(twice(client, users, &page, &format!("follow-{n}"), follow).await?)?;
+    if signed_in.user.id != guest.user.id {
+        return broken(format!("the guest {} became {}", guest.user.id, signed_in.user.id));
+    }
+    let listed =
+        sure("the sessions", client.call(ListSessionsRequest { user_id: guest.user.id.clone() }).await)?.sessions;
+    let [session] = &listed[..] else { return broken(format!("{} has the sessions {listed:?}", guest.user.id)) };
+    let user = EndUser::default().id(guest.user.id).session(session.handle.clone());
+    twice(client, users, &user, &format!("delete-{n}"), DeleteRequest { id: user.id.clone() }).await?;
+    Ok(user.id)
+}
