@@ -1,5 +1,6 @@
 """Deploys sites and scripts with the command line and from `git archive`, and fetches them from a real node."""
 
+import gzip
 import http.client
 import json
 import random
@@ -54,6 +55,24 @@ class Apps(PeerTest):
         self.assertIn("text/plain", self.visit("localhost", "/apps/my-site/app.js")[1]["content-type"])
         for path in ["/.env", "/console/main.js", "/v1/account/Whoami", "/status"]:
             self.assertEqual(self.visit("my-site.localhost", path)[::2], (404, b"Not found\n"), path)
+
+    def test_a_project_serves_its_compressed_build_with_the_declared_headers(self):
+        script, path = random.Random(1).randbytes(500_000).hex(), "/assets/index-BxK3_a9Z.js"
+        policy, hsts = "Content-Security-Policy", "Strict-Transport-Security"
+        manifest = f'[headers."/*"]\n{policy} = "script-src *"\n{hsts} = "max-age=60"\n[redirects]\n"/a" = "/b"'
+        sources = {"package.json": '{"scripts": {"build": "vite build"}}', "index.html": "", "src/main.js": ""}
+        folder = self.write("vite", {**sources, "app.toml": manifest})
+        with self.assertRaisesRegex(AssertionError, "npm run build"):
+            self.node.cli("app", "deploy", folder)
+        self.node.cli("app", "deploy", self.write("vite", {"dist/index.html": "built", f"dist{path}": script}))
+        self.assertEqual(self.visit("vite.localhost", "/src/main.js")[0], 404)
+        _, headers, body = self.visit("vite.localhost", path, **{"Accept-Encoding": "gzip, br, zstd"})
+        self.assertEqual(gzip.decompress(body).decode(), script)
+        self.assertEqual((headers[policy], headers[hsts]), ("script-src *", "max-age=60"))
+        self.assertIn("immutable", headers["cache-control"])
+        _, headers, body = self.visit("localhost", "/apps/vite/")
+        self.assertEqual((headers[policy].split(";")[0], headers[hsts], body), ("sandbox", None, b"built"))
+        self.assertEqual(self.visit("localhost", "/apps/vite/a")[1]["location"], "/apps/vite/b")
 
     def test_a_page_of_an_app_does_not_get_the_keyless_access_of_dev_mode(self):
         for host, status in [("localhost", 200), ("any.localhost", 403)]:

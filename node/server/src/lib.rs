@@ -19,6 +19,7 @@
 //! | [`assembly`] | the wiring of engines, consensus, network and actors |
 //! | [`settings`] | cluster settings and `commons config` |
 //! | [`backups`] | the node's part in backups, their schedule and their age |
+//! | `domains` | the domains of apps, and certificates by ACME |
 //! | [`admin`] | the operator's endpoints for nodes, groups and replica moves |
 //! | [`bootstrap`] | creating or joining a cluster, and the files that record membership |
 //! | [`request`] | an authenticated request |
@@ -39,6 +40,7 @@ pub mod backups;
 pub mod bootstrap;
 pub mod deadline;
 mod disk;
+mod domains;
 pub mod error;
 pub mod hint;
 pub mod ingress;

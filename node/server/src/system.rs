@@ -138,7 +138,7 @@ async fn doctor(node: &SystemParts, call: &Call) -> Result<DoctorResponse, Error
         what,
         mend,
     }));
-    response.findings.extend(certificates.into_iter().chain(node.backups.findings()));
+    response.findings.extend(certificates.into_iter().chain(node.backups.findings()).chain(node.domains.findings()));
     response.findings.sort_by_key(|finding| finding.severity != "error");
     Ok(response)
 }
@@ -199,6 +199,7 @@ pub struct SystemParts {
     pub observer: Arc<Observer>,
     pub settings: Arc<SettingsAdmin>,
     pub backups: Arc<Backups>,
+    pub domains: Arc<crate::domains::Domains>,
     /// The names of this binary's services.
     pub services: Arc<[&'static str]>,
     /// The endpoints that `_.RestoreStep` may call.

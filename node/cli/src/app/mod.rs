@@ -1,6 +1,7 @@
 //! `commons app …` deploys and inspects apps.
 
 mod deploy;
+mod domain;
 mod pack;
 
 use crate::connect::ConnectArgs;
@@ -42,6 +43,9 @@ pub enum Verb {
         /// The version; by default the one before the current
         version: Option<u32>,
     },
+    /// Add, list and remove the domains of apps
+    #[command(subcommand)]
+    Domain(domain::Verb),
     /// Delete an app with its versions and logs
     Delete {
         /// The app's name
@@ -84,6 +88,7 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             let reply = ask(&target.connect().await?, "Rollback", json!({ "name": name, "version": version })).await?;
             output::show(format, &reply, |reply| format!("{name} now uses version {}", text(reply, "version")))
         }
+        Verb::Domain(verb) => domain::run(&target.connect().await?, verb, format).await,
         Verb::Delete { name } => {
             let reply = ask(&target.connect().await?, "Delete", json!({ "name": name })).await?;
             output::show(format, &reply, |_| format!("deleted {name}"))
@@ -96,11 +101,13 @@ async fn ask(client: &Client, endpoint: &str, request: Value) -> Result<Value, c
 }
 
 fn summary(head: &str, app: &Value) -> String {
-    let scopes: Vec<_> = app["scopes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    let is_sandboxed = app["url"] == app["backend"];
+    let list = |field: &str| app[field].as_array().into_iter().flatten().filter_map(Value::as_str).collect::<Vec<_>>();
+    let (scopes, domains) = (list("scopes"), list("custom_domains"));
+    let is_sandboxed = app["url"] == app["backend"] && domains.is_empty();
     let note = if is_sandboxed { "pages run no scripts until an operator sets app.domain" } else { "" };
     let details = ["url", "repo", "branch", "error"].map(|field| (field, text(app, field))).into_iter();
-    let details = details.chain([("scopes", scopes.join(", ")), ("note", note.into())]);
+    let details =
+        details.chain([("domains", domains.join(", ")), ("scopes", scopes.join(", ")), ("note", note.into())]);
     let lines = details.filter(|(_, value)| !value.is_empty()).map(|(field, value)| format!("\n  {field:8}  {value}"));
     printable(&format!("{head}, version {}{}", text(app, "version"), lines.collect::<String>()))
 }

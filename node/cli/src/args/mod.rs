@@ -136,7 +136,7 @@ pub struct Start {
     /// The base URL of links to the cluster, such as https://example.com [default: the --http address]
     #[arg(long, value_name = "URL", value_parser = public_url)]
     pub public_url: Option<String>,
-    /// Serve HTTPS at --http with this certificate chain (PEM), which is reloaded when it changes
+    /// Serve HTTPS at --https, or else at --http, with this certificate chain (PEM), which is reloaded when it changes
     #[arg(long, value_name = "FILE", requires = "tls_key")]
     pub tls_cert: Option<PathBuf>,
     /// The private key of --tls-cert (PEM)

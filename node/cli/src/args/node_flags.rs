@@ -8,6 +8,10 @@ use std::time::Duration;
 
 #[derive(Args)]
 pub struct NodeFlags {
+    /// Also serve HTTPS at this address, with the certificates of the setting tls.domains and that of --tls-cert;
+    /// --http then stays plain
+    #[arg(long, value_name = "ADDR", value_parser = super::address)]
+    https: Option<std::net::SocketAddr>,
     /// The memory that the node may use, such as 2GiB; it sizes caches, queues and picture decoding [default: the limit
     /// of the container or systemd unit, or else the machine's memory]
     #[arg(long, value_name = "SIZE", value_parser = memory)]
@@ -29,6 +33,7 @@ pub struct NodeFlags {
 
 impl NodeFlags {
     pub fn apply(self, mut options: Options) -> Options {
+        options.https = self.https;
         options.memory_bytes = self.memory;
         options.trusted_proxies = self.trusted_proxy;
         options.keep_alive = self.keep_alive;

@@ -9,6 +9,7 @@ mod access;
 pub mod api;
 mod audit;
 mod caller;
+pub(crate) mod certificates;
 pub(crate) mod end_users;
 mod fairness;
 mod guest;

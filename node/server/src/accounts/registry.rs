@@ -51,6 +51,7 @@ pub fn service() -> Service {
         .query(snapshot_v2)
         .command(measured);
     let service = settings::declare(sweep::declare(usage::declare(audit::declare(service))));
+    let service = super::certificates::declare(service);
     service_support_data::store::declare(super::restores::declare(service))
 }
 

@@ -30,6 +30,7 @@ fn node_settings() -> Vec<&'static Setting> {
     let groups: Vec<Vec<&'static Setting>> = vec![
         // Scheduled backups.
         crate::backups::SETTINGS.into(),
+        crate::domains::SETTINGS.into(),
         vec![&replacement::REPLACE_AFTER],
         vec![&limits::CALLS_PER_SECOND, &limits::SIGN_INS_PER_MINUTE],
         // The provider layer.

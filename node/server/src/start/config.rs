@@ -72,6 +72,9 @@ pub struct Options {
     /// How long a stopping node goes on serving while `/readyz` fails. By default it is 8 seconds if `/readyz` is being
     /// polled outside dev mode, and otherwise zero.
     pub shutdown_delay: Option<Duration>,
+    /// The address of a second HTTP listener, which accepts only TLS. [`Config::tls`] then applies to this one, and
+    /// [`Config::http`] is plain.
+    pub https: Option<SocketAddr>,
 }
 
 impl Options {
@@ -121,8 +124,12 @@ impl Config {
         if let Some(url) = &self.public_url {
             return url.clone();
         }
-        let (http, scheme) = (self.http, if self.tls.is_some() { "https" } else { "http" });
-        let is_local = http.ip().is_loopback() || http.ip().is_unspecified();
-        if is_local { format!("{scheme}://localhost:{}", http.port()) } else { format!("{scheme}://{http}") }
+        url_of(if self.tls.is_some() { "https" } else { "http" }, self.http)
     }
+}
+
+/// Returns the URL of a listener.
+pub(super) fn url_of(scheme: &str, address: SocketAddr) -> String {
+    let is_local = address.ip().is_loopback() || address.ip().is_unspecified();
+    if is_local { format!("{scheme}://localhost:{}", address.port()) } else { format!("{scheme}://{address}") }
 }

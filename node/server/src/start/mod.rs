@@ -31,6 +31,7 @@ use crate::assembly::{Assembled, Opened};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formation::List;
 use crate::bootstrap::{address, discovery, duplicates, formats, rediscovery, restored_copies, token};
+use crate::domains::Domains;
 use crate::error::StartError;
 use crate::ingress::{IngressState, http, rpc};
 use crate::recovery::damage;
@@ -55,8 +56,11 @@ pub type OnReady = Box<dyn FnOnce(&IngressState) + Send>;
 /// The node's bound ports.
 struct Listeners {
     http: TcpListener,
-    /// If this is set, the `http` listener accepts only TLS.
+    https: Option<TcpListener>,
+    /// The certificates of `https` or, if there is no such listener, of `http`, which then accepts only TLS.
     tls: Option<http::tls::Tls>,
+    /// The domains that the listeners serve. They are read once the node runs.
+    domains: Arc<Domains>,
     rpc: TcpListener,
     http_limits: http::Limits,
     rpc_limits: rpc::Limits,
@@ -115,7 +119,7 @@ pub async fn run_with(
     let node = launch(opened, &services, &config, &identity, &keyring).await?;
     options.engine.iter().for_each(|engine| node.resources.insert(Arc::new(engine.clone())));
     budget.provide(&node.resources);
-    listeners.tls.iter().for_each(|tls| node.resources.insert(Arc::new(tls.certificate_check())));
+    let domain_tasks = serve::start_domains(&node, &config, &listeners, &services);
     let scrubber = serve::scrubber(&node, &options);
     let gauges = serve::gauges(budget, &listeners, scrubber.as_ref());
     let observer = Observer::start_with(&node, &config.observe, budget.admission(), gauges);
@@ -124,7 +128,7 @@ pub async fn run_with(
     address::publish(&config.data, config.listen);
     let served = serve::until_stopped(listeners, (ingress, readiness), &node, &services, keyring, stop, ready).await;
     address::withdraw(&config.data);
-    drop(scrubber);
+    drop((scrubber, domain_tasks));
     close(node).await;
     // The directory stays locked until the engines are closed.
     drop(folder);
@@ -135,7 +139,16 @@ pub async fn run_with(
 /// was actually bound.
 async fn prepare(config: &mut Config, options: &Options, budget: Budget) -> Result<Prepared, StartError> {
     config.validate()?;
-    let tls = config.tls.clone().map(http::tls::Tls::load).transpose().map_err(StartError::Tls)?;
+    if let Some(https) = options.https {
+        if config.access == Mode::Dev {
+            return Err(StartError::Tls("--https cannot be used in dev mode, where calls need no token".into()));
+        }
+        config.public_url.get_or_insert_with(|| config::url_of("https", https));
+    }
+    let domains = Arc::<Domains>::default();
+    let has_tls = config.tls.is_some() || options.https.is_some();
+    let tls = has_tls.then(|| http::tls::Tls::new(config.tls.clone(), domains.clone()));
+    let tls = tls.transpose().map_err(StartError::Tls)?;
     disk::make_way(&config.data);
     let folder = DataDir::open(&config.data, formats::known())?;
     let has_identity = folder.identity().is_some();
@@ -149,7 +162,9 @@ async fn prepare(config: &mut Config, options: &Options, budget: Budget) -> Resu
     // The ports are bound first, because a node that cannot be reached need not open its engines.
     let listeners = Listeners {
         http: listen(config.http).await?,
+        https: futures::future::OptionFuture::from(options.https.map(listen)).await.transpose()?,
         tls,
+        domains,
         rpc: listen(config.listen).await?,
         http_limits: budget.http(options),
         rpc_limits: budget.rpc(),

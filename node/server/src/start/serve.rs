@@ -3,14 +3,16 @@
 use super::readiness::Readiness;
 use super::{Budget, Config, Listeners, Mode, OnReady, Options};
 use crate::accounts::{self, Access};
+use crate::admin::api::Finding;
 use crate::assembly::Assembled;
 use crate::assembly::scrub::{self, Scrubber};
+use crate::domains;
 use crate::ingress::{Catalogue, Identity, IngressState, http, rpc};
 use crate::settings::SettingsAdmin;
 use crate::shutdown;
 use crate::status::{NodeStatus, Status};
 use crate::system::{SystemDispatch, SystemParts};
-use crate::telemetry::{NodeGauge, Observer};
+use crate::telemetry::{CertificateCheck, NodeGauge, Observer};
 use cluster::member::Member;
 use cluster::transport::Network;
 use cluster::trust::Keyring;
@@ -19,6 +21,8 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use tokio::task::JoinSet;
+use wire::ids::GroupId;
 
 /// How long a stopping node whose listeners are closed waits for the calls that other nodes forwarded to it.
 const PEER_DRAIN: Duration = Duration::from_secs(3);
@@ -32,6 +36,29 @@ pub fn scrubber(node: &Assembled, options: &Options) -> Option<Scrubber> {
     let is_redundant = move || status.ready().is_ok() && status.status()["tolerates_failures"].as_u64() > Some(0);
     let started = Scrubber::start(node.status.engine.clone(), interval, Box::new(is_redundant));
     started.inspect_err(|error| tracing::error!(%error, "cannot start the scrubber")).ok()
+}
+
+/// Starts reading the domains and ordering their certificates, until the result is dropped. It also provides the node's
+/// domains and its certificate check as resources.
+pub fn start_domains(node: &Assembled, config: &Config, listeners: &Listeners, services: &[Service]) -> JoinSet<()> {
+    let domains = listeners.domains.clone();
+    node.resources.insert(domains.clone());
+    let without_tls = CertificateCheck(Box::new(move |node| {
+        domains.uses_acme().then(|| Finding {
+            severity: "warning".into(),
+            what: format!("tls.domains is set, but {node} does not serve HTTPS"),
+            mend: "start that node with --https".into(),
+        })
+    }));
+    node.resources.insert(Arc::new(listeners.tls.as_ref().map_or(without_tls, http::tls::Tls::certificate_check)));
+    let parts = domains::Node {
+        router: Arc::new(node.router.clone()),
+        resources: node.resources.clone(),
+        meta: node.member.meta(),
+        meta_group: node.status.handles[&GroupId::META].clone(),
+        public_url: config.browser_url(),
+    };
+    listeners.domains.start(parts, services)
 }
 
 /// Returns gauges for the parts of the node that the telemetry module has no access to.
@@ -73,6 +100,7 @@ pub fn ingress_state(
         observer,
         settings: Arc::new(SettingsAdmin::new(services, Arc::new(node.router.clone()), node.settings.clone())),
         backups: node.backups.clone(),
+        domains: node.resources.get_or_default(),
         services: services.iter().map(Service::name).collect(),
         restore_steps: accounts::restores::steps(services),
     })));
@@ -105,9 +133,13 @@ pub async fn until_stopped(
     let (closer, closing) = shutdown::channel();
     let routes =
         http::public_routes::Routes::new(services, node.router.site().clone(), node.resources.get_or_default());
+    let public_url = sdk::fetch::Url::parse(node.router.site().url()).ok();
+    let redirect_port = public_url.filter(|url| url.https && listeners.https.is_some()).map(|url| url.port);
+    let routes = routes.with_https(http::Https { domains: listeners.domains, redirect_port });
     let (http_result, rpc_result, (), ()) = tokio::join!(
         http::serve_within(
             listeners.http,
+            listeners.https,
             ingress.clone(),
             routes,
             listeners.tls,

@@ -11,10 +11,17 @@ use wire::{Bytes, api_types};
 
 pub(crate) const FILES_PER_WRITE: usize = 500;
 pub(crate) const WHY_BYTES_MAX: usize = 4 << 10;
+/// The most routes, headers and redirects of an app, and their total length. They are read for every request.
+pub(crate) const RULES_MAX: usize = 300;
+pub(crate) const RULES_BYTES_MAX: usize = 16 << 10;
 
 const WHY: Bound = Bound::bytes(0, WHY_BYTES_MAX);
 const FILES: Bound = Bound::items(0, FILES_PER_WRITE);
 const PATHS: Bound = Bound::items(0, 8).each(&TEXT);
+const RULES: Bound = Bound::items(0, RULES_MAX);
+const RULE_TEXT: Bound = Bound::bytes(0, RULES_BYTES_MAX);
+const STATUS: Bound = Bound::range(0, 599);
+const ROUTES: Bound = RULES.each(&RULE_TEXT);
 const ATTEMPT: Bound = Bound::range(0, i32::MAX as i64);
 
 api_types! {
@@ -72,6 +79,43 @@ api_types! {
         pub is_spa: bool,
         /// Whether there are static files.
         pub has_files: bool,
+        /// The patterns of the paths that never get the single-page fallback. Written since format 5, like those below.
+        #[schemars(transform = ROUTES.on())]
+        pub routes: Vec<String>,
+        /// The declared headers, with the most specific pattern first.
+        #[schemars(transform = RULES.on())]
+        pub headers: Vec<HeaderRule>,
+        /// The redirects, with the most specific pattern first.
+        #[schemars(transform = RULES.on())]
+        pub redirects: Vec<RedirectRule>,
+        /// Whether the module's response leaves before the work of `waitUntil` has ended.
+        pub respond_early: bool,
+    }
+
+    /// A header for the files whose path matches a pattern.
+    pub struct HeaderRule {
+        /// The pattern.
+        #[schemars(transform = RULE_TEXT.on())]
+        pub pattern: String,
+        /// The name, in lower case.
+        #[schemars(transform = RULE_TEXT.on())]
+        pub name: String,
+        /// The value. If it is empty, the header of a less specific pattern is not sent.
+        #[schemars(transform = RULE_TEXT.on())]
+        pub value: String,
+    }
+
+    /// A redirect of the paths that match a pattern.
+    pub struct RedirectRule {
+        /// The pattern.
+        #[schemars(transform = RULE_TEXT.on())]
+        pub pattern: String,
+        /// A path or a URL, in which `*` stands for what the pattern's `*` matched.
+        #[schemars(transform = RULE_TEXT.on())]
+        pub to: String,
+        /// The status code.
+        #[schemars(transform = STATUS.on())]
+        pub status: u16,
     }
 
     /// A static file.
@@ -91,6 +135,9 @@ api_types! {
         /// The digest of its bytes.
         #[schemars(transform = WORD.on())]
         pub digest: String,
+        /// The length of a gzip copy that follows it in the content, or 0 if there is none. Written since format 5.
+        #[schemars(transform = OFFSET.on())]
+        pub gzip_bytes: u64,
     }
 
     /// Reads an app with one of its versions.

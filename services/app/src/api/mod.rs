@@ -1,7 +1,9 @@
 //! The endpoints, errors, requests and responses of the `app` service.
 
+mod domains;
 mod internal;
 
+pub use domains::*;
 pub use internal::*;
 pub use service_support_guest::deployments::VERSIONS_KEPT;
 pub use service_support_guest::directory::{BAD_NAME, NAME_TAKEN, Reservation};
@@ -34,6 +36,15 @@ endpoints! { app:
         Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
         Handler Rollback(RollbackRequest) -> RollbackResponse;
     }
+    since(Format::V5) {
+        Handler AddDomain(AddDomainRequest) -> AddDomainResponse;
+        reads Handler Domains(DomainsRequest) -> DomainsResponse;
+        frees Handler RemoveDomain(RemoveDomainRequest) -> RemoveDomainResponse;
+        internal shared Command Attach(AttachRequest) -> Done, key(directory, "the domains");
+        internal frees shared Command Detach(DetachRequest) -> Done, key(directory, "the domains");
+        internal shared Query Attached(AttachedRequest) -> Attachments, key(directory, "the domains");
+        internal shared Query ReadDomains(ReadDomainsRequest) -> Attachments, key(directory, "the domains");
+    }
 
     internal Gather Page(PageRequest) -> PageResponse, page(apps: App, 100..1000);
     internal sensitive Query Load(LoadRequest) -> Loaded, key name;
@@ -51,6 +62,11 @@ endpoints! { app:
     internal since(Format::V4) shared Query Locate(LocateRequest) -> Owned, key id;
     internal body(2 << 20) Handler Serve(ServeRequest) -> HttpResponse;
     internal Handler Build(BuildRequest) -> Done;
+}
+
+/// Returns the key of the entity that holds all domains. No app can have this id.
+fn directory<R>(_: &R) -> String {
+    "_domains".into()
 }
 
 /// The longest `source`, in bytes. A larger script is deployed in an archive.
@@ -93,7 +109,7 @@ api_types! {
         pub updated: Rfc3339,
         /// The environment variables. They are left out in lists.
         pub env_vars: BTreeMap<String, String>,
-        /// It is always empty, because custom domains are not supported.
+        /// The app's own domains. See `AddDomain`.
         pub custom_domains: Vec<String>,
         /// The folder in the repository.
         pub path: String,

@@ -1,16 +1,24 @@
 //! Chooses what to serve from an archive's files, and joins it into the content of a version.
 
+use super::manifest::{MANIFEST, Manifest, invalid};
 use crate::api::*;
+use flate2::{Compression, write::GzEncoder};
 use sdk::prelude::*;
 use service_support_common::media;
 use service_support_guest::code::digest;
+use service_support_guest::site::BYTES_MAX;
 use service_support_source::archive::{self, Files};
+use std::io::Write;
 
-const MANIFEST: &str = "app.toml";
 const MODULES: [&str; 6] = ["app.wasm", "app.js", "app.mjs", "app.ts", "index.js", "index.ts"];
 const MODULE_FOLDERS: [&str; 2] = ["dist/", "target/wasm32-wasip2/release/"];
 const SITE_FOLDERS: [&str; 2] = ["dist", "public"];
-const HEALTH_BYTES_MAX: usize = 256;
+/// The folders into which the build of a JavaScript project writes a site.
+const BUILD_FOLDERS: [&str; 3] = ["dist", "build", "out"];
+/// A file is compressed if its media type contains one of these.
+const COMPRESSED: [&str; 8] = ["text/", "json", "xml", "wasm", "ttf", "otf", "sfnt", "icon"];
+/// A smaller file fits into one packet without compression.
+const COMPRESSED_BYTES_MIN: usize = 1024;
 /// Content types that are chosen by file name alone. Browsers require exactly these types, and the files may be in any
 /// encoding.
 const TYPES: [(&str, &str); 11] = [
@@ -27,16 +35,6 @@ const TYPES: [(&str, &str); 11] = [
     ("woff2", "font/woff2"),
 ];
 
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct Manifest {
-    module: Option<String>,
-    #[serde(rename = "static")]
-    site: Option<String>,
-    spa: bool,
-    health: Option<String>,
-}
-
 /// A version's content before it is stored.
 #[derive(Default)]
 pub struct Bundle {
@@ -48,17 +46,13 @@ pub struct Bundle {
 }
 
 impl Bundle {
-    pub fn of(mut files: Files) -> Result<Bundle> {
+    /// `is_format_5` says whether the version may use what older nodes cannot read: rules and compressed copies.
+    pub fn of(mut files: Files, is_format_5: bool) -> Result<Bundle> {
         let mut manifest: Manifest = archive::take_manifest(&mut files, MANIFEST)?.unwrap_or_default();
         if manifest.module.is_none() && manifest.site.is_none() {
             (manifest.module, manifest.site) = detect(&files)?;
         }
-        let health = manifest.health.unwrap_or_else(|| "/".into());
-        if !health.starts_with('/') || health.len() > HEALTH_BYTES_MAX || !health.bytes().all(|c| c.is_ascii_graphic())
-        {
-            return Err(invalid("health must be a path such as /healthz"));
-        }
-        let mut bundle = Bundle { layout: Layout::default().health(health).is_spa(manifest.spa), ..Bundle::default() };
+        let mut bundle = Bundle { layout: manifest.layout(is_format_5)?, ..Bundle::default() };
         if let Some(module) = manifest.module {
             // Removing the module keeps it from being served as a file.
             let code = archive::relative(&module).and_then(|path| files.remove(&path));
@@ -67,7 +61,7 @@ impl Bundle {
         }
         if let Some(folder) = manifest.site {
             let inside = archive::relative(&folder).ok_or_else(|| invalid("static must be a folder of the app"))?;
-            bundle.add_files(&inside, archive::below(files, &inside))?;
+            bundle.add_files(&inside, archive::below(files, &inside), is_format_5)?;
         }
         Ok(bundle)
     }
@@ -86,7 +80,10 @@ impl Bundle {
         Ok(())
     }
 
-    fn add_files(&mut self, folder: &str, files: Files) -> Result<()> {
+    fn add_files(&mut self, folder: &str, files: Files, compresses: bool) -> Result<()> {
+        // The compressed copies get the room that the files leave below the limit of a version.
+        let plain_bytes = self.content.len() + files.values().map(Vec::len).sum::<usize>();
+        let mut room = if compresses { (BYTES_MAX as usize).saturating_sub(plain_bytes) } else { 0 };
         let is_hidden = |path: &str| path.split('/').any(|name| name.starts_with('.') && name != ".well-known");
         for (path, content) in files.into_iter().filter(|(path, _)| !is_hidden(path)) {
             let by_name = TYPES.iter().find(|(known, _)| *known == extension(&path)).map(|(_, kind)| *kind);
@@ -94,8 +91,12 @@ impl Bundle {
             let is_utf8_text = kind.starts_with("text/") && str::from_utf8(&content).is_ok();
             let media_type = if is_utf8_text { format!("{kind}; charset=utf-8") } else { kind.into() };
             let (at, bytes) = (self.content.len() as u64, content.len() as u64);
-            self.files.push(File { path, at, bytes, media_type, digest: digest(&content)[..32].into() });
+            let copy = compressed(&content, kind, room).unwrap_or_default();
+            room -= copy.len();
+            let (digest, gzip_bytes) = (digest(&content)[..32].into(), copy.len() as u64);
+            self.files.push(File { path, at, bytes, media_type, digest, gzip_bytes });
             self.content.extend(content);
+            self.content.extend(copy);
         }
         if self.files.is_empty() {
             return Err(invalid(&format!("the static folder /{folder:.200} has no files")));
@@ -110,13 +111,24 @@ impl Bundle {
 /// scripts and WebAssembly next to it are meant for browsers.
 fn detect(files: &Files) -> Result<(Option<String>, Option<String>)> {
     let site = |folder: &str| Ok((None, Some(folder.into())));
+    let has_page = |folder: &&&str| files.contains_key(&format!("{folder}/index.html"));
+    let is_project = files.get("package.json").is_some_and(|package| has_build_script(package));
+    let built = BUILD_FOLDERS.iter().find(has_page).filter(|_| is_project);
     if files.contains_key("index.html") {
-        return site("");
+        return match built {
+            Some(folder) => site(folder),
+            None if is_project => Err(BAD_ARCHIVE.because(
+                "this folder holds a project's sources, because its package.json has a build script, and there is no \
+                 dist/index.html. Run the build (npm run build) and deploy again, or set static in app.toml to the \
+                 folder that may be public",
+            )),
+            None => site(""),
+        };
     }
     if let Some(module) = MODULES.iter().find(|path| files.contains_key(**path)) {
         return Ok((Some(module.to_string()), None));
     }
-    if let Some(folder) = SITE_FOLDERS.iter().find(|folder| files.contains_key(&format!("{folder}/index.html"))) {
+    if let Some(folder) = built.or_else(|| SITE_FOLDERS.iter().find(has_page)) {
         return site(folder);
     }
     let is_in = |path: &str, folder: &str| path.strip_prefix(folder).is_some_and(|name| !name.contains('/'));
@@ -130,10 +142,23 @@ fn detect(files: &Files) -> Result<(Option<String>, Option<String>)> {
     }
 }
 
-fn extension(path: &str) -> String {
-    path.rsplit_once('.').map_or("", |(_, extension)| extension).to_ascii_lowercase()
+fn has_build_script(package: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(&wire::text_file::to_utf8(package)).into_owned();
+    // A damaged file must not lead to the sources being published.
+    serde_json::from_str::<serde_json::Value>(&text)
+        .map_or_else(|_| text.contains("\"build\""), |package| package["scripts"]["build"].is_string())
 }
 
-fn invalid(why: &str) -> Error {
-    BAD_ARCHIVE.because(format!("{MANIFEST}: {why}"))
+/// Returns a gzip copy of a file, if it saves at least a tenth and fits into `room`.
+fn compressed(content: &[u8], media_type: &str, room: usize) -> Option<Vec<u8>> {
+    if room == 0 || content.len() < COMPRESSED_BYTES_MIN || !COMPRESSED.iter().any(|word| media_type.contains(word)) {
+        return None;
+    }
+    let mut encoder = GzEncoder::new(vec![], Compression::default());
+    encoder.write_all(content).ok()?;
+    encoder.finish().ok().filter(|copy| copy.len() <= room.min(content.len() / 10 * 9))
+}
+
+fn extension(path: &str) -> String {
+    path.rsplit_once('.').map_or("", |(_, extension)| extension).to_ascii_lowercase()
 }

@@ -2,11 +2,16 @@
 
 mod build;
 mod bundle;
+mod caching;
 mod deploy;
+mod domain_directory;
+mod domains;
 mod files;
 mod ids;
+mod manifest;
 mod queries;
 mod rows;
+mod rules;
 mod serve;
 #[cfg(test)]
 mod tests;
@@ -30,6 +35,10 @@ pub fn service() -> Service {
             .audited(|req: DeleteRequest| Some(format!("app={}", req.name)))
             .display_name("Apps")
             .setting(&DOMAIN)
+            .setting(&domains::PER_ACCOUNT)
+            .setting(&service_support_network::dns::RESOLVERS)
+            .table(&domain_directory::DOMAINS)
+            .row(&domain_directory::REVISION)
             .row(&APP)
             .table(&VERSIONS)
             .blobs(&CONTENT)
@@ -51,6 +60,13 @@ pub fn service() -> Service {
             .command(versions::upload)
             .query(queries::versions)
             .handler(deploy::rollback)
+            .handler(domains::add)
+            .handler(domains::list)
+            .handler(domains::remove)
+            .command(domain_directory::attach)
+            .command(domain_directory::detach)
+            .query(domain_directory::attached)
+            .query(domain_directory::read)
             .gather(queries::page())
             .query(queries::load)
             .query(queries::find)
@@ -76,6 +92,15 @@ pub fn service() -> Service {
             .refuses::<ReserveRequest>(&[MISSING_NAME, BAD_NAME, NAME_TAKEN])
             .refuses::<LogsRequest>(&[MISSING_NAME, BAD_LOGS_TYPE, NOT_FOUND])
             .refuses::<UploadRequest>(&[MISSING_NAME, BAD_NAME, BAD_SOURCE, WRONG_PLACE])
+            .refuses::<AddDomainRequest>(&[
+                MISSING_NAME,
+                BAD_DOMAIN,
+                NOT_FOUND,
+                DOMAIN_NOT_VERIFIED,
+                DOMAIN_TAKEN,
+                TOO_MANY_DOMAINS,
+            ])
+            .refuses::<RemoveDomainRequest>(&[MISSING_NAME, BAD_DOMAIN])
             .refuses::<VersionsRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<RollbackRequest>(&[MISSING_NAME, NOT_FOUND, BUSY]),
     );
@@ -93,6 +118,10 @@ fn examples(service: Service) -> Service {
     let reservation = Reservation::default().name("shop".into()).owner("local".into());
     let reservation =
         reservation.token("12056e595d56b0f6eef090f0cd25a20949248c27".into()).expires(Time(365 * 86_400_000_000_000));
+    // The black-box tests use this name as the public URL's host, so there the example is refused before any DNS query.
+    let domain = || "example.com".to_string();
+    let added = Domain::default().domain(domain()).app(name()).url("http://example.com:8080/".into());
+    let added = added.certificate("unmanaged".into());
     service
         .example("Reserve a name", ReserveRequest { name: "shop".into() }, ReserveResponse { reservation })
         .example(
@@ -118,6 +147,13 @@ fn examples(service: Service) -> Service {
             VersionsRequest { name: name() },
             VersionsResponse { versions: vec![Version { version: 1, created: Time(0), bytes: 15, current: true }] },
         )
+        .example(
+            "Add a domain whose TXT record names your account",
+            AddDomainRequest { name: name(), domain: domain() },
+            AddDomainResponse { domain: domain(), url: added.url.clone() },
+        )
+        .example("List an app's domains", DomainsRequest { name: name() }, DomainsResponse { domains: vec![added] })
+        .example("Remove a domain", RemoveDomainRequest { name: name(), domain: domain() }, RemoveDomainResponse {})
         .example("Use version 1", RollbackRequest::default().name(name()).version(1), RollbackResponse { version: 1 })
         .example("Deploy the newest commit", UpdateRequest::default().name(name()), UpdateResponse {})
         .example("Find an app's backend", ResolveRequest { id: name() }, ResolveResponse { url: backend() })

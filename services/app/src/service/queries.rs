@@ -1,7 +1,7 @@
 //! The endpoints that only read.
 
-use super::ids;
 use super::rows::*;
+use super::{domains, ids};
 use crate::api::*;
 use sdk::blob;
 use sdk::prelude::*;
@@ -15,18 +15,26 @@ pub async fn get(cx: Cx, req: GetRequest) -> Result<GetResponse> {
     let loaded = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
     let source = if loaded.origin.is_script { read(&cx, &loaded, 0, loaded.layout.code_bytes).await? } else { vec![] };
     let app = loaded.app.env_vars(loaded.settings.env).source(String::from_utf8_lossy(&source).into());
-    Ok(GetResponse { service: ids::addressed(&cx, app)? })
+    Ok(GetResponse { service: shown(&cx, app, &domains::of_account(&cx).await?)? })
 }
 
 pub async fn status(cx: Cx, req: StatusRequest) -> Result<StatusResponse> {
     let loaded = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
-    Ok(StatusResponse { service: ids::addressed(&cx, loaded.app.env_vars(loaded.settings.env))? })
+    let app = loaded.app.env_vars(loaded.settings.env);
+    Ok(StatusResponse { service: shown(&cx, app, &domains::of_account(&cx).await?)? })
 }
 
 pub async fn list(cx: Cx, req: ListRequest) -> Result<ListResponse> {
     let page = inner::call(&cx, PageRequest { limit: req.limit, cursor: req.cursor }).await?;
-    let services = page.apps.into_iter().map(|app| ids::addressed(&cx, app)).collect::<Result<_>>()?;
+    let domains = domains::of_account(&cx).await?;
+    let services = page.apps.into_iter().map(|app| shown(&cx, app, &domains)).collect::<Result<_>>()?;
     Ok(ListResponse { services, cursor: page.cursor })
+}
+
+/// Fills in an app's URLs and domains.
+fn shown(cx: &Cx, app: App, domains: &[Attachment]) -> Result<App> {
+    let own = domains.iter().filter(|one| one.name == app.name).map(|one| one.domain.clone()).collect();
+    ids::addressed(cx, app.custom_domains(own))
 }
 
 pub fn page() -> Listing<PageRequest, Record> {

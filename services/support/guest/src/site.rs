@@ -3,7 +3,7 @@
 use crate::directory::check_name;
 use sdk::fetch::{Host, Url};
 use sdk::settings::{Setting, Settings};
-use sdk::{Reason, Result};
+use sdk::{Reason, Result, Time};
 
 /// The most bytes of an archive, and of the files in it.
 pub const BYTES_MAX: u64 = 64 << 20;
@@ -33,6 +33,77 @@ pub static DOMAIN: Setting = Setting::text(
         .ok_or_else(|| "expected a domain without a scheme, port or `*`, such as apps.example.net".into())
 });
 
+/// The cluster's own host names. Setting it turns ACME on.
+pub static TLS_DOMAINS: Setting = Setting::text(
+    "tls.domains",
+    "The host names of the API and the console, separated by commas. Once it is set, the cluster gets certificates by \
+     ACME for them and for the domains of apps, and agrees to the terms of the authority in `tls.acme_url`.",
+)
+.validated(|list| match names(list).find(|name| !is_domain(name)) {
+    Some(name) if name.contains('*') => {
+        Err("ACME cannot get a wildcard certificate here; pass it as --tls-cert".into())
+    }
+    Some(name) => {
+        Err(format!("{name:.100} is not a host name in ASCII such as api.example.com, without scheme or port"))
+    }
+    None if names(list).next().is_none() => Err("expected host names such as api.example.com".into()),
+    None => Ok(()),
+});
+
+/// What a node knows about host names, as a resource.
+pub struct NodeHosts {
+    /// The host names of the public routes, such as `files.example.com`.
+    pub routes: Vec<String>,
+    /// Returns the state of a domain's certificate, or `None` if none has been ordered.
+    pub certificate: Box<FindCertificate>,
+}
+
+type FindCertificate = dyn Fn(&str) -> Option<CertificateState> + Send + Sync;
+
+/// The state of a certificate that the cluster gets by ACME.
+#[derive(Clone, Debug, Default)]
+pub struct CertificateState {
+    /// When the certificate expires, if there is one.
+    pub expires: Option<Time>,
+    /// Why the last order failed, if it did.
+    pub error: String,
+}
+
+/// Returns the names in [`TLS_DOMAINS`].
+pub fn tls_domains(settings: &Settings) -> Result<Vec<String>> {
+    Ok(names(&settings.get(&TLS_DOMAINS)?.unwrap_or_default()).collect())
+}
+
+fn names(list: &str) -> impl Iterator<Item = String> {
+    let names = list.split(|c: char| c == ',' || c.is_whitespace()).filter(|name| !name.is_empty());
+    names.map(|name| name.trim_end_matches('.').to_ascii_lowercase())
+}
+
+/// Returns whether this is a host name of at least two labels in lower-case ASCII, and not an IP address.
+pub fn is_domain(name: &str) -> bool {
+    let is_label = |label: &str| {
+        let is_plain = label.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == b'-');
+        is_plain && (1..=63).contains(&label.len()) && label.trim_matches('-') == label
+    };
+    let has_top = name.rsplit_once('.').is_some_and(|(_, top)| top.starts_with(|c: char| c.is_ascii_lowercase()));
+    name.len() <= 253 && has_top && name.split('.').all(is_label)
+}
+
+/// Returns why no account may use this host name for an app, if that is so. `routes` are those of [`NodeHosts`].
+pub fn reserved(settings: &Settings, public_url: &str, routes: &[String], host: &str) -> Result<Option<&'static str>> {
+    let public_host = Url::parse(public_url).map(|url| url.host.to_string()).unwrap_or_default();
+    let is_within = |parent: &str| host.strip_suffix(parent).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'));
+    Ok(if host == public_host.trim_end_matches('.') || tls_domains(settings)?.iter().any(|own| own == host) {
+        Some("is a host of the cluster's API and console")
+    } else if routes.iter().any(|route| route == host) {
+        Some("serves the cluster's public links")
+    } else if domain(settings, &public_host)?.is_some_and(|parent| is_within(&parent)) {
+        Some("is in app.domain, where an app's address follows from its id")
+    } else {
+        None
+    })
+}
+
 /// Returns the URL of an app's own host, if apps have hosts. Its scheme and port are those of the public URL.
 pub fn url(settings: &Settings, public_url: &str, id: &str) -> Result<Option<String>> {
     let Ok(public) = Url::parse(public_url) else { return Ok(None) };
@@ -55,6 +126,14 @@ fn domain(settings: &Settings, public_host: &str) -> Result<Option<String>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn tls_domains_takes_only_plain_host_names() {
+        assert!(TLS_DOMAINS.parse("API.example.com., xn--bcher-kva.example\r\nb.example").is_ok());
+        for bad in [",", "*.example.com", "https://example.com", "example.com:443", "10.0.0.1", "localhost", "a..b"] {
+            assert!(TLS_DOMAINS.parse(bad).is_err(), "{bad}");
+        }
+    }
 
     #[test]
     fn apps_get_subdomains_but_never_the_host_of_the_public_url() {

@@ -56,6 +56,13 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     ),
     (
         "cluster",
+        "A certificate from ACME that is no longer used, and its key, after it expires",
+        "1 day",
+        "node/server",
+        "an_unused_certificate_is_deleted_a_day_after_it_expires",
+    ),
+    (
+        "cluster",
         "An erased large value in a blob file, until the file is due for rewriting",
         "30 days",
         "storage",

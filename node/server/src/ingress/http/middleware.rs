@@ -46,6 +46,11 @@ impl Middleware {
             Compressor::wanted(request.headers()),
         );
         let (mut parts, body) = request.into_parts();
+        if let Some(https) = self.public_router.as_ref().and_then(PublicRouter::https)
+            && let Some(response) = Box::pin(https.intercept(&self.ingress, &parts)).await
+        {
+            return response;
+        }
         let visited = self.public_router.as_ref().and_then(|public_router| public_router.divert(&mut parts));
         // An app has cookies, so it must decide by itself which origins may read its responses.
         let has_cors = !is_apps_host(&parts);

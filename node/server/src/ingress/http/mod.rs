@@ -22,6 +22,7 @@
 //! | `/u/…`, `/files/…`, `/space/…` and others | no | the services' public routes: see [`public_routes`] |
 //! | `/fn/ID/…` | no | the response of a function |
 //! | `/apps/ID/…`, and every path on an app's own host | no | the response of an app |
+//! | `/.well-known/acme-challenge/TOKEN` | no | the answer to a challenge of the cluster's own order |
 //! | any `OPTIONS` | no | an empty 200 |
 //!
 //! A body is JSON, `application/x-www-form-urlencoded` or `multipart/form-data`, and may be compressed with gzip or
@@ -52,6 +53,7 @@ mod explore;
 mod files;
 mod handshake;
 mod headers;
+mod https;
 mod keys;
 pub mod mcp;
 mod metrics;
@@ -70,11 +72,11 @@ mod socket;
 mod stream;
 mod timeout_stream;
 pub mod tls;
-mod validity;
 
 pub use client_address::parse_proxy;
 pub(crate) use connection::Limits;
 pub use cors::parse_origin;
+pub(crate) use https::Https;
 pub use ipnet::IpNet;
 pub use routes::Peer;
 
@@ -92,12 +94,13 @@ pub async fn serve(
     tls: Option<tls::Tls>,
     stop: Stop,
 ) -> io::Result<()> {
-    serve_within(listener, ingress, routes, tls, Limits::default(), stop).await
+    serve_within(listener, None, ingress, routes, tls, Limits::default(), stop).await
 }
 
-/// Like [`serve`], with other limits.
+/// Like [`serve`], with other limits. If there is an `https` listener, `tls` applies only to that one.
 pub(crate) async fn serve_within(
     listener: TcpListener,
+    https: Option<TcpListener>,
     ingress: Arc<IngressState>,
     routes: public_routes::Routes,
     tls: Option<tls::Tls>,
@@ -105,7 +108,12 @@ pub(crate) async fn serve_within(
     stop: Stop,
 ) -> io::Result<()> {
     let middleware = middleware::Middleware::new(ingress, Some(routes));
-    connection::serve(listener, tls, middleware, limits, stop).await
+    let Some(https) = https else { return connection::serve(listener, tls, middleware, limits, stop).await };
+    // The listeners share the node's open files.
+    let quarters = |count: usize| Limits { connections: (limits.connections / 4).max(1) * count, ..limits };
+    let plain = connection::serve(listener, None, middleware.clone(), quarters(1), stop.clone());
+    let (plain, secure) = tokio::join!(plain, connection::serve(https, tls, middleware, quarters(3), stop));
+    plain.and(secure)
 }
 
 #[cfg(test)]

@@ -33,6 +33,11 @@ pub fn host(parts: &Parts) -> String {
     given.filter(plain).unwrap_or(HERE).to_string()
 }
 
+/// Returns the requested host in lower case, without a port or a final dot.
+pub fn host_name(parts: &Parts) -> String {
+    host(parts).split(':').next().unwrap_or_default().trim_end_matches('.').to_ascii_lowercase()
+}
+
 /// Marks each request that arrived over TLS.
 #[derive(Clone, Copy)]
 pub struct OverTls;

@@ -1,10 +1,11 @@
-//! TLS for the HTTP listener, with the operator's certificate.
+//! TLS for the HTTP listener, with the operator's certificate and those that the cluster gets by ACME.
 //!
 //! The certificate and key files are read again every second, so a renewal needs neither a restart nor a signal. Until
 //! the two new files match, the previous pair is served. A certificate that is about to expire is logged every hour,
 //! and reported by `commons doctor`.
 
-use super::validity::Validity;
+use crate::domains::Domains;
+use crate::domains::validity::Validity;
 use crate::telemetry::CertificateCheck;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,6 +13,8 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
+use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{ServerConfig, crypto::ring};
 use wire::text_file;
 
@@ -35,7 +38,38 @@ struct Loaded {
     validity: Option<Validity>,
 }
 
+/// Chooses a certificate by the name that a client asks for.
+struct Certificates {
+    domains: Arc<Domains>,
+    operators: Option<Arc<CertifiedKey>>,
+}
+
+impl std::fmt::Debug for Certificates {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Certificates").finish_non_exhaustive()
+    }
+}
+
+impl ResolvesServerCert for Certificates {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        match self.domains.certificate(hello.server_name()) {
+            Some((certificate, true)) if hello.server_name().is_some() => Some(certificate),
+            other => self.operators.clone().or(other.map(|(certificate, _)| certificate)),
+        }
+    }
+}
+
 impl Loaded {
+    fn new(certificates: Certificates, validity: Option<Validity>) -> Loaded {
+        let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+            .with_safe_default_protocol_versions()
+            .expect("ring supports TLS 1.2 and 1.3")
+            .with_no_client_auth()
+            .with_cert_resolver(Arc::new(certificates));
+        config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+        Loaded { acceptor: Arc::new(config).into(), validity }
+    }
+
     fn log_problem(&self) {
         self.validity.into_iter().for_each(Validity::log_problem);
     }
@@ -47,10 +81,18 @@ type Contents = Result<[Vec<u8>; 2], String>;
 impl Tls {
     /// Loads the files, and keeps reloading them until the result is dropped. An error names the flag and the file.
     pub fn load(files: Files) -> Result<Tls, String> {
+        Tls::new(Some(files), Arc::default())
+    }
+
+    /// Like [`Tls::load`], and serves the certificates of `domains` in preference to the files.
+    pub(crate) fn new(files: Option<Files>, domains: Arc<Domains>) -> Result<Tls, String> {
+        let Some(files) = files else {
+            return Ok(Tls(watch::channel(Loaded::new(Certificates { domains, operators: None }, None)).1));
+        };
         let contents = files.read();
-        let (latest, tls) = watch::channel(files.parse(&contents)?);
+        let (latest, tls) = watch::channel(files.parse(&contents, &domains)?);
         tls.borrow().log_problem();
-        tokio::spawn(reload(files, contents, latest));
+        tokio::spawn(reload(files, domains, contents, latest));
         Ok(Tls(tls))
     }
 
@@ -73,7 +115,7 @@ impl Tls {
 
 /// Reloads the files when they change. It compares contents and not modification times, because renewals swap symbolic
 /// links and preserve timestamps.
-async fn reload(files: Files, mut seen: Contents, latest: watch::Sender<Loaded>) {
+async fn reload(files: Files, domains: Arc<Domains>, mut seen: Contents, latest: watch::Sender<Loaded>) {
     let mut checked_at = Instant::now();
     while tokio::time::timeout(READ_EVERY, latest.closed()).await.is_err() {
         if checked_at.elapsed() >= CHECK_EVERY {
@@ -86,7 +128,7 @@ async fn reload(files: Files, mut seen: Contents, latest: watch::Sender<Loaded>)
             continue;
         }
         seen = contents;
-        match files.parse(&seen) {
+        match files.parse(&seen, &domains) {
             Ok(loaded) => {
                 loaded.log_problem();
                 latest.send_replace(loaded);
@@ -103,7 +145,7 @@ impl Files {
         Ok([read("--tls-cert", &self.cert)?, read("--tls-key", &self.key)?])
     }
 
-    fn parse(&self, contents: &Contents) -> Result<Loaded, String> {
+    fn parse(&self, contents: &Contents, domains: &Arc<Domains>) -> Result<Loaded, String> {
         let [chain, key] = contents.as_ref().map_err(String::clone)?;
         let (chain, key) = (&text_file::to_utf8(chain), &text_file::to_utf8(key));
         let (cert_file, key_file) = (self.cert.display(), self.key.display());
@@ -114,11 +156,8 @@ impl Files {
         let validity = Validity::of(&chain[0]);
         let key = PrivateKeyDer::from_pem_slice(key)
             .map_err(|_| format!("--tls-key {key_file}: must be a private key in PEM, without a password"))?;
-        let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
-            .with_safe_default_protocol_versions()
-            .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key))
+        let certified = CertifiedKey::from_der(chain, key, &ring::default_provider())
             .map_err(|why| format!("--tls-key {key_file} does not go with --tls-cert {cert_file}: {why}"))?;
-        config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-        Ok(Loaded { acceptor: Arc::new(config).into(), validity })
+        Ok(Loaded::new(Certificates { domains: domains.clone(), operators: Some(Arc::new(certified)) }, validity))
     }
 }

@@ -1,7 +1,7 @@
 //! Serves the public routes of services ([`sdk::public`]). They need no token, and ignore one that is sent.
 //!
 //! A route is served below `/NAME/` on any host. It is also served at the root of the subdomain `NAME` of the public
-//! URL's host, where nothing else is served. Likewise, an app's host serves only that app.
+//! URL's host, where nothing else is served. Likewise, an app's host or custom domain serves only that app.
 
 mod form;
 mod get;
@@ -9,7 +9,7 @@ mod guests;
 mod put;
 mod sandboxing;
 
-use super::{call, files, public, reply};
+use super::{Https, call, files, public, reply};
 use crate::deadline::DEADLINE_DEFAULT;
 use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
 use crate::request::IngressRequest;
@@ -22,6 +22,7 @@ use sdk::Service;
 use sdk::fetch::{Host, Url};
 use sdk::public::{NO_SUCH_LINK, PublicRequest, Routed, Served, Site};
 use sdk::settings::Settings;
+use service_support_guest::http::Owned;
 use service_support_guest::site;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,6 +46,7 @@ pub struct Routes {
     held: Arc<Semaphore>,
     guests: Vec<Arc<guests::GuestRoute>>,
     settings: Arc<Settings>,
+    https: Option<Https>,
 }
 
 /// The web origin from which a response is served.
@@ -92,13 +94,27 @@ impl Routes {
             held: Arc::new(Semaphore::new(PIECES_HELD_MAX)),
             guests: guests::routes(services),
             settings,
+            https: None,
         }
     }
 
+    /// Adds the custom domains of apps, and the challenges and redirects that go with certificates.
+    pub(crate) fn with_https(self, https: Https) -> Routes {
+        Routes { https: Some(https), ..self }
+    }
+
+    fn https(&self) -> Option<&Https> {
+        self.https.as_ref().filter(|https| !https.domains.is_unused())
+    }
+
     fn find_app(&self, parts: &Parts) -> Option<guests::Target> {
-        let host = public::host(parts).to_ascii_lowercase();
-        let id = site::id_of(&self.settings, self.domain.as_deref().unwrap_or_default(), host.split(':').next()?)?;
-        guests::at_host(&self.guests, id, parts)
+        let host = public::host_name(parts);
+        if let Some(id) = site::id_of(&self.settings, self.domain.as_deref().unwrap_or_default(), &host) {
+            return guests::at_host(&self.guests, id, None, parts);
+        }
+        // The id is not resolved, because another account may have taken it after the app was erased.
+        let app = self.https()?.domains.app(&host)?;
+        guests::at_host(&self.guests, &app.id, Some(Owned::new(app.account, app.name)), parts)
     }
 
     fn find(&self, parts: &Parts) -> Option<Found> {
@@ -126,6 +142,11 @@ impl PublicRouter {
         let routes = Arc::new(routes);
         let guests = Router::new().fallback(guests::answer).with_state(ingress.clone());
         PublicRouter { guests, router: Router::new().fallback(answer).with_state((routes.clone(), ingress)), routes }
+    }
+
+    /// Returns the steps that precede [`PublicRouter::divert`], unless the cluster has no domains.
+    pub fn https(&self) -> Option<&Https> {
+        self.routes.https()
     }
 
     /// Returns the router that serves the request, if the request matches a public route.

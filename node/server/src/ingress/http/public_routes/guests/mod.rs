@@ -65,6 +65,8 @@ pub(super) struct Target {
     /// The path and query after the id.
     rest: String,
     pub origin: Origin,
+    /// The app, if the host has already named it.
+    owned: Option<Owned>,
 }
 
 pub(super) fn routes(services: &[Service]) -> Vec<Arc<GuestRoute>> {
@@ -85,15 +87,15 @@ pub(super) fn find(routes: &[Arc<GuestRoute>], parts: &Parts) -> Option<Target> 
     let route = routes.iter().find(|route| route.prefix == prefix)?.clone();
     let (id, rest) = target.split_at(target.find(['/', '?']).unwrap_or(target.len()));
     let rest = format!("/{}", rest.strip_prefix('/').unwrap_or(rest));
-    Some(Target { route, id: id.into(), rest, origin: Origin::Node })
+    Some(Target { route, id: id.into(), rest, origin: Origin::Node, owned: None })
 }
 
 /// Returns the target of a request that was sent to the dedicated host of the app `id`.
-pub(super) fn at_host(routes: &[Arc<GuestRoute>], id: &str, parts: &Parts) -> Option<Target> {
+pub(super) fn at_host(routes: &[Arc<GuestRoute>], id: &str, owned: Option<Owned>, parts: &Parts) -> Option<Target> {
     let route = routes.iter().find(|route| route.serve.endpoint.service == "app")?.clone();
     let target = parts.uri.path_and_query().map_or("", |target| target.as_str());
     let rest = format!("/{}", target.strip_prefix('/').unwrap_or(target));
-    Some(Target { route, id: id.into(), rest, origin: Origin::Route })
+    Some(Target { route, id: id.into(), rest, origin: Origin::Route, owned })
 }
 
 pub(super) async fn answer(
@@ -117,8 +119,11 @@ pub(super) async fn answer(
 }
 
 async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, sent: Body) -> Result<Response, Error> {
-    let Target { route, id, rest, origin } = target;
+    let Target { route, id, rest, origin, owned } = target;
     let resolving = async {
+        if let Some(owned) = owned {
+            return Ok(owned.clone());
+        }
         if id.is_empty() || id.len() > ID_BYTES_MAX {
             return Err(NO_SUCH_LINK.refuse("not found"));
         }

@@ -9,18 +9,18 @@ use service_support_guest::reasons::FAILED;
 use wire::Error;
 
 /// Headers with which code could affect other hosts, or instruct a proxy in front of the node.
-const BEYOND_ORIGIN: &[&str] = &[
-    "alt-svc",
-    "clear-site-data",
-    "nel",
-    "proxy-authenticate",
-    "strict-transport-security",
-    "x-accel-redirect",
-    "x-sendfile",
-];
+const BEYOND_ORIGIN: &[&str] =
+    &["alt-svc", "clear-site-data", "nel", "proxy-authenticate", "x-accel-redirect", "x-sendfile"];
 /// Headers that affect the whole origin, which only an app on its own host may set.
-const ORIGIN_WIDE: &[&str] =
-    &["accept-ch", "report-to", "reporting-endpoints", "service-worker-allowed", "set-cookie", "www-authenticate"];
+const ORIGIN_WIDE: &[&str] = &[
+    "accept-ch",
+    "report-to",
+    "reporting-endpoints",
+    "service-worker-allowed",
+    "set-cookie",
+    "strict-transport-security",
+    "www-authenticate",
+];
 
 pub(super) fn of(served: HttpResponse, origin: Origin) -> Result<Response, Error> {
     let invalid = |what: &str| FAILED.because(format!("function failed: its response has an invalid {what}"));
@@ -46,6 +46,12 @@ fn is_allowed(name: &str, value: &str, origin: Origin) -> bool {
     // A cookie with a domain would reach the apps of other accounts.
     let is_domain = |attribute: &str| attribute.trim().to_ascii_lowercase().starts_with("domain");
     let is_shared_cookie = name == "set-cookie" && value.split(';').skip(1).any(is_domain);
+    let covers_subdomains =
+        name == "strict-transport-security" && value.to_ascii_lowercase().contains("includesubdomains");
     let is_origin_wide = origin == Origin::Node && ORIGIN_WIDE.contains(&name);
-    !(HOP_BY_HOP.contains(&name) || BEYOND_ORIGIN.contains(&name) || is_origin_wide || is_shared_cookie)
+    !(HOP_BY_HOP.contains(&name)
+        || BEYOND_ORIGIN.contains(&name)
+        || is_origin_wide
+        || is_shared_cookie
+        || covers_subdomains)
 }

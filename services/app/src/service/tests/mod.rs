@@ -1,5 +1,8 @@
 //! Tests of the service's rules, with a fake engine. `tests/peers/test_app.py` tests a real node.
 
+mod domains;
+mod sites;
+
 use super::*;
 use sdk::fetch::Fetched;
 use sdk::{Bytes, Sandbox};
@@ -83,7 +86,8 @@ fn stored(sandbox: &Sandbox) -> usize {
 #[test]
 fn examples_match_the_actual_replies() {
     let sandbox = sandbox();
-    sandbox.replay(include_str!("../../fixtures/examples.json"));
+    sandbox.replay(include_str!("../../../fixtures/examples.json"));
+    domains::publish(&sandbox, &[("example.com", "account=local")]);
     sandbox.run_examples();
 }
 

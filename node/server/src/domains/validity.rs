@@ -67,7 +67,8 @@ impl Validity {
         })
     }
 
-    fn times(self) -> [Rfc3339; 2] {
+    /// Returns both ends of the period.
+    pub fn times(self) -> [Rfc3339; 2] {
         [self.not_before, self.not_after].map(|at| Rfc3339(at.saturating_mul(1_000_000_000)))
     }
 

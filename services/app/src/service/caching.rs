@@ -1,0 +1,71 @@
+//! Decides how long browsers may keep a file for which `app.toml` says nothing.
+//!
+//! A file whose name holds a hash of its content is kept for a year. Mistaking a name for a hash would hide updates
+//! from visitors, so doubtful names count as plain.
+
+/// A browser must ask whether its copy is current.
+pub const NONE: &str = "no-cache";
+pub const IMMUTABLE: &str = "public, max-age=31536000, immutable";
+
+/// The folders in which Next.js, SvelteKit and Astro put only hashed files.
+const HASHED_FOLDERS: [&str; 3] = ["_next/static/", "_app/immutable/", "_astro/"];
+const CODE: [&str; 4] = ["js", "mjs", "css", "wasm"];
+const MEDIA: [&str; 12] = ["avif", "gif", "ico", "jpeg", "jpg", "otf", "png", "svg", "ttf", "webp", "woff", "woff2"];
+/// The length of the hashes of Vite, Rollup and esbuild, and the least length of a hexadecimal one.
+const HASH_BYTES: usize = 8;
+
+/// Returns the `Cache-Control` of the file with this path, which has no leading slash.
+pub fn default_for(path: &str) -> &'static str {
+    if HASHED_FOLDERS.iter().any(|folder| path.starts_with(folder)) || has_hash(path) { IMMUTABLE } else { NONE }
+}
+
+fn has_hash(path: &str) -> bool {
+    let Some((stem, extension)) = path.rsplit('/').next().and_then(|name| name.rsplit_once('.')) else { return false };
+    let is_code = CODE.contains(&extension);
+    if !is_code && !MEDIA.contains(&extension) {
+        return false;
+    }
+    // webpack and Parcel write names such as `main.3f2a1b9c.chunk.js`. A date with one letter is not a hash.
+    let is_hexadecimal = |part: &str| {
+        let letters = part.bytes().filter(|c| (b'a'..=b'f').contains(c)).count();
+        let digits = part.bytes().filter(u8::is_ascii_digit).count();
+        part.len() >= HASH_BYTES && letters + digits == part.len() && digits > 0 && letters > usize::from(!is_code)
+    };
+    let is_bundled = path.split('/').rev().skip(1).any(|folder| folder == "assets");
+    stem.split('.').skip(1).any(is_hexadecimal)
+        || is_bundled && suffix(stem).is_some_and(|last| is_hexadecimal(last) || looks_random(last, is_code))
+}
+
+/// Returns the last eight characters of a name such as `index-BxK3_a9Z`.
+fn suffix(stem: &str) -> Option<&str> {
+    let (name, last) = stem.split_at_checked(stem.len().checked_sub(HASH_BYTES)?)?;
+    (name.ends_with('-') && last.bytes().all(|c| c.is_ascii_alphanumeric() || b"-_".contains(&c))).then_some(last)
+}
+
+/// Tells `BxK3_a9Z` from words such as `Dropdown`, `SemiBold` and `IMG_2041`.
+fn looks_random(text: &str, is_code: bool) -> bool {
+    let bytes = text.as_bytes();
+    let starts_word = |at: usize| bytes.get(at + 1..at + 3).is_some_and(|next| next.iter().all(u8::is_ascii_lowercase));
+    let capitals = (0..bytes.len()).filter(|at| bytes[*at].is_ascii_uppercase());
+    let has_stray_capital = capitals.clone().any(|at| !starts_word(at));
+    let has_inner_digit = bytes.windows(2).any(|pair| pair[0].is_ascii_digit() && pair[1].is_ascii_alphabetic());
+    let is_mixed = capitals.count() > 0 && bytes.iter().any(u8::is_ascii_lowercase);
+    if is_code { has_stray_capital || has_inner_digit } else { is_mixed && has_stray_capital }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_names_with_a_content_hash_are_immutable() {
+        let hashed = "assets/index-BxK3_a9Z.js assets/index-D8b4DHJx.css assets/index-n_ryQ3BS.css \
+                      assets/react-CHdo91hT.svg assets/index-4f9c02ab.js assets/chunk-7QX2M5KD.js \
+                      assets/index-Cq-7vWb1.js static/js/main.3f2a1b9c.chunk.js _next/static/chunks/a.js";
+        let plain = "index.html sw.js app.js assets/app.js assets/my-Dropdown.js assets/Inter-SemiBold.woff2 \
+                     assets/photo-IMG_2041.jpg assets/logo-1200x630.png assets/data-3f2a1b9c.json page.3f2a1b9c.html \
+                     app.20240101.js avatars/user-5f3a9b2c.png assets/date-picker-v2.js jquery-3.7.1.min.js é.js";
+        hashed.split_whitespace().for_each(|path| assert_eq!(default_for(path), IMMUTABLE, "{path}"));
+        plain.split_whitespace().for_each(|path| assert_eq!(default_for(path), NONE, "{path}"));
+    }
+}
