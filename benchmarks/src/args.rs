@@ -10,7 +10,7 @@ use std::time::Duration;
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
 pub struct Args {
-    /// The cases to measure; by default all except `curves`, `dbsize` and `actorsize`
+    /// The cases to measure; by default all except `curves`, `dbimport`, `dbsize` and `actorsize`
     #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(scale::NAMES.iter().chain(figures::NAMES).copied()).chain(["curves"])))]
     pub ids: Vec<String>,
     /// Run three rounds of one second, shorten `long`, and use a million keys for `flat` and `curves`
@@ -22,7 +22,7 @@ pub struct Args {
     /// The number of rounds for each side
     #[arg(long, value_parser = Ranged::<usize>::from(1..=1000), default_value = "5", default_value_if("quick", "true", "3"))]
     pub rounds: usize,
-    /// The number of keys on the large node of `flat`, `curves` and `dbsize`; `size` uses half as many, at most a million, and
+    /// The number of keys on the large node of `flat`, `curves`, `dbimport` and `dbsize`; `size` uses half as many, at most a million, and
     /// `tenfold` a tenth; `restore` scales its data by the same factor; `actorsize` creates as many actors, at most a million
     #[arg(long, value_parser = Ranged::<u64>::from(1000..), default_value = "10000000", default_value_if("quick", "true", "1000000"))]
     pub keys: u64,
@@ -64,7 +64,7 @@ pub struct Args {
 
 impl Args {
     pub fn has(&self, id: &str) -> bool {
-        (self.ids.is_empty() && !["dbsize", "actorsize"].contains(&id)) || self.names(id)
+        (self.ids.is_empty() && !["dbimport", "dbsize", "actorsize"].contains(&id)) || self.names(id)
     }
 
     pub fn names(&self, id: &str) -> bool {

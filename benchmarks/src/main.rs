@@ -34,6 +34,7 @@ mod disk;
 mod figures;
 mod flood;
 mod functions;
+mod import;
 mod load;
 mod machine;
 mod processes;

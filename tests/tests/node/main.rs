@@ -34,6 +34,7 @@ mod people;
 mod pictures;
 mod programs;
 mod public;
+mod record_files;
 mod records;
 mod regroup;
 mod restore_parts;

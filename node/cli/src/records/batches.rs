@@ -71,8 +71,11 @@ impl Progress {
         output::show(format, &self.total, |Tally { imported, existing, failed, .. }| {
             format!("imported: {imported}, already there: {existing}, failed: {failed}")
         })?;
-        let again = "run the same command again, which skips the rows that are already there";
-        ended.inspect_err(|_| output::remark(&format!("the import has stopped: to continue, {again}")))?;
+        let again = "run the same command again, which imports no row twice";
+        if ended.is_err() && self.total.imported + self.total.existing > 0 {
+            output::remark(&format!("the import has stopped: to continue, {again}"));
+        }
+        ended?;
         match self.total.failed {
             0 => Ok(()),
             _ => Err(Failure::Run(format!("some rows were not imported: correct them and {again}"))),
