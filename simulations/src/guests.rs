@@ -26,8 +26,8 @@ pub const COUNT: &str = "count";
 pub fn resources(run_state: Arc<RunState>, router: Weak<OnceLock<Router>>, services: &[Service]) -> Resources {
     let (resources, endpoints) = (Resources::default(), services.iter().flat_map(Service::endpoints));
     let endpoints = endpoints.filter(|endpoint| ["cache", "wallet"].contains(&endpoint.service)).cloned().collect();
-    resources.insert(Arc::new(SharedEngine(Arc::new(ProgramEngine(run_state)))));
-    resources.insert(Arc::new(SharedGateway(Arc::new(RouterGateway { router, endpoints }))));
+    resources.insert(Arc::new(SharedEngine(Arc::new(ProgramEngine(run_state.clone())))));
+    resources.insert(Arc::new(SharedGateway(Arc::new(RouterGateway { run_state, router, endpoints }))));
     resources
 }
 
@@ -44,6 +44,9 @@ impl ProgramEngine {
         let Some(request) = invocation.request else { return Ok(HttpResponse::default()) };
         let request: Value = serde_json::from_slice(&request.body.0).unwrap_or_default();
         let code = host.code().await.map_err(|error| Failure::Unavailable(error.detail))?;
+        if invocation.entrypoint == "commons:actor" {
+            return crate::bank_class::answer(&self.0, &code, request).await;
+        }
         if code == PAY.as_bytes() {
             call(host, "wallet", "Debit", json!({"amount": 1, "reference": request["order"]})).await?;
         } else {
@@ -66,6 +69,7 @@ async fn call(host: &dyn Host, service: &str, endpoint: &str, body: Value) -> Re
 
 /// Passes calls to the node's router, without the ingress's checks of scopes and quotas.
 struct RouterGateway {
+    run_state: Arc<RunState>,
     /// The reference is weak, because the router holds this gateway.
     router: Weak<OnceLock<Router>>,
     endpoints: Vec<Endpoint>,
@@ -81,6 +85,8 @@ impl Gateway for RouterGateway {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
         let router = self.router.upgrade().and_then(|slot| slot.get().cloned());
         let endpoint = self.find(&call.service, &call.endpoint).expect("the programs call known endpoints").clone();
+        let loses_reply =
+            call.guest.starts_with("actor:") && self.run_state.is_faulty() && self.run_state.between(0, 4) == 0;
         Box::pin(async move {
             let router = router.ok_or_else(|| reasons::NO_LEADER.refuse("this node is starting"))?;
             let request_id = match Invoker::split(&call.request_id) {
@@ -92,6 +98,9 @@ impl Gateway for RouterGateway {
             let (to_json, deadline) = (endpoint.response_to_json, tokio::time::Instant::now().into_std() + call.time);
             let (account, trace) = (call.account.into(), Default::default());
             match router.call(Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false }).await? {
+                _ if loses_reply => {
+                    Err(reasons::DEADLINE.refuse("the reply was lost").with_outcome(wire::Outcome::Unknown))
+                }
                 Answer::Reply(reply) | Answer::Stale(reply) => Ok(to_json(&reply)?.to_string()),
                 Answer::Items(_) => Err(reasons::BAD_BODY.refuse("a function cannot call a stream")),
             }

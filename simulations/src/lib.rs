@@ -10,6 +10,7 @@
 //! - A *mutant* is the code with one rule removed. Tests confirm that the checkers detect each one.
 //! - A *life*, in field names and traces, is one incarnation of a node: a run of its process from start to crash.
 
+mod bank_class;
 pub mod cluster;
 pub mod consensus;
 mod guests;

@@ -8,6 +8,8 @@ export const ACTOR_ENTRYPOINT = "commons:actor";
 
 /** A turn leaves the remaining messages to the next turn once it has reached one of these. */
 const TURN = { effects: 256, chars: 128 << 10, ms: 1000 };
+/** The service checks sizes exactly. These keep a turn's response below the engine's limit, so that it gets that far. */
+const CHARS_MAX = { state: 256 << 10, outcome: 512 << 10 };
 const REFUSAL_STATUSES = [400, 403, 404, 409, 422];
 const DETAIL_CHARS_MAX = 1000;
 const LIST_MAX = 1000;
@@ -42,6 +44,9 @@ class Refusal extends Error {
     this.status = status;
   }
 }
+
+/** A message has produced too much. */
+class LimitError extends Error {}
 
 /** The members that every actor has. A class need not extend it, because it is put below the class's prototypes. */
 class Actor {
@@ -79,7 +84,8 @@ class Actor {
     const { message, effects } = scopeOf(this);
     if (!Number.isFinite(seconds)) throw new TypeError("after: the delay must be a number of seconds");
     name = text(name ?? `${message.id}-${effects.timers.length}`, "a timer's name");
-    effects.timers.push(toJson({ name, seconds: Math.max(seconds, 0), method: ownMethod(this, method), args }, "a timer"));
+    const timer = { name, seconds: Math.max(seconds, 0), method: ownMethod(this, method), args };
+    effects.timers.push(toJson(timer, "a timer"));
     return name;
   }
 
@@ -193,7 +199,8 @@ function toJson(value, what) {
     let problem = "";
     if (typeof part === "number" && !Number.isFinite(part)) problem = String(part);
     else if (typeof part === "bigint") problem = "a BigInt";
-    else if (part instanceof Map || part instanceof Set || part instanceof Promise) problem = `a ${part.constructor.name}`;
+    else if (part instanceof Map || part instanceof Set) problem = `a ${part.constructor.name}`;
+    else if (part instanceof Promise) problem = "a promise that was not awaited";
     else if (typeof part === "string" && /\p{Surrogate}/u.test(part)) problem = "text with half of a character";
     if (problem) throw new TypeError(`${what} must be JSON, but ${name ? `its field ${name}` : "it"} is ${problem}`);
     return part;
@@ -233,11 +240,11 @@ function describeClass([name, Class]) {
   if (name === "default") throw new TypeError("the class that is exported by default needs a name");
   if (!Number.isInteger(version) || version < 1) throw new TypeError(`${name}.version must be a whole number above 0`);
   if (Class.prototype.upgrade && Class.version === undefined) {
-    throw new TypeError(`${name} has an upgrade method, so it needs "static version", for example "static version = 2"`);
+    throw new TypeError(`${name} has an upgrade method, so it needs a version, such as "static version = 2"`);
   }
   if (!Array.isArray(open)) throw new TypeError(`${name}.open must be a list of method names`);
   for (const method of open) {
-    if (method !== "watch" && !methods.includes(method)) throw new TypeError(`${name}.open: there is no method ${method}`);
+    if (![...methods, "watch"].includes(method)) throw new TypeError(`${name}.open: there is no method ${method}`);
   }
   return { name, methods, open, state_version: version };
 }
@@ -277,6 +284,7 @@ function problemOf(error) {
   /** @param {string} detail */
   const cut = (detail) => detail.slice(0, DETAIL_CHARS_MAX).replace(/\p{Surrogate}/gu, "\ufffd");
   if (error instanceof Refusal) return { code: error.status, reason: error.reason, detail: cut(error.message) };
+  if (error instanceof LimitError) return { code: 500, reason: "limit_exceeded", detail: error.message };
   return { code: 500, reason: "actor_failed", detail: cut(describe(error)) };
 }
 
@@ -290,30 +298,32 @@ async function runTurn(Class, turn, env) {
   let [state, version, count, chars] = [JSON.stringify(turn.state), turn.state_version, 0, 0];
   for (const message of turn.messages) {
     if (outcomes.length && (count >= TURN.effects || chars >= TURN.chars || Date.now() - started >= TURN.ms)) break;
+    const effects = { sends: [], timers: [], calls: [], events: [] };
     /** @type {Scope} */
-    const scope = { turn, message, env, effects: { sends: [], timers: [], calls: [], events: [] }, writes: new Map(), earlier };
-    const fields = [`"id":${JSON.stringify(message.id)}`];
+    const scope = { turn, message, env, effects, writes: new Map(), earlier };
+    let fields;
     try {
       if (!methods.includes(message.method)) {
-        throw new Refusal("method_not_found", `the class ${turn.class} has no method ${message.method}`, { status: 404 });
+        throw new Refusal("method_not_found", `${turn.class} has no method ${message.method}`, { status: 404 });
       }
       const handled = await handle(Class, scope, state, version);
-      fields.push(`"result":${handled.result}`);
+      fields = `"result":${handled.result}`;
       // `watch` only decides who may watch, and is asked again and again, so its changes are discarded.
       if (message.method !== "watch") {
         const rows = [...scope.writes].map(([key, json]) => `{"key":${toJson(key, "a row's key")},"value":${json}}`);
+        const lists = Object.entries({ ...effects, rows }).filter(([, list]) => list.length);
+        fields += lists.map(([name, list]) => `,"${name}":[${list}]`).join("");
+        if (handled.state.length > CHARS_MAX.state) throw new LimitError("state: must be up to 256 KiB");
+        if (fields.length > CHARS_MAX.outcome) throw new LimitError("a message's result and effects may have 512 KiB");
         [state, version] = [handled.state, Class.version ?? 1];
         for (const [key, json] of scope.writes) earlier.set(key, json);
-        for (const [name, list] of Object.entries({ ...scope.effects, rows })) {
-          if (list.length) fields.push(`"${name}":[${list}]`);
-          count += list.length;
-        }
+        for (const [, list] of lists) count += list.length;
       }
     } catch (error) {
-      fields.push(`"error":${JSON.stringify(problemOf(error))}`);
+      fields = `"error":${JSON.stringify(problemOf(error))}`;
     }
-    outcomes.push(`{${fields}}`);
-    chars += outcomes[outcomes.length - 1].length;
+    outcomes.push(`{"id":${JSON.stringify(message.id)},${fields}}`);
+    chars += fields.length;
   }
   return `{"state":${state},"state_version":${version},"outcomes":[${outcomes}]}`;
 }

@@ -1,7 +1,7 @@
 //! A malformed request is refused with 400 and outcome `not_run` before any service code runs.
 
 use super::endpoints;
-use super::schema::properties;
+use super::schema::{is_any_json, properties};
 use rand::{Rng, RngCore, SeedableRng, rngs::SmallRng};
 use sdk::{Endpoint, Error};
 use serde_json::{Value, json};
@@ -42,6 +42,7 @@ fn fields_of_the_wrong_type_are_rejected() {
                 Some("number") => vec![json!("x"), json!(true), json!([1])],
                 Some("boolean") => vec![json!("yes"), json!(1), json!([])],
                 Some("array") => vec![json!("a"), json!(1), json!({}), json!([true])],
+                _ if is_any_json(&part) => vec![],
                 _ => panic!("{}: no wrong values known for {part}", endpoint.id()),
             };
             for value in wrong {

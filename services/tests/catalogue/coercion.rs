@@ -1,7 +1,7 @@
 //! JSON coercion for every endpoint: a rendered value can be sent back, and a coercion error names its field.
 
 use super::endpoints;
-use super::schema::{properties, sample};
+use super::schema::{is_any_json, properties, sample};
 use serde_json::{Value, json};
 use wire::coerce::{Coercer, Origin};
 
@@ -50,6 +50,7 @@ fn a_coercion_error_names_its_field() {
                 Some("number") => vec![json!("x"), json!(true), json!([1])],
                 Some("boolean") => vec![json!("yes"), json!([])],
                 Some("array") => vec![json!(1), json!({})],
+                _ if is_any_json(&part) => vec![],
                 _ => panic!("{}: no wrong values known for {part}", endpoint.id()),
             };
             for value in wrong {

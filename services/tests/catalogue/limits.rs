@@ -2,7 +2,7 @@
 //! rejected.
 
 use super::endpoints;
-use super::schema::properties;
+use super::schema::{is_any_json, properties};
 use sdk::Endpoint;
 use serde_json::{Map, Value, json};
 
@@ -46,6 +46,7 @@ fn unbounded(root: &Value, part: &Value, place: &str, depth: u8) -> Vec<String> 
                 [names, inside(&part["additionalProperties"], format!("{place}'s values"))].concat(),
             )
         }
+        _ if is_any_json(part) => (has(&["x-max-bytes"]), vec![]),
         _ => (part["oneOf"].is_array() || kind(part) == "boolean", vec![]),
     };
     let own = (!bounded).then(|| place.to_string());
@@ -127,6 +128,10 @@ fn probes(root: &Value, part: &Value, depth: u8) -> Vec<(Value, bool)> {
             let mut names = part.clone();
             names["type"] = json!("string");
             all.extend(probes(root, &names, depth));
+        }
+        "" if let Some(most) = bound("x-max-bytes") => {
+            // This is any JSON. The quotes of a string count.
+            all.extend([(json!("a".repeat(most - 2)), true), (json!("a".repeat(most - 1)), false)]);
         }
         "string" => {
             let chars = bound("maxLength").unwrap_or(usize::MAX);

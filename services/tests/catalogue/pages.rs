@@ -9,6 +9,7 @@ const REPLY_CHARS_MAX: usize = 600;
 
 /// The guide of each service that has one, relative to `docs`.
 const GUIDES: &[(&[&str], &str, &str)] = &[
+    (&["actor"], "Actors", "guides/actors.md"),
     (&["app"], "Apps", "apps.md"),
     (&["contact"], "Contacts", "guides/contacts.md"),
     (&["cron"], "Scheduled jobs", "guides/scheduled-jobs.md"),

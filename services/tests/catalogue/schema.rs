@@ -28,6 +28,11 @@ pub fn properties(schema: &Value) -> Map<String, Value> {
     fields
 }
 
+/// Returns whether a field takes any JSON value, so that no value has the wrong type.
+pub fn is_any_json(part: &Value) -> bool {
+    ["type", "$ref", "anyOf", "oneOf", "enum"].iter().all(|word| part[*word].is_null())
+}
+
 /// Returns the default value of a field that was left out.
 pub fn zero(root: &Value, part: &Value) -> Value {
     if let Some(path) = part["$ref"].as_str() {
@@ -82,6 +87,7 @@ pub fn sample(root: &Value, part: &Value) -> Value {
         }
         (Some("object"), _) if part["additionalProperties"] == true => json!({"free": [1, null, {"a": -1.5}]}),
         (Some("object"), _) => properties(part).iter().map(|(name, part)| (name.clone(), sample(root, part))).collect(),
+        _ if is_any_json(part) => json!([1, null, {"a": -1.5}]),
         _ => panic!("a type that sample() does not know yet: {part}"),
     }
 }

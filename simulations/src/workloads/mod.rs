@@ -1,6 +1,9 @@
 //! The workloads for the built-in services. Each file checks one guarantee while nodes fail.
 
 mod accounts;
+mod actor_bank;
+#[cfg(all(test, feature = "mutants"))]
+mod actor_mutants;
 mod bank;
 #[cfg(test)]
 pub(crate) mod bank_after_loss;
@@ -80,6 +83,14 @@ pub(crate) fn apps() -> (Services, Vec<Workload>) {
     let transactions = Workload::new("transactions", transactions::run);
     let sign_ins = Workload::new("sign_ins", sign_ins::run);
     (Arc::new(services), vec![Workload::new("end_users", end_users::run), functions, transactions, sign_ins])
+}
+
+/// Returns the services and workloads of the world `actors`: a bank of scripts, and one of workers.
+pub(crate) fn actors() -> (Services, Vec<Workload>) {
+    let services = || vec![services::actor::service(), services::wallet::service()];
+    // An actor whose runners were lost again and again is woken less often.
+    let bank = |name, has_workers| Workload::new(name, move |run| actor_bank::run(run, has_workers)).within_ms(180_000);
+    (Arc::new(services), vec![bank("scripts", false), bank("workers", true)])
 }
 
 /// Returns the services that the workloads need: some built-in ones and the probe.

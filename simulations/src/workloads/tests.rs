@@ -39,6 +39,16 @@ fn end_users_and_functions_write_once_and_get_their_first_reply() {
 }
 
 #[test]
+fn a_bank_of_actors_keeps_its_sum_and_answers_retries_alike() {
+    let (services, workloads) = super::actors();
+    for seed in 0..if cfg!(feature = "long-tests") { 60 } else { 3 } {
+        if let Err(why) = run_with(Plan::of(seed), Trace::default(), &services, &workloads) {
+            panic!("seed {seed}: {why}\nreplay: cargo xtask simulate --world actors --seed {seed} --trace");
+        }
+    }
+}
+
+#[test]
 fn transactions_without_their_checks_are_found_not_to_be_serializable() {
     let unchecked = crate::workload::Workload::new("unchecked", |run| super::transactions::run_with_checks(run, false));
     let why =

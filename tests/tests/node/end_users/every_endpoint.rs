@@ -14,6 +14,7 @@ use wire::{Endpoint, Kind};
 
 /// The endpoints that are open to end users. Opening another one means adding it here.
 const OPEN: &[(&str, &str)] = &[
+    ("actor", "Call Watch Signal"),
     ("db", "Create Update Delete Batch Read Count Aggregate Search Watch Transact"),
     ("function", "Call"),
     ("image", "Upload Resize Convert Delete List Link"),
@@ -35,6 +36,15 @@ const SECRET: &str = "canary";
 const PIXEL: &str = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==";
 const FILE: &str = "private/victim/a.png";
 const TEAM_FILE: &str = "teams/victim/a.png";
+
+/// A class whose open methods serve only the user who is named by the key.
+const DIARY: &str = "export class Diary {
+  static open = ['read', 'watch'];
+  watch() { if (this.user.id !== this.key) throw new Refusal('not_yours'); }
+  read() { this.watch(); return this.state; }
+  write(text) { this.state = text; this.emit('written', text); }
+  dump() { return this.state; }
+}";
 
 fn path(endpoint: &Endpoint) -> String {
     format!("{}/{}", endpoint.service, endpoint.public_name())
@@ -61,6 +71,7 @@ async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
         "closed": {},
     }});
     for (path, body) in [
+        ("actor/Deploy", json!({"source": DIARY})),
         ("db/SetSchema", schema),
         ("db/Create", json!({"table": "app/members", "record": {"team": "intruder", "user": "intruder"}})),
         ("db/Create", json!({"table": "app/boards", "record": {"id": "public"}})),
@@ -96,6 +107,7 @@ async fn store_victims_data(owner: &Http) -> Result<()> {
         call(owner, "space/Create", json!({"name": name, "object": PIXEL})).await?;
         call(owner, "image/Upload", json!({"name": name, "base64": PIXEL, "visibility": "private"})).await?;
     }
+    call(owner, "actor/Call", json!({"class": "Diary", "key": "victim", "method": "write", "args": SECRET})).await?;
     call(owner, "wallet/Create", json!({"id": "victim", "description": SECRET})).await?;
     call(owner, "wallet/Credit", json!({"id": "victim", "amount": 7, "reference": SECRET, "visible": true})).await?;
     owner.deploy("victim", &format!("exports.victim = () => ({{text: '{SECRET}'}})"), json!({})).await?;
@@ -106,6 +118,7 @@ async fn store_victims_data(owner: &Http) -> Result<()> {
 async fn state(owner: &Http) -> Result<Vec<Value>> {
     let mut all = vec![];
     for (path, body) in [
+        ("actor/Call", json!({"class": "Diary", "key": "victim", "method": "dump"})),
         ("db/ListTables", json!({})),
         ("db/Read", json!({"table": "ruled", "query": "owner != \"intruder\""})),
         ("db/Read", json!({"table": "closed"})),
@@ -148,6 +161,9 @@ fn values(endpoint: &Endpoint, field: &str) -> Vec<Value> {
     let write = |op: &str, record: &Value| json!([{"op": op, "id": "victim", "record": record}]);
     let names = [FILE, TEAM_FILE, "closed.png", "private/intruder/../victim/a.png", "victim"];
     match field {
+        "class" if service == "actor" => vec![json!("Diary"), json!("Missing")],
+        "key" if service == "actor" => vec![json!("victim")],
+        "method" if service == "actor" => ["read", "write", "dump"].map(|method| json!(method)).into(),
         "index" => vec![json!("ruled"), json!("closed")],
         "table" => ["ruled", "closed", "app/ruled", "app/closed"].map(|table| json!(table)).into(),
         "database" => vec![json!("app")],

@@ -1,0 +1,115 @@
+//! The class of the actors' bank, as the engine's stand-in and the simulated workers run it. An account records in its
+//! state any promise that it sees broken.
+
+use crate::run::RunState;
+use sdk::Json;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use service_actor::{Message, Outcome, Outgoing, Problem, ServiceCall, Timer, Turn};
+use service_support_guest::engine::Failure;
+use service_support_guest::http::HttpResponse;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+pub const CLASS: &str = "Account";
+
+/// The state of an account.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Account {
+    pub balance: i64,
+    /// The number of the last message to each account, and from each sender.
+    sent: BTreeMap<String, u64>,
+    received: BTreeMap<String, u64>,
+    /// The calls to `wallet` that have no reply yet.
+    pub unanswered: i64,
+    /// The version of the code that handled the last message.
+    code: u64,
+    pub out_of_order: Option<String>,
+    pub old_code: Option<String>,
+}
+
+/// Answers a request to the engine. The script's text is the number of its version.
+pub async fn answer(run: &RunState, code: &[u8], request: Value) -> Result<HttpResponse, Failure> {
+    let Ok(turn) = serde_json::from_value::<Turn>(request) else {
+        let classes = json!([{"name": CLASS, "methods": [], "open": [], "state_version": 1}]);
+        return Ok(HttpResponse::json(200, classes.to_string()));
+    };
+    // A slow turn lets the runner on another node race with this one.
+    let ms = if run.is_faulty() && run.between(0, 24) == 0 { run.between(0, 3000) } else { run.between(0, 20) };
+    // tidy: sleep because running a script takes virtual time
+    tokio::time::sleep(Duration::from_millis(ms)).await;
+    if run.is_faulty() && run.between(0, 24) == 0 {
+        return Err(Failure::Crashed("the engine's process ended".into()));
+    }
+    let code = String::from_utf8_lossy(code).parse().unwrap_or_default();
+    let (state, outcomes) = run_turn(&turn, code, run.between(0, 1 << 40));
+    Ok(HttpResponse::json(200, json!({"state": state, "state_version": 1, "outcomes": outcomes}).to_string()))
+}
+
+/// Returns the new state and the outcomes. `random` makes the results of each attempt differ.
+pub fn run_turn(turn: &Turn, code: u64, random: u64) -> (Json, Vec<Outcome>) {
+    let mut account: Account = serde_json::from_value(turn.state.0.clone()).unwrap_or_default();
+    let mut outcomes = vec![];
+    for message in &turn.messages {
+        let mut changed = account.clone();
+        let mut outcome = changed.handle(message, code).id(message.id.clone()).result(Json(json!(random)));
+        if changed.balance < 0 {
+            // The outcome keeps its effects, which the service must ignore.
+            outcome.error = Some(Problem::default().code(400).reason("insufficient".into()).detail(random.to_string()));
+        } else {
+            account = changed;
+        }
+        outcomes.push(outcome);
+    }
+    (Json(json!(account)), outcomes)
+}
+
+impl Account {
+    fn handle(&mut self, message: &Message, code: u64) -> Outcome {
+        let args = &message.args.0;
+        let (amount, deployed) = (args["amount"].as_i64().unwrap_or(0), args["deployed"].as_u64().unwrap_or(0));
+        if code < deployed.max(self.code) {
+            self.old_code = Some(format!("version {code} ran after version {}", deployed.max(self.code)));
+        }
+        self.code = code;
+        let mut outcome = Outcome::default();
+        match message.method.as_str() {
+            "deposit" => {
+                let (last, number) =
+                    (self.received.entry(message.sender.clone()).or_default(), args["number"].as_u64());
+                if number != Some(*last + 1) {
+                    self.out_of_order = Some(format!("message {number:?} from {:?} followed {last}", message.sender));
+                }
+                *last += 1;
+                self.balance += amount;
+            }
+            "transfer" => {
+                self.balance -= amount;
+                outcome.sends.push(self.deposit(args));
+            }
+            "transfer_later" => {
+                self.balance -= amount;
+                outcome.timers.push(Timer::default().seconds(0.3).method("release".into()).args(message.args.clone()));
+            }
+            "release" => outcome.sends.push(self.deposit(args)),
+            "pay" => {
+                (self.balance, self.unanswered) = (self.balance - amount, self.unanswered + 1);
+                let call = ServiceCall::default().service("wallet".into()).endpoint("Credit".into());
+                outcome
+                    .calls
+                    .push(call.request(Json(json!({"amount": amount, "reference": message.id}))).reply("paid".into()));
+            }
+            "paid" => self.unanswered -= i64::from(args["error"].is_null()),
+            other => unreachable!("the bank has no method {other}"),
+        }
+        outcome
+    }
+
+    fn deposit(&mut self, args: &Value) -> Outgoing {
+        let to = args["to"].as_str().unwrap_or_default();
+        let number = self.sent.entry(to.into()).or_default();
+        *number += 1;
+        let args = Json(json!({"amount": args["amount"], "number": number}));
+        Outgoing::default().class(CLASS.into()).key(to.into()).method("deposit".into()).args(args)
+    }
+}

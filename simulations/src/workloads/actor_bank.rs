@@ -1,0 +1,199 @@
+//! A bank whose accounts are actors, run by scripts that are redeployed or by workers that stall and die (P33 to P36).
+//! It keeps its sum, every retry is answered alike, each sender's messages arrive once and in order, and a message is
+//! never handled by code that is older than the last deploy before it.
+
+use super::{broken, sure};
+use crate::bank_class::{Account, CLASS, run_turn};
+use crate::run::{Client, Run};
+use futures::future::{try_join, try_join_all, try_join4};
+use sdk::{Error, Json};
+use serde_json::json;
+use service_actor::*;
+use service_support_guest::gateway::Context;
+use services::wallet;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
+
+const KEYS: [&str; 3] = ["ann", "bob", "cy"];
+const DEPOSIT: i64 = 40;
+
+struct Bank {
+    run: Run,
+    client: Client,
+    has_workers: bool,
+    /// The newest version of the script whose deploy has returned.
+    deployed: AtomicU64,
+    is_over: AtomicBool,
+}
+
+pub async fn run(run: Run, has_workers: bool) -> Result<(), String> {
+    let client = run.client(run.account());
+    let bank = Bank { run, client, has_workers, deployed: AtomicU64::new(0), is_over: AtomicBool::new(false) };
+    bank.deploy().await?;
+    let customers = async {
+        let spenders = try_join(bank.spend("a"), bank.spend("b"));
+        let deposits = try_join_all(KEYS.map(|key| bank.deposit(key)));
+        let (deposits, ..) = try_join4(deposits, spenders, bank.spend("c"), bank.redeploy()).await?;
+        bank.audit(deposits.iter().sum()).await.map(|()| bank.is_over.store(true, Relaxed))
+    };
+    let workers = try_join_all((0..if has_workers { 3 } else { 0 }).map(|_| bank.work()));
+    try_join(customers, workers).await.map(drop)
+}
+
+impl Bank {
+    async fn deploy(&self) -> Result<(), String> {
+        if self.has_workers {
+            let request = DeployRequest::default().runtime("worker".into()).class(CLASS.into()).timeout(1);
+            return sure("a deploy", self.client.call(request).await).map(drop);
+        }
+        let version = self.deployed.load(Relaxed) + 1;
+        loop {
+            match self.client.call(DeployRequest::default().source(version.to_string())).await {
+                Err(error) if error.is(&BUSY) => {}
+                reply => return sure("a deploy", reply).map(|_| self.deployed.store(version, Relaxed)),
+            }
+        }
+    }
+
+    async fn redeploy(&self) -> Result<(), String> {
+        while self.run.goes_on() {
+            self.run.pause(2000).await;
+            self.deploy().await?;
+        }
+        Ok(())
+    }
+
+    /// Sends numbered deposits without waiting for them, and returns their sum.
+    async fn deposit(&self, key: &str) -> Result<i64, String> {
+        let mut number = 0;
+        while number == 0 || self.run.goes_on() {
+            number += 1;
+            let args = json!({"amount": DEPOSIT, "number": number, "deployed": self.deployed.load(Relaxed)});
+            let request = SendRequest::default().class(CLASS.into()).key(key.into()).method("deposit".into());
+            sure("a deposit", self.client.call(request.args(Json(args))).await)?;
+            self.run.pause(1500).await;
+        }
+        Ok(number * DEPOSIT)
+    }
+
+    /// Makes each call twice at once, and once more afterwards.
+    async fn spend(&self, name: &str) -> Result<(), String> {
+        let pick = |from: &[&str]| from[self.run.between(0, from.len() as u64 - 1) as usize].to_string();
+        for n in (0..u64::MAX).take_while(|n| *n == 0 || self.run.goes_on()) {
+            let id = format!("{name}{n}");
+            let args =
+                json!({"to": pick(&KEYS), "amount": self.run.between(1, 150), "deployed": self.deployed.load(Relaxed)});
+            let request = CallRequest::default().class(CLASS.into()).key(pick(&KEYS)).args(Json(args));
+            let request = request.method(pick(&["transfer", "transfer", "transfer_later", "pay"]));
+            let request = request.context(Context { request_id: id.clone(), ..Context::default() });
+            let (first, second) = try_join(self.answer(&id, &request), self.answer(&id, &request)).await?;
+            let third = self.answer(&id, &request).await?;
+            if (first != second || first != third) && !self.run.leapt() {
+                return broken(format!("the call {id} was answered with {first:?}, {second:?} and {third:?}"));
+            }
+            self.run.pause(600).await;
+        }
+        Ok(())
+    }
+
+    async fn answer(&self, id: &str, request: &CallRequest) -> Result<Result<CallResponse, Error>, String> {
+        loop {
+            match self.client.try_once(id, Duration::from_secs(4), request.clone()).await {
+                Err(error) if !error.is_refusal() => self.run.pause(300).await,
+                Err(error) if error.reason != "insufficient" && !error.is(&CRASHED) => return sure(id, Err(error)),
+                answer => return Ok(answer),
+            }
+        }
+    }
+
+    /// Runs turns. During the faults it loses some, and commits some after their reservation has ended.
+    async fn work(&self) -> Result<(), String> {
+        while !self.is_over.load(Relaxed) {
+            let take = TakeRequest::default().class(CLASS.into()).wait(1);
+            for turn in sure("a take", self.client.call(take).await)?.turns {
+                match if self.run.goes_on() { self.run.between(0, 30) } else { 2 } {
+                    0 => continue,
+                    1 => self.run.pause(6000).await,
+                    _ => {}
+                }
+                let (state, outcomes) = run_turn(&turn, 0, self.run.between(0, 1 << 40));
+                let commit = CommitRequest::default().class(turn.class).key(turn.key).revision(turn.revision);
+                sure("a commit", self.client.call(commit.state(state).outcomes(outcomes)).await)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until no money is on its way, and checks the accounts. A lost message makes it exceed its time limit.
+    async fn audit(&self, deposited: i64) -> Result<(), String> {
+        let mut has_replayed = false;
+        loop {
+            if self.run.leapt() {
+                return Ok(());
+            }
+            let (mut sum, mut is_idle, mut accounts) = (0, true, vec![]);
+            for key in KEYS {
+                let found = match self.client.call(InspectRequest::default().class(CLASS.into()).key(key.into())).await
+                {
+                    Err(error) if error.is(&NOT_FOUND) => InspectResponse::default(),
+                    found => sure("an inspection", found)?,
+                };
+                let Actor { waiting, timers, calls, dead_letters, .. } = found.actor;
+                is_idle &= waiting + timers + calls + dead_letters == 0;
+                if dead_letters > 0 {
+                    has_replayed = true;
+                    self.settle_dead_letters(key).await?;
+                }
+                let account: Account = serde_json::from_value(found.state.0).unwrap_or_default();
+                sum += account.balance;
+                accounts.push(account);
+            }
+            sum += sure("a balance", self.client.call(wallet::BalanceRequest::default()).await)?.balance;
+            for account in &accounts {
+                // A dead letter gives up its place in the order.
+                let out_of_order = account.out_of_order.as_ref().filter(|_| !has_replayed && is_idle);
+                if let Some(why) = account.old_code.as_ref().or(out_of_order) {
+                    return broken(why.clone());
+                }
+            }
+            if is_idle && sum == deposited && accounts.iter().all(|account| account.unanswered == 0) {
+                return Ok(());
+            }
+            // A smaller sum may lack a message that is still in a channel. A larger one may count money twice that has
+            // moved between the reads, unless the bank stays idle.
+            if is_idle && sum > deposited && self.stays_idle(&accounts).await? {
+                return broken(format!("{deposited} was deposited, but the bank holds {sum}"));
+            }
+            self.run.pause(2000).await;
+        }
+    }
+
+    async fn stays_idle(&self, accounts: &[Account]) -> Result<bool, String> {
+        for (key, account) in KEYS.iter().zip(accounts) {
+            let request = InspectRequest::default().class(CLASS.into()).key(key.to_string());
+            if sure("an inspection", self.client.call(request).await)?.state.0 != json!(account) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Replays the messages that carry money, and deletes those whose callers were told that they had failed.
+    async fn settle_dead_letters(&self, key: &str) -> Result<(), String> {
+        let list = DeadLettersRequest::default().class(CLASS.into()).key(key.into());
+        for DeadLetter { id, message, error, .. } in sure("a list", self.client.call(list).await)?.dead_letters {
+            if error.reason != CRASHED.word {
+                return broken(format!("{} became a dead letter: {error:?}", message.method));
+            }
+            let (class, key) = (CLASS.to_string(), key.to_string());
+            let counts = match message.method.as_str() {
+                "deposit" | "release" | "paid" => {
+                    self.client.call(ReplayDeadLettersRequest::default().class(class).key(key).id(id)).await
+                }
+                _ => self.client.call(DeleteDeadLettersRequest::default().class(class).key(key).id(id)).await,
+            };
+            sure("a dead letter", counts)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,59 @@
+//! Mutants of the `actor` service, one for each part of its promise. The bank of actors must detect each.
+
+use crate::cluster::{Plan, run_with};
+use crate::consensus::Trace;
+use crate::hunt;
+use service_actor::Mutant;
+
+/// Also checks that the seed passes without the mutant.
+fn found(mutant: Mutant) {
+    let (services, workloads) = super::actors();
+    let run = |seed| run_with(Plan::of(seed), Trace::default(), &services, &workloads);
+    let seed = hunt::found(mutant, 30, |seed| mutant.during(|| run(seed)).err());
+    run(seed).expect("clean with all rules on");
+}
+
+#[test]
+fn detects_a_turn_that_is_committed_after_another() {
+    found(Mutant::CommitStaleTurn);
+}
+
+#[test]
+fn detects_messages_that_are_sent_without_their_turn() {
+    found(Mutant::SendWithoutCommit);
+}
+
+#[test]
+fn detects_a_failed_message_that_keeps_its_effects() {
+    found(Mutant::KeepFailedEffects);
+}
+
+#[test]
+fn detects_a_message_that_a_retry_posts_again() {
+    found(Mutant::PostAgain);
+}
+
+#[test]
+fn detects_a_result_that_is_not_stored() {
+    found(Mutant::ForgetResult);
+}
+
+#[test]
+fn detects_a_message_that_overtakes_another() {
+    found(Mutant::Overtake);
+}
+
+#[test]
+fn detects_a_call_that_is_repeated_under_another_id() {
+    found(Mutant::CallAgain);
+}
+
+#[test]
+fn detects_a_runner_that_keeps_old_code() {
+    found(Mutant::KeepCode);
+}
+
+#[test]
+fn detects_a_lost_runner_that_is_not_replaced() {
+    found(Mutant::NeverWake);
+}
