@@ -23,6 +23,7 @@ function fields(text) {
 /** @param {string} type @param {ArrayBuffer} bytes */
 function parseBody(type, bytes) {
   if (bytes.byteLength === 0) return {};
+  if (type.endsWith("ndjson")) return decode(bytes);
   if (type.endsWith("json")) return JSON.parse(decode(bytes));
   if (type === "application/x-www-form-urlencoded") {
     // `curl -d` declares a form whatever it sends.
@@ -119,7 +120,7 @@ export class ServerResponse {
 
   /** @param {unknown} [body] */
   send(body) {
-    const isBytes = body instanceof ArrayBuffer || ArrayBuffer.isView(body);
+    const isBytes = body instanceof ArrayBuffer || ArrayBuffer.isView(body) || body instanceof ReadableStream;
     return isBytes || body === undefined || typeof body === "string" ? this.end(body) : this.json(body);
   }
 

@@ -6,7 +6,6 @@
 import { Body, Message } from "./body.js";
 import { AbortController, AbortSignal } from "./events.js";
 import { Headers, TOKEN, freeze, pairsOfHeaders } from "./headers.js";
-import { request } from "./host.js";
 import { URL } from "./url.js";
 import { INTERNAL, attributes, dictionary, expose, need, oneOf, usv } from "./webidl.js";
 
@@ -230,18 +229,3 @@ export function receivedResponse({ status, headers, url, redirected = false }, c
  * @type {(request: Request, reason?: unknown) => void}
  */
 export const abortRequest = (request, reason) => (requestFields(request).controller ??= new AbortController()).abort(reason);
-
-/** @param {unknown} input @param {unknown} [init] */
-export async function fetch(input, init) {
-  const sent = new Request(input, init);
-  const { url, signal } = sent;
-  signal.throwIfAborted();
-  const body = await sent.arrayBuffer();
-  /** @type {import("./host.js").Reply} */
-  const reply = await new Promise((resolve, reject) => {
-    signal.addEventListener("abort", () => reject(signal.reason));
-    request("fetch", [requestFields(sent).method, url.split("#")[0], headersOf(sent)], body).then(resolve);
-  });
-  if (reply.error) throw new TypeError(`fetch failed: ${reply.error.detail}`, { cause: reply.error });
-  return receivedResponse({ ...reply, url }, reply.body);
-}

@@ -8,36 +8,90 @@ Reflect.deleteProperty(globalThis, "host");
 const IN_FLIGHT_MAX = 8;
 
 /** @typedef {{ id: string, code: number, detail: string, reason: string, outcome: string }} HostError */
-/** @typedef {{ status: number, headers: [string, string][], body: ArrayBuffer, error?: HostError }} Reply */
+/**
+ * @typedef {object} Reply
+ * @property {number} status
+ * @property {[string, string][]} headers
+ * @property {ArrayBuffer} body
+ * @property {string | null} url The final URL of a fetch that was redirected.
+ * @property {boolean} hasMore Whether the stream has more to read.
+ * @property {HostError} [error]
+ */
+
+/** Limits how many things happen at once. Those that have to wait start in order. */
+export class Permits {
+  #free;
+  /** @type {(() => void)[]} */
+  #queued = [];
+
+  /** @param {number} count */
+  constructor(count) {
+    this.#free = count;
+  }
+
+  /**
+   * Takes a permit. Returns a promise only if the caller has to wait for it.
+   * @returns {Promise<void> | undefined}
+   */
+  take() {
+    if (this.#free === 0) return new Promise((resolve) => this.#queued.push(resolve));
+    this.#free--;
+  }
+
+  give() {
+    const next = this.#queued.shift();
+    if (next) next();
+    else this.#free++;
+  }
+}
 
 /** @type {Map<number, (reply: Reply) => void>} */
 const waiting = new Map();
-/** @type {(() => void)[]} */
-const queued = [];
+const inFlight = new Permits(IN_FLIGHT_MAX);
+/** How many calls are in flight or queued. */
+let calls = 0;
 /** @type {Map<number, { due: number, run: () => void }>} */
 const timers = new Map();
 let lastId = 0;
+let wasTimerLast = false;
 
 /** Returns the milliseconds since the call started. */
 export const elapsed = () => Number(host("elapsed"));
 
 /**
- * Makes a host call. Calls start in the order in which they are made.
- * @param {string} operation
- * @param {string[] | [string, string, [string, string][]]} head
- * @param {string | ArrayBuffer} data
+ * Sends a request to the host at once. The invocation does not wait for its reply.
+ * @param {string} operation @param {unknown[]} head @param {string | ArrayBuffer} data
  * @returns {Promise<Reply>}
  */
-export function request(operation, head, data) {
+export function send(operation, head, data = "") {
   return new Promise((resolve) => {
-    const begin = () => {
-      waiting.set(++lastId, resolve);
-      host(operation, JSON.stringify([lastId, ...head]), data);
-    };
-    if (waiting.size < IN_FLIGHT_MAX) begin();
-    else queued.push(begin);
+    waiting.set(++lastId, resolve);
+    host("request", JSON.stringify([lastId, { [operation]: head }]), data);
   });
 }
+
+/**
+ * Runs a call when it is its turn. Calls start in the order in which they are made, and the invocation waits for them.
+ * @template T
+ * @param {() => Promise<T>} begin
+ */
+export async function inTurn(begin) {
+  calls++;
+  const turn = inFlight.take();
+  if (turn) await turn;
+  try {
+    return await begin();
+  } finally {
+    calls--;
+    inFlight.give();
+  }
+}
+
+/**
+ * Makes a host call.
+ * @type {(operation: string, head: unknown[], data: string | ArrayBuffer) => Promise<Reply>}
+ */
+export const request = (operation, head, data) => inTurn(() => send(operation, head, data));
 
 /**
  * @param {boolean} repeats
@@ -61,18 +115,21 @@ export const setInterval = timer(true);
 /** @param {number} id */
 export const clearTimeout = (id) => void timers.delete(id);
 
-export const hasCalls = () => waiting.size > 0;
+export const hasCalls = () => calls > 0;
+export const hasRequests = () => waiting.size > 0;
 export const hasTimers = () => timers.size > 0;
 
 /** Waits for the next reply or timer, and runs its callback. */
 export function advance() {
   let next;
   for (const one of timers.values()) if (!next || one.due < next.due) next = one;
-  const text = host("wait", JSON.stringify(next ? Math.max(next.due - elapsed(), 0) : null));
+  const ms = next ? Math.max(next.due - elapsed(), 0) : null;
+  // Timers and replies take turns, so that a busy stream does not hold up a timeout.
+  const text = ms === 0 && !wasTimerLast ? undefined : host("wait", JSON.stringify(ms));
+  wasTimerLast = text === undefined;
   if (text === undefined) return next?.run();
   const reply = JSON.parse(text);
   const resolve = waiting.get(reply.ticket);
   waiting.delete(reply.ticket);
   resolve?.({ ...reply, body: host("body") });
-  queued.shift()?.();
 }

@@ -1,57 +1,62 @@
 // Defines the globals, and passes an invocation to the script's handler.
 //
-// The host calls `start` once. It then runs all promise callbacks and calls `step`, until `step` has responded. An
-// invocation ends when it has a response, the handler's promise has settled and no host call is in flight. Timers that
-// are still set are dropped.
+// The host calls `load` for the top level, after which it may take a snapshot, and then `start`. It then runs all promise
+// callbacks and calls `step`, until `step` has responded. An invocation ends when its response is complete, the promises
+// of the handler and of `waitUntil` have settled, and no host call is in flight. Timers that are still set are dropped.
+// Once the visitor has left, it waits only for `waitUntil` and the calls.
 
+import { actorProxy } from "../../client/typescript/actor.js";
 import { runTransaction } from "../../client/typescript/transaction.js";
 import { ACTOR_ENTRYPOINT, answerActorRequest } from "./actor.js";
+import { hasReads } from "./bodies.js";
 import { console, describe } from "./console.js";
 import { decode, wellFormed } from "./encoding.js";
 import { ServerResponse, makeRequest } from "./express.js";
-import { Response, contentOf, fetch, headersOf, receivedRequest } from "./fetch.js";
+import { Response, abortRequest, receivedRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
-import { advance, clearTimeout, hasCalls, hasTimers, host, request, setInterval, setTimeout } from "./host.js";
+import { advance, clearTimeout, hasCalls, hasRequests, hasTimers, host, setInterval, setTimeout } from "./host.js";
+import { CommonsError, call, fetch, stream } from "./network.js";
+import { Delivery, requestBody } from "./visitor.js";
 
 export { describe };
 
 /** @typedef {import("./express.js").Head} Head */
-/** @typedef {{ request: Head | null, entrypoint: string, env: Record<string, string> }} Invocation */
+/** @typedef {import("./visitor.js").Visitor} Visitor */
+/** @typedef {{ request: Head | null, entrypoint: string, visitor: Visitor | null }} Invocation */
 
-/** @type {Invocation | undefined} */
-let loaded;
-/** @type {() => Invocation} */
-const invocation = () => (loaded ??= JSON.parse(host("invocation")));
+/** @type {Record<string, string> | undefined} */
+let env;
+/** @type {() => Record<string, string>} */
+const environment = () => (env ??= JSON.parse(host("env")));
 
+/** @type {Promise<{ exports: any }>} */
+let exported;
+/** @type {Visitor | null} */
+let visitor = null;
+/** @type {import("./fetch.js").Request | undefined} */
+let received;
 /** @type {Response | undefined} */
 let response;
-/** How many promises the invocation still waits for. */
-let pending = 0;
+/** @type {Delivery | undefined} */
+let delivery;
+let isHandling = true;
+/** How many promises of `waitUntil` have not settled. */
+let extensions = 0;
 /** @type {Map<unknown, unknown>} */
 const unhandled = new Map();
 
-/** The error of `commons.call`, with the fields of the API's errors. */
-class CommonsError extends Error {
-  name = "CommonsError";
-}
-
 const commons = {
-  /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
-  async call(service, endpoint, body = {}, options = {}) {
-    // The error is made here, where the stack still has the script's frames.
-    const error = new CommonsError();
-    const json = JSON.stringify(body, (_, value) => (typeof value === "bigint" ? String(value) : value));
-    const reply = await request("call", [service, endpoint, options.key ?? ""].map(wellFormed), json);
-    if (!reply.error) return JSON.parse(decode(reply.body));
-    throw Object.assign(error, reply.error, { message: `${service}.${endpoint}: ${reply.error.detail}` });
-  },
+  call,
+  stream,
+  /** @param {string} name @param {string} key @returns {object} */
+  actor: (name, key) => actorProxy((endpoint, body, options) => commons.call("actor", endpoint, body, options), name, key),
   /** @param {string} database @param {(tx: object) => unknown} callback @returns {Promise<unknown>} */
   transaction: (database, callback) => runTransaction((name, body) => commons.call("db", name, body), database, callback),
 };
 
 const process = {
   get env() {
-    return invocation().env;
+    return environment();
   },
 };
 
@@ -63,11 +68,11 @@ const fail = (error) => host("threw", "", wellFormed(describe(error)));
 
 /**
  * Keeps the invocation open until a promise has settled.
- * @param {unknown} promise @param {(error: unknown) => void} onError
+ * @param {unknown} promise
  */
-function waitUntil(promise, onError) {
-  pending++;
-  Promise.resolve(promise).catch(onError).finally(() => pending--);
+function waitUntil(promise) {
+  extensions++;
+  Promise.resolve(promise).catch(console.error).finally(() => extensions--);
 }
 
 /** @param {string} name */
@@ -91,25 +96,34 @@ function findHandler(exports, entrypoint) {
 }
 
 /** @param {any} evaluated The function of a CommonJS script, or the promise of a module's exports. */
-async function invoke(evaluated) {
-  const module = { exports: {} };
-  if (typeof evaluated === "function") evaluated.call(module.exports, module.exports, module, require);
-  else module.exports = await evaluated;
-  const { request: head, entrypoint, env } = invocation();
+export function load(evaluated) {
+  exported = (async () => {
+    const module = { exports: {} };
+    if (typeof evaluated === "function") evaluated.call(module.exports, module.exports, module, require);
+    else module.exports = await evaluated;
+    return module;
+  })();
+}
+
+/** @param {Invocation} invocation */
+async function invoke({ request: head, entrypoint }) {
+  // The body is taken first, because the reply to a call of the top level would replace it.
+  /** @type {ArrayBuffer} */
+  let body = host("body");
+  const module = await exported;
   if (entrypoint === ACTOR_ENTRYPOINT) {
-    return void (response = new Response(await answerActorRequest(module.exports, decode(host("body")), env)));
+    return void (response = new Response(await answerActorRequest(module.exports, decode(body), environment())));
   }
   const handler = findHandler(module.exports, entrypoint);
   if (!head) return void (response = new Response());
-  /** @type {ArrayBuffer} */
-  const body = host("body");
   if (typeof handler.fetch === "function") {
-    const context = { waitUntil: (/** @type {unknown} */ promise) => waitUntil(promise, console.error) };
-    const received = receivedRequest(head, body.byteLength ? body : null);
-    response = await handler.fetch(received, env, context);
-    if (!(response instanceof Response)) throw new TypeError("the fetch handler must return a Response");
-    return;
+    const context = { waitUntil };
+    received = receivedRequest(head, visitor?.hasMore ? requestBody(body) : body.byteLength ? body : null);
+    const returned = await handler.fetch(received, environment(), context);
+    if (!(returned instanceof Response)) throw new TypeError("the fetch handler must return a Response");
+    return void (response = returned);
   }
+  if (visitor?.hasMore) body = host("read_rest", "", body);
   const res = new ServerResponse((sent) => (response = sent));
   let req;
   try {
@@ -124,9 +138,11 @@ async function invoke(evaluated) {
   else if (handler.length < 2 || (returned !== undefined && !hasTimers() && !hasCalls())) res.send(returned);
 }
 
-/** @param {unknown} evaluated */
-export function start(evaluated) {
-  waitUntil(invoke(evaluated), fail);
+export function start() {
+  /** @type {Invocation} */
+  const invocation = JSON.parse(host("invocation"));
+  visitor = invocation.visitor;
+  invoke(invocation).then(() => (isHandling = false), fail);
 }
 
 /**
@@ -139,15 +155,24 @@ export function rejected(promise, ...reason) {
 }
 
 export function step() {
-  const isFinished = response && pending === 0 && !hasCalls();
-  if (!isFinished && (hasCalls() || hasTimers())) return advance();
-  if (!response) return fail(unhandled.size ? [...unhandled.values()][0] : "the handler ended without a response");
+  if (response && !delivery) {
+    delivery = new Delivery(response, visitor, fail, (reason) => received && abortRequest(received, reason));
+    // The promise callbacks of a stream must run before the next wait.
+    if (delivery.isStreamed) return;
+  }
+  const isAwaited = !delivery?.hasLeft && (isHandling || hasReads() || !delivery?.isDone);
+  if (delivery && !isAwaited && extensions === 0 && !hasCalls()) return finish(delivery);
+  delivery?.sendEarly();
+  if (hasRequests() || hasTimers()) return advance();
+  if (delivery?.isDone || delivery?.hasLeft) return finish(delivery);
+  const why = delivery ? "the body of the response never ends" : "the handler ended without a response";
+  fail(unhandled.size ? [...unhandled.values()][0] : why);
+}
+
+/** @param {Delivery} finished */
+function finish(finished) {
   for (const [promise, reason] of unhandled) {
     if (!rejectionIsHandled(promise, reason)) console.error("Unhandled rejection:", reason);
   }
-  const content = contentOf(response);
-  if (!(content instanceof ReadableStream)) return host("respond", JSON.stringify([response.status, headersOf(response)]), content);
-  const streamed = response;
-  response = undefined;
-  waitUntil(streamed.arrayBuffer().then((bytes) => (response = new Response(bytes, streamed))), fail);
+  finished.respond();
 }

@@ -1,7 +1,7 @@
 //! The messages between the node and its worker. Each is sent as a little-endian `u32` length and a binary value.
 
 use serde::{Deserialize, Serialize};
-use service_support_guest::engine::{HostCall, HostReply, Invocation, Report};
+use service_support_guest::engine::{Delivery, HostCall, Invocation, Report, StreamCall, StreamReply};
 use std::path::PathBuf;
 
 /// The first argument of the worker process.
@@ -10,6 +10,8 @@ pub const WORKER: &str = "--wasm-worker";
 pub const COMPILER: &str = "--wasm-compiler";
 /// The maximum size of a message from the worker. It is limited because the node does not trust the worker.
 pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
+/// The most requests of one guest that wait for a reply. Each stream can have a read, a write and its closing.
+pub const REQUESTS_MAX: usize = 128;
 
 /// A message from the node. The worker ends each `Load` and `Run` with one `Done` of the same `id`.
 #[derive(Serialize, Deserialize)]
@@ -28,11 +30,12 @@ pub enum ToWorker {
         account: String,
         program: u64,
         invocation: Invocation,
+        delivery: Option<Delivery>,
     },
     Reply {
         id: u64,
         call: u32,
-        reply: HostReply,
+        reply: Reply,
     },
     Cancel {
         id: u64,
@@ -49,8 +52,25 @@ pub enum Source {
 
 #[derive(Serialize, Deserialize)]
 pub enum FromWorker {
-    Call { id: u64, call: u32, request: HostCall },
+    Call { id: u64, call: u32, request: Request },
     Done { id: u64, report: Report },
+}
+
+/// What a running guest asks of the node.
+#[derive(Serialize, Deserialize)]
+pub enum Request {
+    Call(HostCall),
+    Stream(u32, StreamCall),
+}
+
+/// The reply to a [`Request`]. That to a [`HostCall`] has only the response.
+pub type Reply = Result<StreamReply, wire::Error>;
+
+impl Request {
+    /// Returns whether the request counts towards the limit of calls in flight.
+    pub fn is_call(&self) -> bool {
+        matches!(self, Request::Call(_) | Request::Stream(_, StreamCall::Fetch { .. } | StreamCall::Open { .. }))
+    }
 }
 
 /// Encodes a message with its length.

@@ -3,13 +3,14 @@
 use crate::Client;
 use crate::body::{Opened, Reader, broken, too_large};
 use crate::dial::{Target, secure};
-use crate::pool::{Connection, IDLE_MAX};
+use crate::pool::{Connection, IDLE_MAX, Outgoing};
 use crate::proxy::Proxy;
 use futures::future::BoxFuture;
-use http_body_util::Full;
+use futures::stream::{BoxStream, TryStreamExt};
+use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::Request;
-use hyper::body::{Body, Bytes};
-use hyper::header::{ACCEPT_ENCODING, HOST, HeaderName, HeaderValue, LOCATION, USER_AGENT};
+use hyper::body::{Body, Bytes, Frame};
+use hyper::header::{ACCEPT_ENCODING, CONTENT_LENGTH, HOST, HeaderName, HeaderValue, LOCATION, USER_AGENT};
 use sdk::Result;
 use sdk::fetch::{
     BAD_ANSWER, BAD_FETCH, ChosenBy, Fetch, FetchOptions, Fetched, Method, NO_ANSWER, OUTBOUND_BUSY, REDIRECTS_MAX,
@@ -33,6 +34,8 @@ struct Call {
     fetch: Fetch,
     url: Url,
     options: FetchOptions,
+    /// The streamed body and its length if that is known, until it is sent.
+    upload: Option<(Outgoing, Option<u64>)>,
     has_had_permit: bool,
     is_sent: bool,
 }
@@ -56,9 +59,26 @@ impl Outbound for Client {
     }
 }
 
+impl Client {
+    /// Sends a request like [`Outbound::open`], but with a streamed body. Such a body cannot be sent twice, so a
+    /// redirect is followed only if it drops the body.
+    pub fn upload(
+        &self,
+        fetch: Fetch,
+        options: FetchOptions,
+        body: BoxStream<'static, Result<Vec<u8>>>,
+        length: Option<u64>,
+    ) -> BoxFuture<'static, Result<Streamed>> {
+        let body = StreamBody::new(body.map_ok(|piece| Frame::data(Bytes::from(piece)))).boxed_unsync();
+        let call =
+            fetch.check().map(|url| Call { upload: Some((body, length)), ..Call::new(self, fetch, url, options) });
+        Box::pin(async move { Ok(call?.open().await?.0) })
+    }
+}
+
 impl Call {
     fn new(client: &Client, fetch: Fetch, url: Url, options: FetchOptions) -> Call {
-        Call { client: client.clone(), fetch, url, options, has_had_permit: false, is_sent: false }
+        Call { client: client.clone(), fetch, url, options, upload: None, has_had_permit: false, is_sent: false }
     }
 
     /// Returns the final response, and a lower bound on the size of its body on the wire.
@@ -81,6 +101,7 @@ impl Call {
 
     async fn follow(&mut self, wants_gzip: bool) -> Result<Opened> {
         for hop in 0..=REDIRECTS_MAX {
+            let is_upload = self.upload.is_some();
             let opened = self.hop(wants_gzip).await?;
             let status = opened.response.status().as_u16();
             let is_followed = self.options.redirects == Redirects::Follow && matches!(status, 301..=303 | 307 | 308);
@@ -91,6 +112,10 @@ impl Call {
             if hop < REDIRECTS_MAX
                 && let Some((fetch, url)) = self.fetch.redirected(&self.url, status, &location)?
             {
+                if is_upload && fetch.method != Method::Get {
+                    let why = "a redirect asks for the body again, but it was a stream";
+                    return Err(BAD_ANSWER.refuse(format!("{}: {why}", self.url.host)));
+                }
                 if !url.is_same_server(&self.url) {
                     self.options.chosen_by = ChosenBy::Caller;
                 }
@@ -101,7 +126,7 @@ impl Call {
     }
 
     async fn hop(&mut self, wants_gzip: bool) -> Result<Opened> {
-        let Call { client, fetch, url, options, has_had_permit, is_sent } = self;
+        let Call { client, fetch, url, options, upload, has_had_permit, is_sent } = self;
         let target = Target { host: &url.host, port: url.port, chosen_by: options.chosen_by };
         let permit = client.admit(options.account.as_ref(), target).await?;
         *has_had_permit = true;
@@ -109,8 +134,10 @@ impl Call {
         let authorization = options.proxy_authorization.as_deref();
         let own_proxy = options.proxy.as_deref().map(|url| Proxy::with_authorization(url, authorization));
         let own_proxy = own_proxy.transpose().map_err(|why| BAD_FETCH.refuse(format!("proxy: {why}")))?;
-        let pooled_in = (target.chosen_by == ChosenBy::Operator && own_proxy.is_none()).then(|| config.clone());
-        let request = request(fetch, url, &config.agent, wants_gzip)?;
+        let is_pooled = target.chosen_by == ChosenBy::Operator && own_proxy.is_none() && upload.is_none();
+        let pooled_in = is_pooled.then(|| config.clone());
+        let mut request = request(fetch, url, &config.agent, wants_gzip)?;
+        let whole = |body: Full<Bytes>| body.map_err(|never| match never {}).boxed_unsync();
 
         let is_safe = matches!(fetch.method, Method::Get | Method::Head | Method::Options);
         let idle_max = if is_safe { IDLE_MAX } else { IDLE_MAX_FOR_EFFECTS };
@@ -118,7 +145,7 @@ impl Call {
             && let Ok(Ok(())) = timeout(READY_WITHIN, connection.sender.ready()).await
         {
             let was_sent = std::mem::replace(is_sent, true);
-            match connection.sender.try_send_request(request.clone()).await {
+            match connection.sender.try_send_request(request.clone().map(whole)).await {
                 Ok(response) => return Ok(Opened { response, connection, pooled_in, permit }),
                 // The server has closed the idle connection, and nothing was written to it.
                 Err(error) if error.message().is_some() => *is_sent = was_sent,
@@ -131,6 +158,13 @@ impl Call {
         let stream = client.reach_server(&config, target, proxy).await.map_err(|error| error.at(&url.host))?;
         let stream = if url.https { secure(&config, &url.host, stream).await? } else { stream };
         let mut connection = Connection::over(stream).await.map_err(|why| broken(&url.host, why))?;
+        let request = match upload.take() {
+            Some((body, length)) => {
+                request.headers_mut().extend(length.map(|length| (CONTENT_LENGTH, HeaderValue::from(length))));
+                request.map(|_| body)
+            }
+            None => request.map(whole),
+        };
         *is_sent = true;
         let response = connection.sender.send_request(request).await.map_err(|why| broken(&url.host, why))?;
         Ok(Opened { response, connection, pooled_in, permit })

@@ -2,7 +2,7 @@
 
 use crate::permits::lock;
 use crate::stream::Stream;
-use http_body_util::Full;
+use http_body_util::combinators::UnsyncBoxBody;
 use hyper::body::Bytes;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -19,9 +19,12 @@ const HEAD_BYTES_MAX: usize = 64 << 10;
 pub(crate) const IDLE_MAX: Duration = Duration::from_secs(30);
 const IDLE_PER_SERVER: usize = 32;
 
+/// The body of a request, which is whole or streamed.
+pub(crate) type Outgoing = UnsyncBoxBody<Bytes, sdk::Error>;
+
 /// An HTTP/1.1 connection. Dropping it closes the socket.
 pub(crate) struct Connection {
-    pub sender: http1::SendRequest<Full<Bytes>>,
+    pub sender: http1::SendRequest<Outgoing>,
     driver: AbortHandle,
 }
 

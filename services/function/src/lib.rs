@@ -3,7 +3,7 @@
 //! A function is an entity of its account, with its versions, code and log. Its public id is a shared entity. It runs on
 //! the node that receives the call, which reads and compiles the code on first use.
 //!
-//! These are not supported: compiling other languages, installing packages, streamed bodies and gradual rollouts.
+//! These are not supported: compiling other languages, installing packages and gradual rollouts.
 
 #![recursion_limit = "512"]
 

@@ -19,6 +19,10 @@ async fn a_function_answers_on_every_node_and_after_its_node_is_killed() -> Resu
     for (node, calls) in [(0, "1"), (1, "2"), (2, "3")] {
         assert_eq!(cluster.http(node).invoke("count", json!({})).await?["value"], calls);
     }
+    let source = "export default { fetch: (request) => new Response(request.body) }";
+    cluster.http(0).deploy("echo", source, json!({})).await?;
+    let text: String = (0..200_000).map(|n| format!("{n},")).collect();
+    assert!(cluster.http(2).send("PUT", "/fn/echo", &[], text.as_bytes()).await?.text() == text);
     cluster.nodes[0].kill()?;
     for (node, calls) in [(1, "4"), (2, "5")] {
         let (visitor, body) = (cluster.http(node).visitor(), json!({}));

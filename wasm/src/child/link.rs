@@ -1,7 +1,7 @@
 //! The worker's end of the connection to the node, for one request.
 
 use crate::lock;
-use crate::protocol::{FromWorker, frame};
+use crate::protocol::{FromWorker, Reply, Request, frame};
 use service_support_guest::engine::{HostCall, HostReply};
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -9,7 +9,7 @@ use std::io::Write;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 
-type OnReply = Box<dyn FnOnce(HostReply) + Send>;
+type OnReply = Box<dyn FnOnce(Reply) + Send>;
 
 pub struct Link {
     id: u64,
@@ -31,14 +31,19 @@ impl Link {
         let _ = lock(&self.output).write_all(&bytes);
     }
 
-    /// Makes a host call. `on_reply` runs on the thread that reads the node's messages, so it must not block.
-    pub fn call(&self, request: HostCall, on_reply: impl FnOnce(HostReply) + Send + 'static) {
+    /// Makes a host call. See [`Link::request`].
+    pub fn call(&self, call: HostCall, on_reply: impl FnOnce(HostReply) + Send + 'static) {
+        self.request(Request::Call(call), |reply| on_reply(reply.map(|reply| reply.response)));
+    }
+
+    /// Sends a request. `on_reply` runs on the thread that reads the node's messages, so it must not block.
+    pub fn request(&self, request: Request, on_reply: impl FnOnce(Reply) + Send + 'static) {
         let call = self.calls.fetch_add(1, Ordering::Relaxed);
         lock(&self.waiting).insert(call, Box::new(on_reply));
         self.send(&FromWorker::Call { id: self.id, call, request });
     }
 
-    pub fn reply(&self, call: u32, reply: HostReply) {
+    pub fn reply(&self, call: u32, reply: Reply) {
         let on_reply = lock(&self.waiting).remove(&call);
         if let Some(on_reply) = on_reply {
             on_reply(reply);

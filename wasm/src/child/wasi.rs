@@ -27,6 +27,8 @@ pub struct Core<T> {
     pub env: Vec<String>,
     pub stdin: std::collections::VecDeque<u8>,
     pub stdout: Vec<u8>,
+    /// Whether the guest has so far seen nothing that differs between calls, such as the time or random bytes.
+    pub is_repeatable: bool,
     pub extra: T,
 }
 
@@ -44,7 +46,7 @@ impl std::error::Error for Exit {}
 
 impl<T> Core<T> {
     pub fn new(call: Call, extra: T) -> Core<T> {
-        Core { call, args: vec![], env: vec![], stdin: Default::default(), stdout: vec![], extra }
+        Core { call, args: vec![], env: vec![], stdin: Default::default(), stdout: vec![], is_repeatable: true, extra }
     }
 
     fn now(&self, clock: u32) -> Duration {
@@ -130,9 +132,11 @@ pub fn linker<T: 'static>(module: &Module) -> Result<Linker<Core<T>>> {
     })?;
     linker.func_wrap(WASI, "clock_time_get", |mut caller: Caller<'_, Core<T>>, clock: u32, _: u64, out: u32| {
         let (mut memory, core) = split(&mut caller)?;
+        core.is_repeatable = false;
         memory.put(out, &(core.now(clock).as_nanos() as u64).to_le_bytes())
     })?;
     linker.func_wrap(WASI, "random_get", |mut caller: Caller<'_, Core<T>>, at: u32, length: u32| -> Result<i32> {
+        caller.data_mut().is_repeatable = false;
         rand::rng().fill_bytes(split(&mut caller)?.0.slice(at, length as usize)?);
         Ok(SUCCESS)
     })?;

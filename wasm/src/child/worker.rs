@@ -6,10 +6,10 @@ use super::component::HttpComponent;
 use super::link::Link;
 use super::scheduler::Scheduler;
 use super::script::{QuickJs, Script};
-use super::{STACK_BYTES, confine};
+use super::{STACK_BYTES, confine, upload};
 use crate::lock;
 use crate::protocol::{FromWorker, Source, ToWorker};
-use service_support_guest::engine::{Failure, Invocation, Limits, Report};
+use service_support_guest::engine::{Delivery, Failure, Invocation, Limits, Report};
 use service_support_guest::http::HttpResponse;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -96,11 +96,11 @@ impl Worker {
                 Ok(HttpResponse::default())
             }),
             ToWorker::Unload { program } => drop(lock(&self.programs).remove(&program)),
-            ToWorker::Run { id, account, program, invocation } => {
+            ToWorker::Run { id, account, program, invocation, delivery } => {
                 let program = lock(&self.programs).get(&program).cloned();
                 let limits = Limits { wall: invocation.time, ..invocation.limits };
                 self.start(id, account, limits, move |_, call| match program {
-                    Some(program) => program.run(call, invocation),
+                    Some(program) => program.run(call, invocation, delivery).or_else(upload::refuse_too_large),
                     None => Err(Failure::Unavailable("the program is not loaded".into()).into()),
                 });
             }
@@ -179,11 +179,15 @@ impl Worker {
 }
 
 impl Program {
-    fn run(&self, mut call: Call, invocation: Invocation) -> Result<HttpResponse> {
+    fn run(&self, mut call: Call, mut invocation: Invocation, delivery: Option<Delivery>) -> Result<HttpResponse> {
         call.shared_memory_bytes = invocation.shared_memory_bytes;
         let limits = call.limits;
+        let needs_whole = !matches!(self, Program::Script(_)) && delivery.is_some_and(|delivery| delivery.has_more);
+        if let Some(request) = invocation.request.as_mut().filter(|_| needs_whole) {
+            upload::read_rest(&call, &request.headers, &mut request.body.0)?;
+        }
         let response = match self {
-            Program::Script(script) => script.run(call, invocation)?,
+            Program::Script(script) => script.run(call, invocation, delivery)?,
             // An invocation without a request only validates the program. For commands and components, linking has
             // already checked the imports and exports.
             _ if invocation.request.is_none() => HttpResponse::default(),

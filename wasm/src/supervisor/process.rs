@@ -2,10 +2,11 @@
 
 use super::slots::Slot;
 use crate::lock;
-use crate::protocol::{FromWorker, MESSAGE_BYTES_MAX, ToWorker, WORKER, frame};
-use futures::StreamExt;
+use crate::protocol::{FromWorker, MESSAGE_BYTES_MAX, REQUESTS_MAX, Reply, Request, ToWorker, WORKER, frame};
+use futures::future::{AbortHandle, BoxFuture, abortable};
 use futures::stream::FuturesUnordered;
-use service_support_guest::engine::{CONCURRENT_CALLS_MAX, Failure, Host, Report};
+use futures::{FutureExt, StreamExt, TryFutureExt};
+use service_support_guest::engine::{CONCURRENT_CALLS_MAX, Failure, Host, Report, StreamCall, StreamReply};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
@@ -16,6 +17,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
+use wire::error::reasons::BAD_BODY;
 
 /// The worker enforces the time limits itself, so it is killed only if a request is overdue by this much.
 const OVERDUE: Duration = Duration::from_secs(10);
@@ -75,25 +77,23 @@ impl Worker {
     /// Sends a `Load` or a `Run`, and answers its host calls until it ends.
     pub async fn request(&self, id: u64, message: ToWorker, slot: Slot, time: Duration, host: &dyn Host) -> Report {
         let crashed = || Failure::Crashed("the process that runs functions ended during this call".into()).into();
-        let (messages, mut inbox) = mpsc::channel(CONCURRENT_CALLS_MAX + 1);
+        let (messages, mut inbox) = mpsc::channel(REQUESTS_MAX + 1);
         match lock(&self.pending).as_mut() {
             Some(pending) => pending.insert(id, Pending { messages, due: Instant::now() + time, _slot: slot }),
             None => return crashed(),
         };
         self.send(&message);
         drop(message);
-        let (mut cancel, mut calls) = (Cancel(Some((self, id))), FuturesUnordered::new());
+        let (mut cancel, mut requests) = (Cancel(Some((self, id))), Requests::default());
         loop {
             tokio::select! {
                 biased;
-                Some((call, reply)) = calls.next() => self.send(&ToWorker::Reply { id, call, reply }),
+                Some((call, reply)) = requests.next() => self.send(&ToWorker::Reply { id, call, reply }),
                 message = inbox.recv() => match message {
-                    Some(FromWorker::Call { .. }) if calls.len() >= CONCURRENT_CALLS_MAX => {
-                        return Failure::Limit("the function has too many calls in flight".into()).into();
-                    }
                     Some(FromWorker::Call { call, request, .. }) => {
-                        let reply = host.call(request);
-                        calls.push(async move { (call, reply.await) });
+                        if let Err(failure) = requests.start(host, call, request) {
+                            return failure.into();
+                        }
                     }
                     Some(FromWorker::Done { report, .. }) => {
                         cancel.0.take();
@@ -116,6 +116,51 @@ impl Worker {
         if let Some(messages) = messages {
             let _ = messages.try_send(message);
         }
+    }
+}
+
+/// The requests of one guest that are in flight.
+#[derive(Default)]
+struct Requests<'a> {
+    replies: FuturesUnordered<BoxFuture<'a, (u32, Reply)>>,
+    running: BTreeMap<u32, Running>,
+}
+
+struct Running {
+    is_call: bool,
+    stream: Option<u32>,
+    abort: AbortHandle,
+}
+
+impl<'a> Requests<'a> {
+    fn start(&mut self, host: &'a dyn Host, number: u32, request: Request) -> Result<(), Failure> {
+        let (is_call, calls) = (request.is_call(), self.running.values().filter(|running| running.is_call).count());
+        if self.replies.len() >= REQUESTS_MAX || is_call && calls >= CONCURRENT_CALLS_MAX {
+            return Err(Failure::Limit("the function has too many calls in flight".into()));
+        }
+        let (stream, reply) = match request {
+            Request::Call(call) => {
+                (None, host.call(call).map_ok(|response| StreamReply { response, ..StreamReply::default() }).boxed())
+            }
+            Request::Stream(stream, call) => {
+                if call == StreamCall::Close {
+                    let others = self.running.values().filter(|running| running.stream == Some(stream));
+                    others.for_each(|running| running.abort.abort());
+                }
+                (Some(stream), host.stream(stream, call))
+            }
+        };
+        let (reply, abort) = abortable(reply);
+        self.running.insert(number, Running { is_call, stream, abort });
+        let closed = |_| Err(BAD_BODY.refuse("the stream is closed"));
+        self.replies.push(reply.map(move |reply| (number, reply.unwrap_or_else(closed))).boxed());
+        Ok(())
+    }
+
+    async fn next(&mut self) -> Option<(u32, Reply)> {
+        let (number, reply) = self.replies.next().await?;
+        self.running.remove(&number);
+        Some((number, reply))
     }
 }
 

@@ -55,6 +55,12 @@ pub struct Deploy {
     /// Close it to end users again
     #[arg(long)]
     no_end_users: bool,
+    /// Respond at the public URL as soon as the response is ready, while waitUntil goes on
+    #[arg(long, conflicts_with = "no_respond_early")]
+    respond_early: bool,
+    /// Wait for waitUntil again before responding
+    #[arg(long)]
+    no_respond_early: bool,
     /// The time limit of a call, up to 30 [default: 30]
     #[arg(long, value_name = "SECONDS")]
     timeout: Option<u32>,
@@ -121,6 +127,7 @@ impl Deploy {
             ("topic", json!(self.topic)),
             ("private", json!((self.private || self.public).then_some(self.private))),
             ("end_users", json!((self.end_users || self.no_end_users).then_some(self.end_users))),
+            ("respond_early", json!((self.respond_early || self.no_respond_early).then_some(self.respond_early))),
             ("timeout", json!(self.timeout)),
             ("memory", json!(self.memory)),
         ];

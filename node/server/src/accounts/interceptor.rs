@@ -14,13 +14,14 @@ use actors::call_id::CallId;
 use actors::system::outcome::OutcomeRequest;
 use sdk::end_user::UserEntry;
 use serde_json::json;
+use service_support_guest::visit::VISIT;
 use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::error::reasons::BAD_REQUEST_ID;
 use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
-use wire::{Endpoint, Error, Format, Key, Outcome, Request};
+use wire::{Endpoint, Error, Format, Key, Kind, Outcome, Request};
 
 const DETAIL_CHARS_MAX: usize = 1024;
 /// The longest time for which a call waits for its entry in the audit log.
@@ -30,6 +31,11 @@ const ENTRY_WAIT: Duration = Duration::from_secs(2);
 /// `_.Outcome`, which every tenant can call and which runs in all groups. It is charged as a separate service, and as a
 /// write if it sets a fence.
 pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
+    if charged_kind(&call.endpoint) != call.endpoint.kind {
+        let mut endpoint = call.endpoint.clone();
+        endpoint.kind = charged_kind(&call.endpoint);
+        return Ok(Cow::Owned(endpoint));
+    }
     if (call.endpoint.service, call.endpoint.name) != (actors::system::SERVICE, OutcomeRequest::ENDPOINT) {
         return Ok(Cow::Borrowed(&call.endpoint));
     }
@@ -37,6 +43,12 @@ pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
     let mut endpoint = call.endpoint.clone();
     (endpoint.service, endpoint.reads) = ("~outcome", !asked.fence);
     Ok(Cow::Owned(endpoint))
+}
+
+/// Returns the kind of call that the limits count an endpoint as. A request to a guest's public URL is a stream only to
+/// carry its bodies, and lasts no longer than a handler.
+pub fn charged_kind(endpoint: &Endpoint) -> Kind {
+    if endpoint.name == VISIT { Kind::Handler } else { endpoint.kind }
 }
 
 /// Dispatches a call that has been authorised. `active` is the cluster's format. `user_entry` is the end-user function
@@ -100,7 +112,7 @@ async fn to_registry(
     request["account"] = json!(account);
     request["by"] = json!(by);
     let body: bytes::Bytes = (call.endpoint.request_from_json)(request)?.into();
-    if let Some(address) = address.filter(|_| call.endpoint.kind == wire::Kind::Command) {
+    if let Some(address) = address.filter(|_| call.endpoint.kind == Kind::Command) {
         let announced =
             AnnounceRequest { account: account.clone(), digest: audit::digest(&body), address: address.to_string() };
         // Revoking a token must always be possible, so after a failure here the audit entry just has no address.

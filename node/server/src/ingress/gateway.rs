@@ -1,6 +1,6 @@
 //! Lets users' code call the catalogue. Its calls take the same path as those of a token, with the code's scopes.
 
-use super::{IngressResponse, IngressState, json, scopes};
+use super::{IngressResponse, IngressState, Items, ResolvedEndpoint, json, scopes};
 use crate::accounts::api::BAD_SCOPE;
 use crate::accounts::scope;
 use crate::deadline::time_for;
@@ -8,7 +8,8 @@ use crate::request::IngressRequest;
 use actors::call::Call;
 use actors::call_id::{CallId, Origin};
 use futures::future::BoxFuture;
-use service_support_guest::gateway::{Gateway, GuestCall, Invoker, SharedGateway};
+use sdk::fetch::{Fetch, FetchOptions, OUTBOUND_OFF, Streamed};
+use service_support_guest::gateway::{Gateway, GuestCall, Invoker, Pieces, SharedGateway};
 use std::sync::{Arc, Weak};
 use std::time::Instant;
 use wire::error::reasons;
@@ -17,23 +18,56 @@ use wire::rpc::RequestId;
 use wire::unknown::Strictness;
 use wire::{Error, Format, Kind};
 
-/// The reference is weak to avoid a cycle: the ingress holds the node's resources, which include this gateway.
-struct IngressGateway(Weak<IngressState>);
+struct IngressGateway {
+    /// The reference is weak to avoid a cycle: the ingress holds the node's resources, which include this gateway.
+    ingress: Weak<IngressState>,
+    outbound: Option<Arc<node_egress::Client>>,
+}
 
-pub(crate) fn of(ingress: &Arc<IngressState>) -> SharedGateway {
-    SharedGateway(Arc::new(IngressGateway(Arc::downgrade(ingress))))
+pub(crate) fn of(ingress: &Arc<IngressState>, outbound: Option<Arc<node_egress::Client>>) -> SharedGateway {
+    SharedGateway(Arc::new(IngressGateway { ingress: Arc::downgrade(ingress), outbound }))
 }
 
 impl IngressGateway {
     fn ingress(&self) -> Result<Arc<IngressState>, Error> {
-        self.0.upgrade().ok_or_else(|| reasons::STOPPING.refuse("the node is stopping"))
+        self.ingress.upgrade().ok_or_else(|| reasons::STOPPING.refuse("the node is stopping"))
     }
 }
 
 impl Gateway for IngressGateway {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
         let ingress = self.ingress();
-        Box::pin(async move { enter(&*ingress?, call).await })
+        Box::pin(async move {
+            match enter(&*ingress?, call, false).await? {
+                (resolved, IngressResponse::Reply(reply) | IngressResponse::Stale(reply)) => {
+                    Ok(json::print(&resolved.shown(&reply)?))
+                }
+                (_, IngressResponse::Items(_)) => Err(reasons::PANICKED.refuse("a stream answered a call")),
+            }
+        })
+    }
+
+    fn stream(&self, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
+        let ingress = self.ingress();
+        Box::pin(async move {
+            match enter(&*ingress?, call, true).await? {
+                (resolved, IngressResponse::Items(items)) => Ok(as_json(resolved, items)),
+                _ => Err(reasons::PANICKED.refuse("a call answered a stream")),
+            }
+        })
+    }
+
+    fn upload(
+        &self,
+        fetch: Fetch,
+        options: FetchOptions,
+        body: Pieces,
+        length: Option<u64>,
+    ) -> BoxFuture<'static, Result<Streamed, Error>> {
+        match &self.outbound {
+            Some(client) => client.upload(fetch, options, body, length),
+            None => Box::pin(async { Err(OUTBOUND_OFF.refuse("this node makes no calls to other servers")) }),
+        }
     }
 
     fn admit(&self, call: GuestCall) -> BoxFuture<'static, Result<(), Error>> {
@@ -78,13 +112,21 @@ async fn admit(ingress: &IngressState, call: GuestCall) -> Result<(), Error> {
     caller.admit(&call).await.map(drop)
 }
 
-async fn enter(ingress: &IngressState, call: GuestCall) -> Result<String, Error> {
+async fn enter(
+    ingress: &IngressState,
+    call: GuestCall,
+    is_stream: bool,
+) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
     let deadline = Instant::now() + time_for(Some(call.time));
     let caller = ingress.access.guest(&call).await?;
     let found = ingress.catalogue.find(&call.service, &call.endpoint)?;
     caller.may(&found.endpoint).inspect_err(|error| ingress.calls.refused(&caller, &found.endpoint, error))?;
-    if found.endpoint.kind == Kind::Stream {
-        return Err(reasons::BAD_BODY.refuse("deployed code cannot call a stream").at(&found.id));
+    if (found.endpoint.kind == Kind::Stream) != is_stream {
+        let why = match is_stream {
+            true => "this endpoint is not a stream: use commons.call",
+            false => "deployed code cannot call a stream: a script reads it with commons.stream",
+        };
+        return Err(reasons::BAD_BODY.refuse(why).at(&found.id));
     }
     let (operation, active) = (ingress.catalogue.operation(found), ingress.status.active_format());
     let mut request = json::body(call.json.as_bytes()).map_err(|error| error.at(&found.id))?;
@@ -96,10 +138,17 @@ async fn enter(ingress: &IngressState, call: GuestCall) -> Result<String, Error>
         (invoker, id) => CallId::guest(id, origin(invoker, active)).into(),
     };
     let request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
-    match ingress.enter(&resolved, request).await? {
-        IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => Ok(json::print(&resolved.shown(&reply)?)),
-        IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a stream answered a call")),
-    }
+    let response = ingress.enter(&resolved, request).await?;
+    Ok((resolved, response))
+}
+
+fn as_json(resolved: Arc<ResolvedEndpoint>, items: Items) -> Pieces {
+    let next = |(resolved, mut items, taken): (Arc<ResolvedEndpoint>, Items, u64)| async move {
+        items.taker().took(taken);
+        let Some(item) = items.recv().await.transpose()? else { return Ok(None) };
+        Ok(Some((json::print(&resolved.shown(&item)?).into_bytes(), (resolved, items, 1))))
+    };
+    Box::pin(futures::stream::try_unfold((resolved, items, 0), next))
 }
 
 /// Returns the origin of a guest's calls, so that they are remembered for as long as the invocation may be retried.

@@ -135,7 +135,8 @@ impl IngressState {
         resolved: &Arc<ResolvedEndpoint>,
         call: IngressRequest,
     ) -> impl Future<Output = Result<IngressResponse, Error>> + Send + use<> {
-        let counted = if resolved.endpoint.kind == Kind::Stream { Counted::Stream } else { Counted::Call };
+        let counted =
+            if interceptor::charged_kind(&resolved.endpoint) == Kind::Stream { Counted::Stream } else { Counted::Call };
         let IngressRequest { caller, request_id, deadline, trace, body, stale_ok } = call;
         let admitted = self.authorize(&caller, &resolved.endpoint).and_then(|user_entry| {
             let key = self.check(&resolved.endpoint, &body)?;

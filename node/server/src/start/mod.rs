@@ -124,7 +124,7 @@ pub async fn run_with(
     let gauges = serve::gauges(budget, &listeners, scrubber.as_ref());
     let observer = Observer::start_with(&node, &config.observe, budget.admission(), gauges);
     let (ingress, readiness) = serve::ingress_state(&config, options, &node, observer, &services, &token);
-    node.resources.insert(Arc::new(crate::ingress::gateway::of(&ingress)));
+    node.resources.insert(Arc::new(crate::ingress::gateway::of(&ingress, node.resources.get())));
     address::publish(&config.data, config.listen);
     let served = serve::until_stopped(listeners, (ingress, readiness), &node, &services, keyring, stop, ready).await;
     address::withdraw(&config.data);

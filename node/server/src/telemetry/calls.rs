@@ -17,6 +17,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
+use service_support_guest::run::is_refusal_by_guest;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -83,6 +84,8 @@ pub struct Observed {
     span: Option<Box<Span>>,
     /// The status code and the reason with which the call ended.
     ended: Option<(u16, Cow<'static, str>)>,
+    /// Whether the error only stands for a function's 4xx response, which is no failure to warn of.
+    is_refused_by_guest: bool,
 }
 
 impl Default for Calls {
@@ -139,6 +142,7 @@ impl Calls {
             deadline,
             span,
             ended: None,
+            is_refused_by_guest: false,
         }
     }
 
@@ -235,6 +239,11 @@ impl Observed {
         let request = || self.request.as_ref().and_then(|(to_json, body)| to_json(body).ok());
         self.refusal = error.and_then(|error| refusal::of(self.name, error, request)).map(Box::new);
         self.ended = Some(error.map_or((200, "".into()), |error| (error.code, error.reason.clone())));
+        self.is_refused_by_guest = error.is_some_and(is_refusal_by_guest);
+    }
+
+    fn has_failed(&self, code: u16) -> bool {
+        code >= 500 && !self.is_refused_by_guest
     }
 
     /// Logs the call with its error reason. The error detail is never logged, because it may quote the request.
@@ -249,7 +258,7 @@ impl Observed {
             request_id = self.request_id,
             trace = sdk::hex(&span.context.trace),
             "{}",
-            if code >= 500 { "failed call" } else { "slow call" }
+            if self.has_failed(code) { "failed call" } else { "slow call" }
         );
     }
 }
@@ -274,7 +283,8 @@ impl Drop for Observed {
             refusal: self.refusal.take(),
         };
         calls.remember(&self.account, finished);
-        let is_logged = (took >= calls.slow_from || code >= 500) && !is_own(self.name) && calls.logged.take(now);
+        let is_logged =
+            (took >= calls.slow_from || self.has_failed(code)) && !is_own(self.name) && calls.logged.take(now);
         let mut span = match self.span.take() {
             Some(span) => *span,
             None if is_logged => calls.span(new_trace(), self.name, &self.account, self.began),

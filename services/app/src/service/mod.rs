@@ -23,8 +23,8 @@ use sdk::blob::WRONG_PLACE;
 use sdk::{Bytes, Service, Time};
 use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
 use service_support_guest::directory::REGIONS;
-use service_support_guest::replies;
 use service_support_guest::site::DOMAIN;
+use service_support_guest::{replies, visit};
 use service_support_source::repo;
 
 /// Returns the `app` service.
@@ -104,7 +104,7 @@ pub fn service() -> Service {
             .refuses::<VersionsRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<RollbackRequest>(&[MISSING_NAME, NOT_FOUND, BUSY]),
     );
-    replies::declare::<serve::Apps>(service)
+    visit::declare::<serve::Apps>(replies::declare::<serve::Apps>(service))
 }
 
 fn examples(service: Service) -> Service {

@@ -80,7 +80,8 @@ impl Deployed for Record {
 
 impl StoredVersion {
     pub fn open_settings(&self, rows: &impl Read) -> Result<Settings> {
-        Ok(deployments::open_settings(rows, &self.settings)?.runtime(self.layout.runtime.clone()))
+        let settings = deployments::open_settings(rows, &self.settings)?;
+        Ok(settings.runtime(self.layout.runtime.clone()).respond_early(self.layout.respond_early))
     }
 }
 

@@ -3,13 +3,15 @@
 use super::{files, queries};
 use crate::api::*;
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use sdk::prelude::*;
 use service_support_common::inner;
 use service_support_guest::effects::Effects;
 use service_support_guest::gateway::Context;
-use service_support_guest::http::{HttpRequest, HttpResponse};
+use service_support_guest::http::{HttpRequest, HttpResponse, Serve};
 use service_support_guest::replies::{GuestService, Retriable};
 use service_support_guest::run::{Guest, hide_details};
+use service_support_guest::visit::{PublicService, Visitor};
 use std::sync::Arc;
 
 /// A marker type that supplies this service's name to the shared internal endpoints for stored replies.
@@ -20,17 +22,28 @@ impl GuestService for Apps {
     const NAME: &'static str = "app";
 }
 
-pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
-    let loaded = match inner::call(&cx, LoadRequest::default().name(req.name)).await {
+impl PublicService for Apps {
+    fn answer<'a>(cx: &'a Cx, request: Serve, visitor: Option<&'a Visitor>) -> BoxFuture<'a, Result<HttpResponse>> {
+        answer(cx, request, visitor).boxed()
+    }
+}
+
+pub async fn serve(cx: Cx, ServeRequest { id, name, request, context, .. }: ServeRequest) -> Result<HttpResponse> {
+    answer(&cx, Serve::default().id(id).name(name).request(request).context(context), None).await
+}
+
+async fn answer(cx: &Cx, req: Serve, visitor: Option<&Visitor>) -> Result<HttpResponse> {
+    let loaded = match inner::call(cx, LoadRequest::default().name(req.name)).await {
         Ok(loaded) if loaded.app.id == req.id && loaded.app.version > 0 => loaded,
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),
         _ => return Err(NOT_FOUND.because("not found")),
     };
-    if let Some(response) = files::respond(&cx, &loaded, &req.request).await? {
+    if let Some(response) = files::respond(cx, &loaded, &req.request).await? {
         return Ok(response);
     }
-    let invocation = Retriable::<Apps>::new(&cx, &label(&loaded.app.name), &req.context);
-    let response = invocation.run(|effects| run(&cx, &req.context, &loaded, req.request, effects)).await;
+    let invocation = Retriable::<Apps>::new(cx, &label(&loaded.app.name), &req.context);
+    let attempt = |effects| run(cx, &req.context, &loaded, req.request, effects, visitor);
+    let response = Visitor::run(visitor, &invocation, attempt).await;
     response.map_err(|error| hide_details(error, "the app failed: its log has the details"))
 }
 
@@ -40,11 +53,12 @@ async fn run(
     loaded: &Loaded,
     request: HttpRequest,
     effects: Arc<Effects>,
+    visitor: Option<&Visitor>,
 ) -> Result<HttpResponse> {
     let (name, read) = (&loaded.app.name, || read_code(cx, loaded).boxed());
     let guest =
         Guest { label: label(name), settings: &loaded.settings, digest: &loaded.layout.code_digest, code: &read };
-    let ran = guest.run_recording(cx, context, request, &effects).await;
+    let ran = guest.run_for(cx, context, request, &effects, visitor).await;
     if !ran.logs.is_empty() {
         // The app has run and the visitor needs its response, so a failure to store the log is ignored.
         let _ = cx.call(AppendRequest { name: name.clone(), lines: ran.logs }).await;

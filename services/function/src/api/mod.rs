@@ -128,6 +128,8 @@ api_types! {
         pub memory: i32,
         /// Whether end users who are signed in may use `Call`.
         pub end_users: bool,
+        /// Whether the public URL responds without waiting for `waitUntil`.
+        pub respond_early: bool,
     }
 
     /// Creates a function.
@@ -189,6 +191,9 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// Whether the public URL responds as soon as the response is ready, while `waitUntil` goes on. `Call` and the
+        /// triggers always wait.
+        pub respond_early: bool,
     }
 
     /// The new function.
@@ -242,6 +247,8 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// Whether the public URL responds without waiting for `waitUntil`.
+        pub respond_early: Option<bool>,
     }
 
     /// The new version is stored.
@@ -262,12 +269,18 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// Whether to return the function's status with its response, even if it is 400 or more. By default such a
+        /// status is the error `function_failed`. For an end user, a status of 500 or more remains that error.
+        pub any_status: bool,
     }
 
     /// The function's response.
     pub struct CallResponse {
         /// The JSON object that it responded with. Any other value or text is under `result`.
         pub response: JsonObject,
+        /// The status that it responded with. It is present only with `any_status`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub status: Option<i32>,
     }
 
     /// Shows a function with its source and environment.

@@ -16,6 +16,8 @@ use service_support_guest::engine::Language;
 use service_support_guest::gateway::Context;
 use service_support_guest::run::Guest;
 use service_support_guest::settings::{Settings, language, scopes_for};
+use wire::Format;
+use wire::error::reasons::UPGRADE_PENDING;
 
 /// The scope that a function with a topic trigger needs, because it reads the topic's events.
 const TOPIC_SCOPE: &str = "event:Consume";
@@ -44,7 +46,8 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
         .scopes(scopes_for(&req.scopes, &req.context))
         .timeout(req.timeout.unsigned_abs())
         .memory(req.memory.unsigned_abs())
-        .end_users(req.end_users);
+        .end_users(req.end_users)
+        .respond_early(req.respond_early);
     let change = StoreRequest {
         name: name.into(),
         upload: req.upload,
@@ -65,6 +68,7 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     settings.runtime = or(normal(&req.runtime), &settings.runtime);
     settings.entrypoint = or(req.entrypoint, &settings.entrypoint);
     settings.end_users = req.end_users.unwrap_or(settings.end_users);
+    settings.respond_early = req.respond_early.unwrap_or(settings.respond_early);
     settings.update(req.env_vars, &req.scopes, &req.context);
     for (setting, new) in [(&mut settings.timeout, req.timeout), (&mut settings.memory, req.memory)] {
         *setting = if new == 0 { *setting } else { new.unsigned_abs() };
@@ -89,6 +93,9 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
         return Err(BAD_SOURCE.because("source and upload: give only one of them"));
     }
     change.settings.check_env()?;
+    if change.settings.respond_early && !cx.is_active(Format::V5) {
+        return Err(UPGRADE_PENDING.refuse("respond_early needs format 5: upgrade every node, then try again"));
+    }
     let triggers = &mut change.triggers;
     triggers.schedule = triggers.schedule.trim().into();
     if !triggers.schedule.is_empty() {

@@ -2,15 +2,17 @@
 
 use crate::api::*;
 use futures::FutureExt;
+use futures::future::BoxFuture;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_support_common::inner;
 use service_support_guest::directory::normal;
 use service_support_guest::effects::Effects;
 use service_support_guest::gateway::Context;
-use service_support_guest::http::{HttpRequest, HttpResponse};
+use service_support_guest::http::{HttpRequest, HttpResponse, Serve};
 use service_support_guest::replies::{GuestService, Retriable};
-use service_support_guest::run::{Guest, hide_details};
+use service_support_guest::run::{FAILED_WITH_STATUS, Guest, hide_details};
+use service_support_guest::visit::{PublicService, Visitor};
 use std::sync::Arc;
 
 /// How much of an error response's body is quoted.
@@ -24,12 +26,19 @@ impl GuestService for Functions {
     const NAME: &'static str = "function";
 }
 
+impl PublicService for Functions {
+    fn answer<'a>(cx: &'a Cx, request: Serve, visitor: Option<&'a Visitor>) -> BoxFuture<'a, Result<HttpResponse>> {
+        answer(cx, request, visitor).boxed()
+    }
+}
+
 /// Identifies an invocation of the function `name`.
 pub fn retriable<'a>(cx: &'a Cx, name: &str, context: &Context) -> Retriable<'a, Functions> {
     Retriable::new(cx, &label(name), context)
 }
 
-pub async fn call(cx: Cx, CallRequest { name, request, context, .. }: CallRequest) -> Result<CallResponse> {
+pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
+    let CallRequest { name, request, context, any_status, .. } = req;
     let (cx, name) = (&cx, normal(&name));
     let invocation = retriable(cx, &name, &context).with_request(&request)?;
     invocation.announce().await?;
@@ -37,33 +46,44 @@ pub async fn call(cx: Cx, CallRequest { name, request, context, .. }: CallReques
         let loaded = inner::call(cx, LoadRequest::default().name(name)).await?;
         run(cx, &context, &loaded, post(cx, request), effects).await
     };
-    reply(invocation.run(attempt).await?)
+    reply(invocation.run(attempt).await?, any_status)
 }
 
 /// Turns the function's response into the reply of `Call`.
-pub fn reply(response: HttpResponse) -> Result<CallResponse> {
-    let response = succeeded(response)?;
-    let is_json = response.headers.iter().any(|header| header.name == "content-type" && header.value.contains("json"));
+pub fn reply(response: HttpResponse, any_status: bool) -> Result<CallResponse> {
+    let response = if any_status { response } else { succeeded(response)? };
+    let reply = CallResponse::default().status(any_status.then_some(response.status.into()));
+    let is_json = response.headers.iter().any(|header| header.name == "content-type" && is_json(&header.value));
     let value = match serde_json::from_slice(&response.body.0) {
-        Ok(Value::Object(object)) => return Ok(CallResponse { response: JsonObject(object) }),
-        _ if response.body.0.is_empty() => return Ok(CallResponse::default()),
+        Ok(Value::Object(object)) => return Ok(reply.response(JsonObject(object))),
+        _ if response.body.0.is_empty() => return Ok(reply),
         Ok(value) if is_json => value,
         Err(why) if is_json => return Err(FAILED.because(format!("function failed: its response is not JSON: {why}"))),
         _ => String::from_utf8_lossy(&response.body.0).into(),
     };
-    Ok(CallResponse { response: JsonObject(Map::from_iter([("result".into(), value)])) })
+    Ok(reply.response(JsonObject(Map::from_iter([("result".into(), value)]))))
 }
 
-pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
-    let loaded = inner::call(&cx, LoadRequest::default().name(req.name)).await;
+/// Returns whether a content type promises one JSON value.
+fn is_json(content_type: &str) -> bool {
+    content_type.contains("json") && !["ndjson", "jsonl", "json-seq"].iter().any(|lines| content_type.contains(lines))
+}
+
+pub async fn serve(cx: Cx, ServeRequest { id, name, request, context, .. }: ServeRequest) -> Result<HttpResponse> {
+    answer(&cx, Serve::default().id(id).name(name).request(request).context(context), None).await
+}
+
+async fn answer(cx: &Cx, req: Serve, visitor: Option<&Visitor>) -> Result<HttpResponse> {
+    let loaded = inner::call(cx, LoadRequest::default().name(req.name)).await;
     let is_public = |function: &Func| function.id == req.id && function.version > 0 && !function.private;
     let loaded = match loaded {
         Ok(loaded) if is_public(&loaded.function) => loaded,
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),
         _ => return Err(NOT_FOUND.because("not found")),
     };
-    let invocation = retriable(&cx, &loaded.function.name, &req.context);
-    invocation.run(|effects| run(&cx, &req.context, &loaded, req.request, effects)).await.map_err(without_details)
+    let invocation = retriable(cx, &loaded.function.name, &req.context);
+    let attempt = |effects| run_for(cx, &req.context, &loaded, req.request, effects, visitor);
+    Visitor::run(visitor, &invocation, attempt).await.map_err(without_details)
 }
 
 /// Removes the error details that only the function's owner may read, such as an exception or the key of a secret.
@@ -79,13 +99,24 @@ pub async fn run(
     request: HttpRequest,
     effects: Arc<Effects>,
 ) -> Result<HttpResponse> {
+    run_for(cx, context, loaded, request, effects, None).await
+}
+
+async fn run_for(
+    cx: &Cx,
+    context: &Context,
+    loaded: &Loaded,
+    request: HttpRequest,
+    effects: Arc<Effects>,
+    visitor: Option<&Visitor>,
+) -> Result<HttpResponse> {
     let Func { name, status, version, .. } = &loaded.function;
     if *version == 0 {
         return Err(NOT_DEPLOYED.because(format!("the function cannot be called yet: its status is {status}")));
     }
     let read = || read_code(cx, loaded).boxed();
     let guest = Guest { label: label(name), settings: &loaded.settings, digest: &loaded.code.digest, code: &read };
-    let ran = guest.run_recording(cx, context, request, &effects).await;
+    let ran = guest.run_for(cx, context, request, &effects, visitor).await;
     append(cx, context, name, ran.logs).await;
     ran.result
 }
@@ -130,5 +161,5 @@ pub fn succeeded(response: HttpResponse) -> Result<HttpResponse> {
         return Ok(response);
     }
     let body: String = String::from_utf8_lossy(&response.body.0).chars().take(QUOTED_CHARS_MAX).collect();
-    Err(FAILED.because(format!("function failed: status {}: {body}", response.status)))
+    Err(FAILED.because(format!("{FAILED_WITH_STATUS}{}: {body}", response.status)))
 }

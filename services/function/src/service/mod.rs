@@ -19,8 +19,8 @@ use sdk::end_user::Audience;
 use sdk::{Bytes, JsonObject, Reason, Service, Time};
 use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
 use service_support_guest::directory::REGIONS;
-use service_support_guest::replies;
 use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
+use service_support_guest::{replies, visit};
 
 const CHANGE_ERRORS: &[Reason] = &[
     MISSING_NAME,
@@ -118,7 +118,7 @@ pub fn service() -> Service {
         .refuses::<VersionsRequest>(&[MISSING_NAME, NOT_FOUND])
         .refuses::<RollbackRequest>(&[MISSING_NAME, NOT_FOUND, BUSY, NOT_DEPLOYED]),
     );
-    replies::declare::<invoke::Functions>(service)
+    visit::declare::<invoke::Functions>(replies::declare::<invoke::Functions>(service))
 }
 
 fn examples(service: Service) -> Service {
@@ -142,7 +142,7 @@ fn examples(service: Service) -> Service {
         .example(
             "Call it",
             CallRequest::default().name(name()).request(object("name", "Ann")),
-            CallResponse { response: object("message", "Hello Ann") },
+            CallResponse::default().response(object("message", "Hello Ann")),
         )
         .example("Show a function", DescribeRequest { name: name() }, DescribeResponse { function })
         .example("List your functions", ListRequest::default(), ListResponse::default().functions(vec![listed]))

@@ -65,7 +65,7 @@ impl Deployed for Record {
         let (shown, settings) = (&mut self.shown, open_settings(tx, &version.settings)?);
         let (limits, Origin { repo, branch, subfolder, region }) = (settings.limits(), version.origin.clone());
         (shown.timeout, shown.memory) = (limits.wall.as_secs() as i32, (limits.memory_bytes >> 20) as i32);
-        shown.end_users = settings.end_users;
+        (shown.end_users, shown.respond_early) = (settings.end_users, settings.respond_early);
         (shown.runtime, shown.entrypoint, shown.scopes) = (settings.runtime, settings.entrypoint, settings.scopes);
         (shown.repo, shown.branch, shown.subfolder, shown.region) = (repo, branch, subfolder, region);
         Ok(())

@@ -6,10 +6,17 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use wire::Error;
+use wire::error::reasons::BAD_BODY;
+use wire::{Bytes, Error};
 
 /// The most host calls that one invocation has in flight. Further ones wait.
 pub const CONCURRENT_CALLS_MAX: usize = 8;
+/// The most fetches and streams of the catalogue that one invocation has open. Further ones wait.
+pub const STREAMS_MAX: usize = 16;
+/// The most bytes of a streamed body that a guest reads, and of all that it writes.
+pub const STREAM_BYTES_MAX: usize = 128 << 20;
+/// The number of the stream from and to the visitor. The guest numbers its other streams.
+pub const VISITOR_STREAM: u32 = 0;
 
 /// The node's engine, as a resource.
 #[derive(Clone)]
@@ -34,6 +41,68 @@ pub trait Host: Send + Sync {
     fn code(&self) -> BoxFuture<'_, Result<Vec<u8>, Error>>;
     /// Starts a host call. The engine calls this in the order in which the guest made its calls.
     fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply>;
+    /// Describes the visitor whose bodies the guest may stream. Without one, the request and the response are whole.
+    fn delivery(&self) -> Option<Delivery> {
+        None
+    }
+    /// Starts an operation on a stream, in the order of [`Host::call`]. By default only whole fetches are supported.
+    fn stream(&self, _stream: u32, call: StreamCall) -> BoxFuture<'_, Result<StreamReply, Error>> {
+        Box::pin(async move {
+            match call {
+                StreamCall::Fetch { request, has_more: false, .. } => {
+                    Ok(StreamReply { response: self.call(HostCall::Fetch(request)).await?, ..StreamReply::default() })
+                }
+                _ => Err(BAD_BODY.refuse("this code cannot use streams")),
+            }
+        })
+    }
+}
+
+/// How a visitor's request reaches a guest, and how its response leaves.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Delivery {
+    /// Whether the request's body continues in [`VISITOR_STREAM`].
+    pub has_more: bool,
+    /// Whether a whole response leaves as soon as it is ready, and not when the invocation ends.
+    pub is_early: bool,
+}
+
+/// An operation on a stream. In each, `has_more` means that the body continues with [`StreamCall::Write`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum StreamCall {
+    /// Opens a stream with an HTTP request.
+    Fetch { request: HttpRequest, follows_redirects: bool, has_more: bool },
+    /// Opens a stream of the catalogue. Each read returns one item as JSON.
+    Open { service: String, endpoint: String, json: String },
+    /// Sends the response to the visitor.
+    Respond { response: HttpResponse, has_more: bool },
+    /// Waits until the visitor has left.
+    Watch,
+    /// Returns the next piece of the incoming body.
+    Read,
+    /// Sends a piece of the outgoing body, and returns when there is room for another.
+    Write(Bytes),
+    /// Completes the outgoing body.
+    End,
+    /// Abandons the stream. The engine drops its other operations.
+    Close,
+}
+
+/// The reply to a [`StreamCall`].
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct StreamReply {
+    /// The head of a fetch's response, and the piece of the body that has arrived.
+    pub response: HttpResponse,
+    /// The final URL of a fetch that was redirected.
+    pub redirected_to: Option<String>,
+    /// Whether there is more to read. A stream that the guest opened is closed once there is not, or a read has failed.
+    pub has_more: bool,
+}
+
+impl StreamReply {
+    pub fn piece(piece: Vec<u8>, has_more: bool) -> StreamReply {
+        StreamReply { response: HttpResponse::default().body(Bytes(piece)), redirected_to: None, has_more }
+    }
 }
 
 /// The form of a guest's code.

@@ -2,10 +2,13 @@
 //! scopes.
 
 use futures::future::BoxFuture;
+use futures::stream::BoxStream;
+use sdk::fetch::{BAD_FETCH, Fetch, FetchOptions, Streamed};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use wire::Error;
+use wire::error::reasons::BAD_BODY;
 
 /// The services that run guests, each with the first path segment of its public URLs.
 pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
@@ -89,11 +92,29 @@ impl Invoker {
 #[derive(Clone)]
 pub struct SharedGateway(pub Arc<dyn Gateway>);
 
+/// The pieces of a body, or the items of a stream as JSON.
+pub type Pieces = BoxStream<'static, Result<Vec<u8>, Error>>;
+
 /// The server's side of a guest's calls.
 pub trait Gateway: Send + Sync {
     /// Calls an endpoint with the same checks of scopes, quotas and fields as a call made with a token. Returns the
     /// reply's JSON.
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>>;
+    /// Opens a stream of the catalogue, with the checks of [`Gateway::call`]. An item counts as consumed when the next
+    /// one is asked for.
+    fn stream(&self, _call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
+        Box::pin(async { Err(BAD_BODY.refuse("deployed code cannot open streams on this node")) })
+    }
+    /// Sends a request like [`Cx::open`](sdk::Cx::open), but with a streamed body, of `length` bytes if that is known.
+    fn upload(
+        &self,
+        _fetch: Fetch,
+        _options: FetchOptions,
+        _body: Pieces,
+        _length: Option<u64>,
+    ) -> BoxFuture<'static, Result<Streamed, Error>> {
+        Box::pin(async { Err(BAD_FETCH.refuse("body: this node cannot send a stream")) })
+    }
     /// Returns whether the endpoint exists and can change data. The answer decides only which calls an error lists as
     /// having taken effect, so the default lists them all.
     fn writes(&self, _service: &str, _endpoint: &str) -> bool {

@@ -2,18 +2,21 @@
 //!
 //! For `/PREFIX/ID/…` the server calls two internal endpoints of the service. `Resolve`, a shared query with the fields
 //! of [`Resolve`], returns the [`Owned`] name. `Serve`, a handler with the fields of [`Serve`], then runs as that account
-//! and returns the [`HttpResponse`]. A service that has a public `Resolve` calls the internal one `Locate`.
+//! and returns the [`HttpResponse`]. A service that has a public `Resolve` calls the internal one `Locate`. From format 5
+//! on, the stream of [`crate::visit`] takes the place of `Serve`.
 
 use crate::gateway::Context;
 use wire::limits::Bound;
 use wire::{Bytes, api_types};
 
-/// The longest body of a request to a guest.
+/// The longest body of a request to a guest, unless it is streamed.
 pub const BODY_BYTES_MAX: usize = 1 << 20;
 /// The most headers of a request or response.
 pub const HEADERS_MAX: usize = 100;
 /// The header that counts how many guests are waiting for a request to a public URL.
 pub const DEPTH_HEADER: &str = "commons-depth";
+/// The header that tells a guest the address of its visitor.
+pub const ADDRESS_HEADER: &str = "commons-client-ip";
 
 /// The limit of a guest's name or id.
 pub const ID: Bound = Bound::bytes(0, 72);

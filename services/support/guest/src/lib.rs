@@ -7,6 +7,7 @@
 //! | [`http`] | requests and responses, and how the server passes a public request to a service |
 //! | [`settings`] | a guest's environment, scopes and limits |
 //! | [`run`] | one invocation, with the host calls `fetch` and `commons.call` |
+//! | [`visit`] | how bodies stream between a visitor and a guest |
 //! | [`replies`], [`effects`] | what a retried invocation finds of its earlier attempts |
 //! | [`deployments`] | a guest's versions and uploads, and the switch between versions |
 //! | [`code`], [`logs`], [`directory`] | stored code, stored log lines, and ids that are unique in the cluster |
@@ -27,4 +28,6 @@ mod resources;
 pub mod run;
 pub mod settings;
 pub mod site;
+mod streams;
 pub mod testing;
+pub mod visit;

@@ -145,6 +145,18 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     where
         F: Future<Output = Result<HttpResponse>>,
     {
+        self.run_storing_if(attempt, || true).await
+    }
+
+    /// Like [`Retriable::run`], but asks `is_storable` after the attempt whether its response may be stored.
+    pub(crate) async fn run_storing_if<F>(
+        &self,
+        attempt: impl FnOnce(Arc<Effects>) -> F,
+        is_storable: impl FnOnce() -> bool,
+    ) -> Result<HttpResponse>
+    where
+        F: Future<Output = Result<HttpResponse>>,
+    {
         let Some(invocation) = &self.entity else { return attempt(Arc::default()).await };
         // These calls differ between attempts, so they must not affect the request ids of the caller's later commands.
         let cx = self.cx.under(&format!(" attempt {}", hex(&self.cx.node_context().random::<16>())));
@@ -158,15 +170,16 @@ impl<'a, S: GuestService> Retriable<'a, S> {
             return Ok(response);
         }
         let effects = Arc::new(Effects::after(earlier.writes.clone()));
-        let response = match attempt(effects.clone()).await {
-            Ok(response) if response.status < 400 => response,
-            failed => {
+        let (result, is_storable) = (attempt(effects.clone()).await, is_storable());
+        let response = match result {
+            Ok(response) if response.status < 400 && is_storable => response,
+            unstored => {
                 if effects.writes() != earlier.writes {
                     // A failure to store the list is ignored: the list only explains a later error, and the caller
                     // needs the current error.
                     let _ = record(Attempts::default().writes(effects.writes())).await;
                 }
-                return failed;
+                return unstored;
             }
         };
         match record(Attempts::default().request(self.request.clone()).response(Some(response.clone()))).await {

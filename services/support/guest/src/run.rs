@@ -1,21 +1,25 @@
 //! Runs one invocation of a guest, and answers its host calls.
 
 use crate::effects::Effects;
-use crate::engine::{Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report};
+use crate::engine::{Delivery, Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report};
+use crate::engine::{STREAM_BYTES_MAX, StreamCall, StreamReply, VISITOR_STREAM};
 use crate::gateway::{Context, GuestCall};
-use crate::http::{DEPTH_HEADER, Header, HttpRequest, HttpResponse};
+use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
 use crate::logs::{self, LogLine};
 use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, LIMIT_EXCEEDED, TOO_DEEP};
 use crate::resources::{engine, gateway};
 use crate::settings::{SECRET_PREFIX, SECRET_SCOPE, Settings, language};
+use crate::streams::{Streams, response_of};
+use crate::visit::Visitor;
 use futures::FutureExt;
 use futures::future::{BoxFuture, try_join_all};
-use sdk::fetch::{BAD_FETCH, Method};
-use sdk::{Bytes, Cx, Error, Fetch, Result, Time, hex};
+use sdk::fetch::{BAD_FETCH, FetchOptions, Method, Redirects};
+use sdk::{Cx, Error, Fetch, Result, Time, hex};
 use serde_json::{Value, json};
 use service_support_memory::WorkMemory;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use wire::error::reasons::ID_REUSED;
@@ -28,6 +32,9 @@ const CALLS_MAX: u32 = 1000;
 const REPLY_TIME: Duration = Duration::from_millis(300);
 /// The time for compiling, if the caller has no deadline.
 const COMPILE_TIME: Duration = Duration::from_secs(600);
+
+/// How the detail of an error begins if it stands for the status of a guest's response, which follows.
+pub const FAILED_WITH_STATUS: &str = "function failed: status ";
 
 /// How much of a call's name or key an error quotes.
 const NAME_CHARS_MAX: usize = 128;
@@ -54,7 +61,7 @@ pub struct Ran {
 impl Guest<'_> {
     /// Compiles the guest on this node, and checks that it has its handler.
     pub async fn check(&self, cx: &Cx, context: &Context) -> Result<()> {
-        match self.invoke(cx, context, None, &Effects::default(), None).await?.result {
+        match self.invoke(cx, context, None, &Effects::default(), None, None).await?.result {
             Ok(_) => Ok(()),
             Err(Failure::Threw(why) | Failure::Limit(why) | Failure::Time(why)) => Err(BAD_CODE.because(why)),
             Err(failure) => Err(failure.into()),
@@ -68,7 +75,19 @@ impl Guest<'_> {
 
     /// Passes a request to the guest, and adds the writes that it makes to `effects`.
     pub async fn run_recording(&self, cx: &Cx, context: &Context, request: HttpRequest, effects: &Effects) -> Ran {
-        let (mut result, mut logged) = match self.invoke(cx, context, Some(request), effects, None).await {
+        self.run_for(cx, context, request, effects, None).await
+    }
+
+    /// Like [`Guest::run_recording`], but lets the guest stream from and to a visitor.
+    pub async fn run_for(
+        &self,
+        cx: &Cx,
+        context: &Context,
+        request: HttpRequest,
+        effects: &Effects,
+        visitor: Option<&Visitor>,
+    ) -> Ran {
+        let (mut result, mut logged) = match self.invoke(cx, context, Some(request), effects, visitor, None).await {
             Ok(Report { result, logs }) => (result.map_err(Error::from), logs),
             Err(error) => (Err(error), vec![]),
         };
@@ -90,7 +109,7 @@ impl Guest<'_> {
 
     /// Passes a request to a guest that can reach nothing but `host`.
     pub async fn run_confined(&self, cx: &Cx, request: HttpRequest, host: &dyn Host) -> Result<Report> {
-        self.invoke(cx, &Context::default(), Some(request), &Effects::default(), Some(host)).await
+        self.invoke(cx, &Context::default(), Some(request), &Effects::default(), None, Some(host)).await
     }
 
     async fn invoke(
@@ -99,6 +118,7 @@ impl Guest<'_> {
         context: &Context,
         request: Option<HttpRequest>,
         effects: &Effects,
+        visitor: Option<&Visitor>,
         confined: Option<&dyn Host>,
     ) -> Result<Report> {
         if context.depth >= DEPTH_MAX {
@@ -110,7 +130,8 @@ impl Guest<'_> {
             ms => Duration::from_millis(ms).saturating_sub(REPLY_TIME).max(Duration::from_millis(ms / 2)),
         };
         let until = cx.node_context().now().plus(time);
-        let host = GuestHost { guest: self, cx, context, effects, until, calls: Mutex::default() };
+        let (total, calls, streams) = Default::default();
+        let host = GuestHost { guest: self, cx, context, effects, visitor, until, total, calls, streams };
         let env = try_join_all(self.settings.env.iter().map(|(name, value)| host.variable(name, value))).await?;
         let invocation = Invocation {
             request,
@@ -132,15 +153,24 @@ pub fn hide_details(error: Error, detail: &str) -> Error {
     if is_private { FAILED.because(detail) } else { error }
 }
 
+/// Returns whether an error only reports that a guest has refused its caller with a 4xx status.
+pub fn is_refusal_by_guest(error: &Error) -> bool {
+    error.is(&FAILED) && error.detail.strip_prefix(FAILED_WITH_STATUS).is_some_and(|status| status.starts_with('4'))
+}
+
 struct GuestHost<'a, 'code> {
     guest: &'a Guest<'code>,
     cx: &'a Cx,
     context: &'a Context,
     effects: &'a Effects,
+    visitor: Option<&'a Visitor>,
     /// When the caller stops waiting.
     until: Time,
-    /// How many calls the guest has made in total, and of each endpoint.
-    calls: Mutex<(u32, BTreeMap<String, u32>)>,
+    /// How many calls the guest has made in total.
+    total: AtomicU32,
+    /// How many calls it has made of each endpoint.
+    calls: Mutex<BTreeMap<String, u32>>,
+    streams: Streams,
 }
 
 impl Host for GuestHost<'_, '_> {
@@ -149,11 +179,8 @@ impl Host for GuestHost<'_, '_> {
     }
 
     fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply> {
-        let (total, by_endpoint) = &mut *self.calls.lock().unwrap_or_else(PoisonError::into_inner);
-        *total += 1;
-        if *total > CALLS_MAX {
-            let error =
-                LIMIT_EXCEEDED.because(format!("one invocation may make at most {CALLS_MAX} calls and fetches"));
+        let mut by_endpoint = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Err(error) = self.count() {
             return async { Err(error) }.boxed();
         }
         match call {
@@ -173,6 +200,14 @@ impl Host for GuestHost<'_, '_> {
                 self.call_catalogue(GuestCall { request_id, ..self.call_of(&service, &endpoint, json) }, which).boxed()
             }
         }
+    }
+
+    fn delivery(&self) -> Option<Delivery> {
+        self.visitor.map(|visitor| visitor.delivery(self.guest.settings.respond_early))
+    }
+
+    fn stream(&self, stream: u32, call: StreamCall) -> BoxFuture<'_, Result<StreamReply>> {
+        self.start(stream, call).unwrap_or_else(|error| async { Err(error) }.boxed())
     }
 }
 
@@ -235,6 +270,10 @@ impl GuestHost<'_, '_> {
     }
 
     async fn fetch(&self, request: HttpRequest) -> HostReply {
+        Ok(response_of(self.cx.fetch(self.fetch_of(request)?).await?))
+    }
+
+    fn fetch_of(&self, request: HttpRequest) -> Result<Fetch> {
         use Method::{Delete, Get, Head, Options, Patch, Post, Put};
         let method = [Get, Head, Post, Put, Patch, Delete, Options].into_iter().find(|m| m.name() == request.method);
         let method = method.ok_or_else(|| BAD_FETCH.refuse(format!("method: {} is not supported", request.method)))?;
@@ -252,8 +291,40 @@ impl GuestHost<'_, '_> {
         if fetch.url.starts_with(self.cx.node_context().public_url()) {
             fetch = fetch.header(DEPTH_HEADER, (self.context.depth + 1).to_string());
         }
-        let fetched = self.cx.fetch(fetch).await?;
-        let headers = fetched.headers.into_iter().map(|(name, value)| Header { name, value }).collect();
-        Ok(HttpResponse { status: fetched.status, headers, body: Bytes(fetched.body), stored: None })
+        Ok(fetch)
+    }
+
+    /// Counts a call, a fetch or a stream, and refuses it if it is one too many.
+    fn count(&self) -> Result<()> {
+        if self.total.fetch_add(1, Ordering::Relaxed) < CALLS_MAX {
+            return Ok(());
+        }
+        Err(LIMIT_EXCEEDED.because(format!("one invocation may make at most {CALLS_MAX} calls and fetches")))
+    }
+
+    fn start(&self, stream: u32, call: StreamCall) -> Result<BoxFuture<'_, Result<StreamReply>>> {
+        Ok(match (call, self.visitor.filter(|_| stream == VISITOR_STREAM)) {
+            (call, Some(visitor)) => visitor.operate(call).boxed(),
+            (StreamCall::Fetch { request, follows_redirects, has_more }, None) => {
+                self.count()?;
+                let length = request.headers.iter().find(|header| header.name == "content-length");
+                let length = length.and_then(|header| header.value.parse().ok());
+                let fetch = Fetch { max_body: STREAM_BYTES_MAX, ..self.fetch_of(request)? };
+                let redirects = if follows_redirects { Redirects::Follow } else { Redirects::Return };
+                let (mut options, url) = (FetchOptions::default().redirects(redirects), fetch.check()?.to_string());
+                let opening = if has_more {
+                    options.account = Some(self.cx.account());
+                    gateway(self.cx)?.upload(fetch, options, self.streams.upload(stream)?, length)
+                } else {
+                    self.cx.open(fetch, options).boxed()
+                };
+                self.streams.fetch(self.cx, stream, url, opening)?
+            }
+            (StreamCall::Open { service, endpoint, json }, None) => {
+                self.count()?;
+                self.streams.open(stream, gateway(self.cx)?.stream(self.call_of(&service, &endpoint, json)))?
+            }
+            (call, None) => self.streams.operate(stream, call),
+        })
     }
 }

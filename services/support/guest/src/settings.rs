@@ -58,6 +58,8 @@ api_types! {
         pub memory: u32,
         /// Whether end users who are signed in may call the guest through the API.
         pub end_users: bool,
+        /// Whether a visitor gets the response when it is ready, while `waitUntil` goes on. It needs format 5.
+        pub respond_early: bool,
     }
 }
 

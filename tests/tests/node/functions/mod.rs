@@ -3,6 +3,7 @@
 mod end_users;
 mod isolation;
 mod retries;
+mod streams;
 mod transactions;
 
 use anyhow::{Context, Result};

@@ -1,21 +1,27 @@
 //! The imports of QuickJS, and the one host function on which the prelude is built: `host(operation, json, data)`.
 
+use super::requests::{self, Requests};
+use super::source_map::SourceMap;
 use super::vm::{Value, Vm};
 use super::{prelude, web};
-use crate::child::call::{CANCEL_CHECKED_EVERY, check_size};
+use crate::child::upload;
 use crate::child::wasi::Core;
 use serde_json::{Value as Json, from_slice, json};
-use service_support_guest::engine::{CONCURRENT_CALLS_MAX, Failure, HostCall, HostReply, Invocation};
-use service_support_guest::http::{Header, HttpRequest, HttpResponse};
-use std::sync::mpsc;
-use std::time::{Duration, Instant};
-use wasmtime::{AsContextMut, Caller, Instance, Linker, Memory, Result, bail, ensure, format_err};
+use service_support_guest::engine::{Delivery, Failure, Invocation};
+use service_support_guest::http::HttpResponse;
+use std::sync::Arc;
+use wasmtime::{AsContextMut, Caller, Instance, Linker, Memory, Result, bail, format_err};
+
+/// The operations whose result depends only on their arguments or on the environment variables. A top level that uses any
+/// other runs again for each call.
+const REPEATABLE: [&str; 8] = ["env", "encode", "decode", "encoding", "url", "crypto", "zone", "locale"];
 
 pub type State = Core<Session>;
 
 /// The functions that the prelude exports.
 #[derive(Clone, Copy)]
 pub struct Entries {
+    pub load: Value,
     pub start: Value,
     pub step: Value,
     pub rejected: Value,
@@ -23,6 +29,7 @@ pub struct Entries {
 }
 
 /// The host's state for one instance of QuickJS.
+#[derive(Default)]
 pub struct Session {
     pub instance: Option<(Instance, Memory)>,
     /// The guest address of a four-byte scratch buffer for results and arguments.
@@ -30,16 +37,14 @@ pub struct Session {
     /// This is `None` while the prelude is being evaluated.
     pub entries: Option<Entries>,
     pub invocation: Option<Invocation>,
+    pub delivery: Option<Delivery>,
+    pub source_map: Option<Arc<SourceMap>>,
+    pub has_read_env: bool,
     pub response: Option<HttpResponse>,
     /// The body of the request or the last reply, until the prelude takes it.
     body: Vec<u8>,
-    replies: (mpsc::Sender<NumberedReply>, mpsc::Receiver<NumberedReply>),
-    /// The number of host calls whose replies the prelude has not yet taken.
-    in_flight: usize,
+    requests: Requests,
 }
-
-/// The number of a host call, and its reply.
-type NumberedReply = (u32, HostReply);
 
 /// The error that ends the deploy-time check of a script whose top level makes a host call, because a deploy must have
 /// no side effects.
@@ -59,22 +64,6 @@ pub enum Returned {
     Nothing,
     Text(String),
     Buffer(Vec<u8>),
-}
-
-impl Session {
-    pub fn new() -> Session {
-        let (replies, body) = (mpsc::channel(), vec![]);
-        Session {
-            instance: None,
-            scratch: 0,
-            entries: None,
-            invocation: None,
-            response: None,
-            body,
-            replies,
-            in_flight: 0,
-        }
-    }
 }
 
 pub fn define(linker: &mut Linker<State>) -> Result<()> {
@@ -132,28 +121,42 @@ fn host_call(mut caller: Caller<'_, State>, _: u32, _: u32, _: Value, count: u32
 
 fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Result<Returned> {
     let text = |data: Vec<u8>| String::from_utf8_lossy(&data).into_owned();
+    state.is_repeatable &= REPEATABLE.contains(&operation);
+    let session = &mut state.extra;
     match operation {
-        "invocation" => return Ok(Returned::Text(invocation(&mut state.extra)?.to_string())),
-        "body" => return Ok(Returned::Buffer(std::mem::take(&mut state.extra.body))),
-        "elapsed" => return Ok(Returned::Text((state.call.started.elapsed().as_secs_f64() * 1e3).to_string())),
-        "wait" => return wait(state, from_slice(json)?),
-        "log" => state.call.log.entry(from_slice(json)?, &data)?,
-        "fetch" => {
-            let (ticket, method, url, pairs): (u32, String, String, _) = from_slice(json)?;
-            let request =
-                HttpRequest::default().method(method).url(url).headers(headers(pairs)).body(wire::Bytes(data));
-            check_size("a request", state.call.limits, &request.url, &request.headers, &request.body.0)?;
-            begin(state, ticket, HostCall::Fetch(request))?;
+        "env" => {
+            session.has_read_env = true;
+            return Ok(Returned::Text(json!(session.invocation.as_ref().map(|one| &one.env)).to_string()));
         }
-        "call" => {
-            let (ticket, service, endpoint, key): (u32, String, String, String) = from_slice(json)?;
-            check_size("a request", state.call.limits, &format!("{service}{endpoint}{key}"), &[], &data)?;
-            begin(state, ticket, HostCall::Call { service, endpoint, json: text(data), key })?;
+        "invocation" => return Ok(Returned::Text(invocation(session)?.to_string())),
+        "body" => return Ok(Returned::Buffer(std::mem::take(&mut session.body))),
+        "read_rest" => {
+            let request = session.invocation.as_ref().and_then(|invocation| invocation.request.as_ref());
+            let (headers, mut body) = (request.map_or(&[][..], |request| &request.headers), data);
+            upload::read_rest(&state.call, headers, &mut body)?;
+            return Ok(Returned::Buffer(body));
+        }
+        "elapsed" => return Ok(Returned::Text((state.call.started.elapsed().as_secs_f64() * 1e3).to_string())),
+        "request" => {
+            if session.invocation.as_ref().is_none_or(|invocation| invocation.request.is_none()) {
+                bail!(Unchecked);
+            }
+            session.requests.start(&state.call, json, data)?;
+        }
+        "wait" => {
+            let Some((reply, body)) = session.requests.wait(&state.call, from_slice(json)?)? else {
+                return Ok(Returned::Nothing);
+            };
+            session.body = body;
+            return Ok(Returned::Text(reply.to_string()));
+        }
+        "log" => {
+            let mapped = session.source_map.as_ref().map(|map| map.apply(&String::from_utf8_lossy(&data)));
+            state.call.log.entry(from_slice(json)?, &mapped.map_or(data, String::into_bytes))?;
         }
         "respond" => {
             let (status, pairs) = from_slice(json)?;
-            let response = HttpResponse::default().status(status).headers(headers(pairs));
-            state.extra.response = Some(response.body(wire::Bytes(data)));
+            session.response = Some(requests::response(status, pairs, data));
         }
         "threw" => bail!(Failure::Threw(text(data))),
         "invalid" => bail!(Failure::Invalid(text(data))),
@@ -166,50 +169,9 @@ fn invocation(session: &mut Session) -> Result<Json> {
     let invocation = session.invocation.as_mut().ok_or_else(|| format_err!("no invocation"))?;
     let request = invocation.request.as_mut().map(|request| {
         session.body = std::mem::take(&mut request.body.0);
-        json!({ "method": request.method, "url": request.url, "headers": pairs(&request.headers) })
+        json!({ "method": request.method, "url": request.url, "headers": requests::pairs(&request.headers) })
     });
-    Ok(json!({ "request": request, "entrypoint": invocation.entrypoint, "env": invocation.env }))
-}
-
-fn begin(state: &mut State, ticket: u32, call: HostCall) -> Result<()> {
-    let session = &mut state.extra;
-    if session.invocation.as_ref().is_none_or(|invocation| invocation.request.is_none()) {
-        bail!(Unchecked);
-    }
-    ensure!(session.in_flight < CONCURRENT_CALLS_MAX, "too many calls are in flight");
-    session.in_flight += 1;
-    let replies = session.replies.0.clone();
-    state.call.link.call(call, move |reply| drop(replies.send((ticket, reply))));
-    Ok(())
-}
-
-/// Waits for a reply, for at most `ms` if that is given.
-fn wait(state: &mut State, ms: Option<f64>) -> Result<Returned> {
-    let time = ms.map_or(Duration::MAX, |ms| Duration::try_from_secs_f64(ms / 1e3).unwrap_or_default());
-    let start = Instant::now();
-    loop {
-        let slice = time.saturating_sub(start.elapsed()).min(state.call.time_left()?).min(CANCEL_CHECKED_EVERY);
-        if let Ok((ticket, reply)) = state.extra.replies.1.recv_timeout(slice) {
-            state.extra.in_flight -= 1;
-            let reply = match reply {
-                Ok(response) => {
-                    state.extra.body = response.body.0;
-                    json!({ "ticket": ticket, "status": response.status, "headers": pairs(&response.headers) })
-                }
-                Err(error) => json!({ "ticket": ticket, "error": error }),
-            };
-            return Ok(Returned::Text(reply.to_string()));
-        }
-        if start.elapsed() >= time {
-            return Ok(Returned::Nothing);
-        }
-    }
-}
-
-fn headers(pairs: Vec<(String, String)>) -> Vec<Header> {
-    pairs.into_iter().map(|(name, value)| Header::new(name, value)).collect()
-}
-
-fn pairs(headers: &[Header]) -> Vec<[&str; 2]> {
-    headers.iter().map(|header| [&*header.name, &*header.value]).collect()
+    let visitor =
+        session.delivery.map(|delivery| json!({ "hasMore": delivery.has_more, "isEarly": delivery.is_early }));
+    Ok(json!({ "request": request, "entrypoint": invocation.entrypoint, "visitor": visitor }))
 }

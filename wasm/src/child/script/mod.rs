@@ -2,10 +2,13 @@
 //!
 //! The worker starts QuickJS once, evaluates the *prelude* (`wasm/prelude`, the APIs that scripts expect) and takes a
 //! snapshot of the memory. Every call gets a new instance with a copy of that snapshot, and evaluates the script's
-//! bytecode in it. The snapshot never contains users' code or data.
+//! bytecode in it. A script whose top level takes long gets a snapshot of its own: see [`snapshot`](mod@snapshot).
 
 mod host;
 mod prelude;
+mod requests;
+mod snapshot;
+mod source_map;
 mod vm;
 mod web;
 
@@ -13,37 +16,42 @@ use super::call::{self, Call};
 use super::wasi::{self, Core};
 use crate::SUCRASE;
 use host::{Entries, Session, State};
-use service_support_guest::engine::{Failure, Invocation};
+use service_support_guest::engine::{Delivery, Failure, Invocation};
 use service_support_guest::http::HttpResponse;
+use snapshot::{Snapshot, TopLevels};
+use source_map::SourceMap;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 use vm::{GLOBAL, MODULE, Vm};
 use wasmtime::{AsContextMut, InstancePre, Memory, Module, Result, Store, ensure, format_err};
 
-const PAGE_BYTES: usize = 4096;
 /// How much of its 1 MiB stack QuickJS lets a script use.
 const STACK_BYTES: u32 = 512 << 10;
 const FULFILLED: u32 = 1;
+/// How much a call may allocate before QuickJS first looks for cycles, which makes it copy the whole snapshot.
+const GC_AFTER_BYTES: u32 = 4 << 20;
+/// A top level that is quicker than this is not worth a snapshot.
+const SNAPSHOT_FROM: Duration = Duration::from_micros(500);
+/// What is put before a CommonJS script.
+const WRAPPER: &str = "(function (exports, module, require) {";
 
 /// QuickJS with its prelude, ready to be instantiated.
 pub struct QuickJs {
     linked: InstancePre<State>,
-    snapshot: Snapshot,
-}
-
-/// The state of an instance after it has evaluated the prelude.
-struct Snapshot {
-    /// The size of the memory, in WebAssembly's pages.
-    size: u64,
-    /// The parts of the memory that differ from those of a new instance, with their addresses.
-    changed: Vec<(usize, Vec<u8>)>,
+    /// The state of an instance after it has evaluated the prelude.
+    prelude: Snapshot,
     scratch: u32,
     entries: Entries,
+    top_levels: TopLevels,
 }
 
 /// A compiled script.
 pub struct Script {
     quickjs: Arc<QuickJs>,
+    /// Its key among the top levels.
+    id: u64,
     bytecode: Vec<u8>,
+    source_map: Option<Arc<SourceMap>>,
 }
 
 impl QuickJs {
@@ -51,38 +59,32 @@ impl QuickJs {
         let mut linker = wasi::linker(module)?;
         host::define(&mut linker)?;
         let linked = linker.instantiate_pre(module)?;
-        let (mut store, memory) = instantiate(&linked, call)?;
-        let mut initial = memory.data(&store).to_vec();
-        let entries = evaluate_prelude(&mut Vm::new(store.as_context_mut())?)?;
-        // The stack is at the start of the memory, and holds nothing between calls.
-        let instance = store.data().extra.instance.map(|(instance, _)| instance);
-        let stack_top = instance.and_then(|instance| instance.get_global(&mut store, "__stack_pointer"));
-        let stack_top = stack_top.and_then(|pointer| pointer.get(&mut store).i32()).unwrap_or(0) as usize;
-        initial.resize(memory.data_size(&store), 0);
-        let pages = memory.data(&store).chunks(PAGE_BYTES).zip(initial.chunks(PAGE_BYTES)).enumerate();
-        let changed = pages.skip(stack_top / PAGE_BYTES).filter(|(_, (now, before))| now != before);
-        let changed = changed.map(|(page, (now, _))| (page * PAGE_BYTES, now.to_vec())).collect();
-        let snapshot = Snapshot { size: memory.size(&store), changed, scratch: store.data().extra.scratch, entries };
-        Ok((QuickJs { linked, snapshot }, store.into_data().call))
+        let (mut store, _) = instantiate(&linked, call)?;
+        let vm = &mut Vm::new(store.as_context_mut())?;
+        let entries = evaluate_prelude(vm)?;
+        let (prelude, scratch) = (snapshot(vm)?, store.data().extra.scratch);
+        Ok((QuickJs { linked, prelude, scratch, entries, top_levels: TopLevels::default() }, store.into_data().call))
     }
 
-    /// Returns a new instance in the state of the snapshot.
-    fn restore(&self, call: Call) -> Result<Store<State>> {
+    /// Returns a new instance in the state of a snapshot.
+    fn restore(&self, snapshot: &Snapshot, call: Call) -> Result<Store<State>> {
         let (mut store, memory) = instantiate(&self.linked, call)?;
-        let missing = self.snapshot.size - memory.size(&store);
-        memory.grow(&mut store, missing)?;
-        let bytes = memory.data_mut(&mut store);
-        for (at, page) in &self.snapshot.changed {
-            bytes[*at..][..page.len()].copy_from_slice(page);
-        }
+        snapshot.restore(&mut store, memory)?;
         let session = &mut store.data_mut().extra;
-        (session.scratch, session.entries) = (self.snapshot.scratch, Some(self.snapshot.entries));
+        (session.scratch, session.entries) = (self.scratch, Some(self.entries));
         Ok(store)
     }
 }
 
+fn snapshot(vm: &mut Vm) -> Result<Snapshot> {
+    vm.export::<_, ()>("qjs_run_gc", ())?;
+    let allocated: u32 = vm.export("qjs_get_allocated_size", ())?;
+    vm.export::<_, ()>("qjs_set_gc_threshold", allocated + GC_AFTER_BYTES)?;
+    Snapshot::of(vm.memory().0)
+}
+
 fn instantiate(linked: &InstancePre<State>, call: Call) -> Result<(Store<State>, Memory)> {
-    let mut store = call::store(linked.module().engine(), Core::new(call, Session::new()));
+    let mut store = call::store(linked.module().engine(), Core::new(call, Session::default()));
     let instance = linked.instantiate(&mut store)?;
     let memory = instance.get_memory(&mut store, "memory").ok_or_else(|| format_err!("QuickJS has no memory"))?;
     store.data_mut().extra.instance = Some((instance, memory));
@@ -109,29 +111,29 @@ fn evaluate_prelude(vm: &mut Vm) -> Result<Entries> {
     );
     let mut entry = |name| vm.property(exports, name);
     let entries = Entries {
+        load: entry("load")?,
         start: entry("start")?,
         step: entry("step")?,
         rejected: entry("rejected")?,
         describe: entry("describe")?,
     };
-    vm.export::<_, ()>("qjs_run_gc", ())?;
     Ok(entries)
 }
 
 impl Script {
     pub fn compile(quickjs: Arc<QuickJs>, call: Call, source: &str, is_typescript: bool) -> Result<Script> {
-        let mut store = quickjs.restore(call)?;
+        let mut store = quickjs.restore(&quickjs.prelude, call)?;
         let vm = &mut Vm::new(store.as_context_mut())?;
-        let source = source.trim_start_matches('\u{feff}');
+        let (source, inline_map) = source_map::split(source.trim_start_matches('\u{feff}'));
         let source = source.strip_prefix("#!").map_or_else(|| source.to_string(), |rest| format!("//{rest}"));
         let (source, file) =
             if is_typescript { (strip_types(vm, &source)?, "function.ts") } else { (source, "function.js") };
         // The wrapper adds no line before the script, so that line numbers stay right.
-        let wrapped = format!("(function (exports, module, require) {{{source}\n}})");
-        let bytecode = match vm.compile(&wrapped, file, GLOBAL)? {
-            Ok(bytecode) => bytecode,
+        let wrapped = format!("{WRAPPER}{source}\n}})");
+        let (bytecode, shift) = match vm.compile(&wrapped, file, GLOBAL)? {
+            Ok(bytecode) => (bytecode, WRAPPER.len()),
             Err(_) => match vm.compile(&source, file, MODULE)? {
-                Ok(bytecode) => bytecode,
+                Ok(bytecode) => (bytecode, 0),
                 Err(why) if is_module(&source) => return Err(Failure::Invalid(why).into()),
                 // Compile a CommonJS script again without the wrapper, so that its error reports the right column.
                 Err(why) => {
@@ -139,29 +141,63 @@ impl Script {
                 }
             },
         };
-        Ok(Script { quickjs, bytecode })
+        let source_map = inline_map.and_then(|map| SourceMap::parse(map, file, shift)).map(Arc::new);
+        Ok(Script { id: quickjs.top_levels.new_id(), quickjs, bytecode, source_map })
     }
 
-    pub fn run(&self, call: Call, invocation: Invocation) -> Result<HttpResponse> {
-        let mut store = self.quickjs.restore(call)?;
-        store.data_mut().extra.invocation = Some(invocation);
-        let (vm, entries) = (&mut Vm::new(store.as_context_mut())?, self.quickjs.snapshot.entries);
+    pub fn run(&self, call: Call, invocation: Invocation, delivery: Option<Delivery>) -> Result<HttpResponse> {
+        let top_level = self.quickjs.top_levels.get(self.id, &invocation.env);
+        let mut store = self.quickjs.restore(top_level.as_deref().unwrap_or(&self.quickjs.prelude), call)?;
+        let session = &mut store.data_mut().extra;
+        (session.invocation, session.delivery) = (Some(invocation), delivery);
+        session.source_map = self.source_map.clone();
+        let (vm, entries) = (&mut Vm::new(store.as_context_mut())?, self.quickjs.entries);
         let mut drive = || {
-            let evaluated = vm.value_from("qjs_eval_bytecode", &self.bytecode)?;
-            let evaluated = vm.checked(evaluated)?;
-            vm.call(entries.start, evaluated)?;
+            if top_level.is_none() {
+                self.run_top_level(vm)?;
+            }
+            vm.call(entries.start, entries.start)?;
             loop {
                 vm.run_jobs()?;
-                let nothing = vm.call(entries.step, evaluated)?;
+                let nothing = vm.call(entries.step, entries.step)?;
                 vm.export::<_, ()>("qjs_free_value", nothing)?;
                 if let Some(response) = vm.store.data_mut().extra.response.take() {
                     return Ok(response);
                 }
             }
         };
-        drive().or_else(
-            |error: wasmtime::Error| if error.is::<host::Unchecked>() { Ok(Default::default()) } else { Err(error) },
-        )
+        drive().or_else(|error: wasmtime::Error| match (error.downcast_ref(), &self.source_map) {
+            _ if error.is::<host::Unchecked>() => Ok(HttpResponse::default()),
+            (Some(Failure::Threw(why)), Some(map)) => Err(Failure::Threw(map.apply(why)).into()),
+            _ => Err(error),
+        })
+    }
+
+    /// Runs the top level as far as it gets without waiting, and keeps the result if it would be the same each time. The
+    /// instance has not seen the request yet.
+    fn run_top_level(&self, vm: &mut Vm) -> Result<()> {
+        let started = Instant::now();
+        let evaluated = vm.value_from("qjs_eval_bytecode", &self.bytecode)?;
+        let evaluated = vm.checked(evaluated)?;
+        vm.call(self.quickjs.entries.load, evaluated)?;
+        vm.run_jobs()?;
+        let is_worth_it = started.elapsed() >= SNAPSHOT_FROM && vm.memory().0.len() <= TopLevels::ONE_BYTES_MAX;
+        // Without a snapshot, later calls are only slower.
+        if is_worth_it
+            && vm.store.data().is_repeatable
+            && let Ok(snapshot) = snapshot(vm)
+        {
+            let session = &vm.store.data().extra;
+            let env = session.invocation.as_ref().filter(|_| session.has_read_env).map(|one| one.env.clone());
+            self.quickjs.top_levels.put(self.id, env, snapshot);
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Script {
+    fn drop(&mut self) {
+        self.quickjs.top_levels.remove(self.id);
     }
 }
 

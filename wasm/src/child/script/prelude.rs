@@ -9,6 +9,7 @@ macro_rules! modules {
 const MODULES: &[(&str, &str)] = modules![
     "actor.js",
     "blob.js",
+    "bodies.js",
     "body.js",
     "buffer.js",
     "clone.js",
@@ -32,12 +33,14 @@ const MODULES: &[(&str, &str)] = modules![
     "locales.js",
     "main.js",
     "messages.js",
+    "network.js",
     "numbers.js",
     "rsa.js",
     "subtle.js",
     "symmetric.js",
     "transforms.js",
     "url.js",
+    "visitor.js",
     "webidl.js",
 ];
 
@@ -45,6 +48,7 @@ const MODULES: &[(&str, &str)] = modules![
 pub fn source(path: &str) -> Option<&'static str> {
     match path {
         "./packages.js" => Some(crate::PACKAGES),
+        "../../client/typescript/actor.js" => Some(include_str!("../../../../client/typescript/actor.js")),
         "../../client/typescript/transaction.js" => Some(include_str!("../../../../client/typescript/transaction.js")),
         _ => MODULES.iter().find(|(known, _)| *known == path).map(|(_, source)| *source),
     }

@@ -35,7 +35,7 @@ pub async fn enter(ingress: &IngressState, parts: &Parts, kind: Option<Kind>) ->
 }
 
 /// Returns the address of the client, which may be behind trusted proxies.
-fn client(ingress: &IngressState, parts: &Parts) -> Option<IpAddr> {
+pub(super) fn client(ingress: &IngressState, parts: &Parts) -> Option<IpAddr> {
     let Peer(peer) = parts.extensions.get()?;
     Some(client_address::of(peer.ip(), &parts.headers, ingress.access.trusted_proxies()))
 }

@@ -108,3 +108,18 @@ fn a_user_sees_no_exception_and_no_body_of_a_server_error() {
     assert_eq!(detail(500), "function failed: status 500");
     assert!(detail(402).starts_with(r#"function failed: status 402: {"users":"#));
 }
+
+#[test]
+fn any_status_gives_a_user_the_status_and_body_of_a_refusal_but_not_of_a_server_error() {
+    let sandbox = echoing_the_user();
+    let request = |status: u16| {
+        CallRequest::default().name("hello".into()).request(object(json!({ "status": status }))).any_status(true)
+    };
+    for status in [201, 409] {
+        let reply = sandbox.call_as_user(&user("ann"), request(status)).unwrap();
+        assert!(reply.status == Some(status.into()) && reply.response.0.contains_key("users"), "{reply:?}");
+    }
+    assert_eq!(sandbox.call_as_user(&user("ann"), request(503)).unwrap_err().detail, "function failed: status 503");
+    assert_eq!(sandbox.call(request(503)).unwrap().status, Some(503));
+    assert_eq!(json!(sandbox.call(request(201).any_status(false)).unwrap()), json!({"response": {"users": []}}));
+}

@@ -280,3 +280,17 @@ fn after_a_restore_a_reader_at_a_lost_line_misses_no_new_line() {
     (0..6).for_each(|_| _ = append());
     assert_eq!((sandbox.row_count(), log(&sandbox).lines().count()), (rows, 1000));
 }
+
+#[test]
+fn respond_early_needs_format_5_and_belongs_to_the_version() {
+    let (sandbox, _) = sandbox();
+    sandbox.set_format(wire::Format::V4);
+    assert_eq!(sandbox.call(script("one").respond_early(true)).unwrap_err().reason, "upgrade_pending");
+    sandbox.call(script("one")).unwrap();
+    sandbox.set_format(wire::Format::V5);
+    sandbox.call(change("two").respond_early(Some(true))).unwrap();
+    sandbox.call(change("three")).unwrap();
+    assert!(described(&sandbox).respond_early);
+    sandbox.call(RollbackRequest::default().name("hello".into()).version(1).context(holding(&["admin"]))).unwrap();
+    assert!(!described(&sandbox).respond_early);
+}

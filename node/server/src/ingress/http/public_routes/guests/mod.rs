@@ -5,11 +5,13 @@
 //!
 //! An app also has a host of its own, where it gets every path, its cookies and no sandbox.
 
+mod relay;
 mod response;
+mod upload;
 
 use super::{Origin, for_visitors, sandboxing};
 use crate::accounts::secret;
-use crate::ingress::http::{body, call, files, headers, public, reply};
+use crate::ingress::http::{call, files, headers, origin::client, public, reply};
 use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint};
 use crate::request::IngressRequest;
 use axum::body::Body;
@@ -22,14 +24,15 @@ use serde::{Serialize, de::DeserializeOwned};
 use service_support_guest::code::Piece;
 use service_support_guest::gateway::{Context, SERVICES};
 use service_support_guest::http::{
-    BODY_BYTES_MAX, DEPTH_HEADER, Header, HttpRequest, HttpResponse, Owned, Resolve, Serve, Span,
+    ADDRESS_HEADER, DEPTH_HEADER, Header, HttpRequest, HttpResponse, Owned, Resolve, Serve, Span,
 };
+use service_support_guest::visit::{SIGNAL, VISIT};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::{Error, error::reasons};
+use wire::{Error, Format, error::reasons};
 
 /// The longest time limit of a function or app, plus a margin for the reply.
 const TIME: Duration = Duration::from_secs(31);
@@ -52,7 +55,10 @@ const HOP_BY_HOP: &[&str] = &[
 pub(super) struct GuestRoute {
     prefix: &'static str,
     resolve: Arc<ResolvedEndpoint>,
+    /// The handler that answers before format 5 is active.
     serve: Arc<ResolvedEndpoint>,
+    visit: Arc<ResolvedEndpoint>,
+    signal: Arc<ResolvedEndpoint>,
     /// The query that reads stored bodies, which only apps have.
     content: Option<Arc<ResolvedEndpoint>>,
 }
@@ -77,7 +83,8 @@ pub(super) fn routes(services: &[Service]) -> Vec<Arc<GuestRoute>> {
             Some(Arc::new(ResolvedEndpoint::of(crate::accounts::callable(found.clone()))))
         };
         let resolve = endpoint("Resolve").or_else(|| endpoint("Locate"))?;
-        Some(Arc::new(GuestRoute { prefix, resolve, serve: endpoint("Serve")?, content: endpoint("ReadContent") }))
+        let (serve, visit, signal) = (endpoint("Serve")?, endpoint(VISIT)?, endpoint(SIGNAL)?);
+        Some(Arc::new(GuestRoute { prefix, resolve, serve, visit, signal, content: endpoint("ReadContent") }))
     };
     SERVICES.iter().filter_map(route).collect()
 }
@@ -136,8 +143,12 @@ async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, sent
             return Err(error);
         }
     };
-    let body = body::bytes(&parts.headers, sent, BODY_BYTES_MAX, &mut ingress.gate.arriving()).await?;
+    let can_stream = ingress.status.active_format() >= Format::V5;
+    let (body, unread) = upload::start(ingress, &parts.headers, sent, can_stream).await?;
     let mut headers = passed_headers(parts, *origin);
+    headers.extend(client(ingress, parts).map(|address| Header::new(ADDRESS_HEADER, address.to_string())));
+    let length = unread.as_ref().and_then(|unread| unread.length);
+    headers.extend(length.map(|length| Header::new("content-length", length.to_string())));
     if *origin == Origin::Node {
         headers.push(Header::new("x-forwarded-prefix", format!("/{}/{id}", route.prefix)));
     }
@@ -147,12 +158,19 @@ async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, sent
     let (request_id, time_ms) = (request_id(parts, &request)?, TIME.as_millis() as u64);
     let context = Context { scopes: vec![], request_id, depth, time_ms };
     let serve = Serve::default().id(id.clone()).name(owned.name).request(request).context(context);
-    let mut served: HttpResponse = ask(ingress, &owned.account, &route.serve, &serve).await?;
+    let (mut served, streamed): (HttpResponse, _) = match can_stream {
+        true => relay::visit(ingress, route, &owned.account, serve, unread, parts).await?,
+        false => (ask(ingress, &owned.account, &route.serve, &serve).await?, None),
+    };
     let stored = served.stored.take().zip(route.content.clone());
     let mut response = response::of(served, *origin)?;
     if let Some((span, read)) = stored {
         response.headers_mut().insert(header::CONTENT_LENGTH, span.bytes.into());
         *response.body_mut() = stored_body(ingress.clone(), owned.account, read, span);
+    } else if let Some(body) = streamed {
+        // By default nginx buffers a response.
+        response.headers_mut().entry("x-accel-buffering").or_insert(HeaderValue::from_static("no"));
+        *response.body_mut() = body;
     }
     Ok(response)
 }
@@ -179,14 +197,23 @@ async fn ask<T: DeserializeOwned>(
     resolved: &Arc<ResolvedEndpoint>,
     request: &impl Serialize,
 ) -> Result<T, Error> {
+    match enter(ingress, account, resolved, request).await? {
+        IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
+        IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a stream answered a call")),
+    }
+}
+
+async fn enter(
+    ingress: &IngressState,
+    account: &str,
+    resolved: &Arc<ResolvedEndpoint>,
+    request: &impl Serialize,
+) -> Result<IngressResponse, Error> {
     let caller = ingress.access.visitor(account).await.map_err(for_visitors)?;
     let (body, deadline) = (wire::endpoint::encode(request)?.into(), Instant::now() + TIME);
     let request_id = RequestId::None;
     let entering = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
-    match call::run(ingress, resolved, entering).await.map_err(for_visitors)? {
-        IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
-        IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a route cannot lead to a stream")),
-    }
+    call::run(ingress, resolved, entering).await.map_err(for_visitors)
 }
 
 fn passed_headers(parts: &Parts, origin: Origin) -> Vec<Header> {
@@ -203,7 +230,8 @@ fn passed_headers(parts: &Parts, origin: Origin) -> Vec<Header> {
 }
 
 /// Derives the invocation's id from `Idempotency-Key`. Visitors share one account, so the id also covers the request and
-/// its credentials, and a visitor who guesses another's key gets none of that visitor's stored replies.
+/// its credentials, and a visitor who guesses another's key gets none of that visitor's stored replies. Of a
+/// streamed body it covers only the start, so no response to such a request is stored.
 fn request_id(parts: &Parts, request: &HttpRequest) -> Result<String, Error> {
     let RequestId::Caller(key) = headers::request_id(&parts.headers)? else { return Ok(String::new()) };
     let is_credential =

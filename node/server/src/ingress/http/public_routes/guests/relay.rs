@@ -1,0 +1,167 @@
+//! The server's side of [`service_support_guest::visit`]. It relays a guest's response to the visitor, and the
+//! visitor's body to the guest.
+//!
+//! The guest's time limit frees its slot whatever the visitor does. What it has written by then, at most about a
+//! mebibyte, waits for a slow visitor a little longer.
+
+use super::upload::Unread;
+use super::{GuestRoute, TIME, enter, for_visitors};
+use crate::ingress::http::connection_guard::{ConnectionGuard, TAKES_WITHIN};
+use crate::ingress::{IngressResponse, IngressState, Items, too_late};
+use actors::call::{Call, Dispatch};
+use axum::body::Body;
+use axum::http::request::Parts;
+use service_support_guest::http::{HttpResponse, Serve};
+use service_support_guest::visit::{Part, Signal, Visit};
+use std::io;
+use std::sync::Arc;
+use std::time::Instant;
+use tokio::sync::mpsc;
+use tokio::time::{timeout, timeout_at};
+use wire::frame::Trace;
+use wire::rpc::RequestId;
+use wire::{Endpoint, Error, Outcome, error::reasons};
+
+/// Returns the guest's response, and its body if that is streamed.
+pub(super) async fn visit(
+    ingress: &IngressState,
+    route: &GuestRoute,
+    account: &str,
+    serve: Serve,
+    unread: Option<Unread>,
+    parts: &Parts,
+) -> Result<(HttpResponse, Option<Body>), Error> {
+    let (id, deadline) = (sdk::hex(&rand::random::<[u8; 16]>()), Instant::now() + TIME);
+    let visit = Visit::default().serve(serve).id(id.clone()).has_more(unread.is_some());
+    let IngressResponse::Items(items) = enter(ingress, account, &route.visit, &visit).await? else {
+        return Err(reasons::PANICKED.refuse("a call answered a stream"));
+    };
+    let (inside, endpoint) = (ingress.dispatch.clone(), route.signal.endpoint.clone());
+    let signals = Signals { inside, endpoint, account: account.into(), id };
+    let (wanted, wants) = mpsc::channel(1);
+    if let Some(unread) = unread {
+        tokio::spawn(timeout(TIME, signals.clone().feed(unread, wants)));
+    }
+    let mut relay = Relay { items, wanted, signals, _guard: parts.extensions.get().cloned() };
+    let first = timeout_at(deadline.into(), relay.next()).await.unwrap_or_else(|_| Err(too_late(&route.visit)));
+    let Some(Part { response: Some(response), is_last, goes_on, .. }) = first.map_err(for_visitors)? else {
+        return Err(reasons::PANICKED.refuse("the response is missing").with_outcome(Outcome::Unknown));
+    };
+    if is_last {
+        if goes_on {
+            tokio::spawn(timeout(TIME, relay.finish()));
+        }
+        return Ok((response, None));
+    }
+    // hyper stops polling a body while it cannot send, so a separate task must time out a visitor who has stalled.
+    let (pieces, received) = mpsc::channel(1);
+    tokio::spawn(timeout(TIME + TAKES_WITHIN, relay.pump(pieces)));
+    Ok((response, Some(body(received))))
+}
+
+/// Returns a body that is complete when it receives `None`. If the sender is dropped before that, the connection is
+/// broken off, so that the visitor cannot take the start for the whole.
+fn body(received: mpsc::Receiver<Option<Vec<u8>>>) -> Body {
+    Body::from_stream(futures::stream::try_unfold(received, |mut received| async move {
+        match received.recv().await {
+            Some(piece) => Ok(piece.map(|piece| (piece, received))),
+            None => {
+                // hyper sends what it has buffered only when the body is not ready.
+                tokio::task::yield_now().await;
+                Err(io::Error::other("the response was cut off"))
+            }
+        }
+    }))
+}
+
+struct Relay {
+    items: Items,
+    /// Asks [`Signals::feed`] for a piece.
+    wanted: mpsc::Sender<()>,
+    signals: Signals,
+    /// Makes a node that stops wait for the guest, as it does for a request.
+    _guard: Option<ConnectionGuard>,
+}
+
+impl Relay {
+    /// Returns the next part of the response. It is cancel-safe.
+    async fn next(&mut self) -> Result<Option<Part>, Error> {
+        while let Some(item) = self.items.recv().await {
+            let part: Part = wire::endpoint::decode(&item?)?;
+            if !part.wants_piece {
+                return Ok(Some(part));
+            }
+            // The guest asks for one piece at a time, and for none after the last.
+            let _ = self.wanted.try_send(());
+        }
+        Ok(None)
+    }
+
+    async fn pump(mut self, pieces: mpsc::Sender<Option<Vec<u8>>>) {
+        loop {
+            let part = tokio::select! {
+                biased;
+                () = pieces.closed() => break,
+                part = self.next() => part,
+            };
+            // The guest's log has the error.
+            let Ok(Some(part)) = part else { return };
+            if pieces.send((!part.is_last).then_some(part.piece.0)).await.is_err() {
+                break;
+            }
+            if part.is_last {
+                return self.finish().await;
+            }
+        }
+        // If this is lost, the guest runs until its time limit.
+        let _ = self.signals.send(Signal::default().has_left(true)).await;
+        self.finish().await;
+    }
+
+    /// Keeps the stream open until the guest has ended.
+    async fn finish(mut self) {
+        while let Ok(Some(_)) = self.next().await {}
+    }
+}
+
+/// Sends the signals of one visit. They belong to a request that has been admitted, so no quota counts them.
+#[derive(Clone)]
+struct Signals {
+    inside: Arc<dyn Dispatch>,
+    endpoint: Endpoint,
+    account: Arc<str>,
+    id: String,
+}
+
+impl Signals {
+    async fn send(&self, signal: Signal) -> Result<(), Error> {
+        let call = Call {
+            account: self.account.clone(),
+            endpoint: self.endpoint.clone(),
+            request_id: RequestId::None,
+            deadline: Instant::now() + TIME,
+            trace: Trace::default(),
+            body: wire::endpoint::encode(&signal.id(self.id.clone()))?.into(),
+            stale_ok: false,
+        };
+        self.inside.call(call).await.map(drop)
+    }
+
+    /// Sends a piece of the body for each that the guest asks for.
+    async fn feed(self, mut unread: Unread, mut wants: mpsc::Receiver<()>) -> Result<(), Error> {
+        let mut number = 0;
+        while wants.recv().await.is_some() {
+            let signal = match unread.next_piece().await {
+                Ok((piece, is_last)) => Signal::default().number(number).piece(wire::Bytes(piece)).is_last(is_last),
+                Err(error) => Signal::default().error(error.detail),
+            };
+            if self.send(signal).await.is_err() {
+                return self
+                    .send(Signal::default().error("a piece of the body was lost between two nodes".into()))
+                    .await;
+            }
+            number += 1;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,115 @@
+//! Reads a visitor's body. A short one is read whole before the guest starts, so that a slow sender holds none of the
+//! account's slots. A long one is read piece by piece, as the guest asks for it.
+
+use crate::ingress::http::headers::IDEMPOTENCY_KEY;
+use crate::ingress::http::{body, files};
+use crate::ingress::{IngressState, TOO_SLOW, too_large};
+use axum::body::{Body, HttpBody};
+use axum::http::{HeaderMap, header};
+use bytes::Bytes;
+use http_body_util::BodyExt;
+use service_support_guest::engine::STREAM_BYTES_MAX;
+use service_support_guest::http::BODY_BYTES_MAX;
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
+use wire::{Error, error::reasons};
+
+/// How long a body of unknown length may take before the guest starts without its end.
+const WHOLE_WITHIN: Duration = Duration::from_millis(250);
+/// A piece has what arrives within this time of its first bytes.
+const PIECE_WITHIN: Duration = Duration::from_millis(1);
+const PIECE_BYTES_MAX: usize = 256 << 10;
+
+/// The part of a body that has not been passed on. What is left of it in the end is discarded, because a client may
+/// read the response only after it has sent everything.
+pub(super) struct Unread {
+    /// The length of the whole body, if the visitor declared it.
+    pub length: Option<usize>,
+    body: Body,
+    /// Bytes that have arrived, but did not fit into the last piece.
+    surplus: Bytes,
+    received: usize,
+    has_ended: bool,
+}
+
+/// Returns the start of a body, and its rest unless the start is all of it.
+pub(super) async fn start(
+    ingress: &IngressState,
+    headers: &HeaderMap,
+    body: Body,
+    can_stream: bool,
+) -> Result<(Vec<u8>, Option<Unread>), Error> {
+    let length = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse::<usize>().ok());
+    let is_short = body.is_end_stream() || length.is_some_and(|length| length <= BODY_BYTES_MAX);
+    let mut arriving = ingress.gate.arriving();
+    if is_short || !can_stream || headers.contains_key(header::CONTENT_ENCODING) {
+        return Ok((body::bytes(headers, body, BODY_BYTES_MAX, &mut arriving).await?, None));
+    }
+    let mut unread = Unread { length, body, surplus: Bytes::new(), received: 0, has_ended: false };
+    let mut start = vec![];
+    match length {
+        Some(length) if length > STREAM_BYTES_MAX => return Err(too_large(STREAM_BYTES_MAX)),
+        Some(_) => {}
+        None => {
+            // The id of a request that may be retried covers the start, which therefore must not depend on timing.
+            let has_key = headers.contains_key(IDEMPOTENCY_KEY);
+            let until = Instant::now() + if has_key { super::TIME } else { WHOLE_WITHIN };
+            match timeout_at(until, unread.fill(&mut start, BODY_BYTES_MAX, |bytes| arriving.grow(bytes))).await {
+                Ok(filled) => filled?,
+                Err(_) if has_key => return Err(TOO_SLOW.refuse("the body did not arrive in time")),
+                Err(_) => {}
+            }
+        }
+    }
+    Ok((start, (!unread.has_ended).then_some(unread)))
+}
+
+impl Unread {
+    /// Returns the next piece, and whether it is the last.
+    pub async fn next_piece(&mut self) -> Result<(Vec<u8>, bool), Error> {
+        let mut piece = vec![];
+        self.receive().await?;
+        let filled = timeout_at(Instant::now() + PIECE_WITHIN, self.fill(&mut piece, PIECE_BYTES_MAX, |_| Ok(())));
+        filled.await.unwrap_or(Ok(()))?;
+        Ok((piece, self.has_ended))
+    }
+
+    /// Adds to `piece` until the body has ended or has more than fits. It is cancel-safe.
+    async fn fill(
+        &mut self,
+        piece: &mut Vec<u8>,
+        bytes_max: usize,
+        mut count: impl FnMut(usize) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        loop {
+            self.receive().await?;
+            let taken = self.surplus.split_to(self.surplus.len().min(bytes_max - piece.len()));
+            if taken.is_empty() {
+                return Ok(());
+            }
+            count(taken.len())?;
+            piece.extend_from_slice(&taken);
+        }
+    }
+
+    /// Waits until there is a surplus or the body has ended.
+    async fn receive(&mut self) -> Result<(), Error> {
+        while self.surplus.is_empty() && !self.has_ended {
+            let frame = self.body.frame().await.transpose();
+            let frame = frame.map_err(|why| reasons::BAD_BODY.refuse(format!("the body was interrupted: {why}")))?;
+            self.has_ended = frame.is_none();
+            // Trailers are ignored.
+            self.surplus = frame.and_then(|frame| frame.into_data().ok()).unwrap_or_default();
+            self.received += self.surplus.len();
+        }
+        if self.received > STREAM_BYTES_MAX { Err(too_large(STREAM_BYTES_MAX)) } else { Ok(()) }
+    }
+}
+
+impl Drop for Unread {
+    fn drop(&mut self) {
+        if !self.has_ended && tokio::runtime::Handle::try_current().is_ok() {
+            files::put::drain(std::mem::take(&mut self.body));
+        }
+    }
+}

@@ -1,0 +1,151 @@
+// Moves bodies between the host's streams and `ReadableStream`s. Each direction holds a bounded number of bytes, and
+// waits for the slower side.
+
+import { encode } from "./encoding.js";
+import { send } from "./host.js";
+
+/** The size limit of a body that is passed whole. */
+export const WHOLE_BYTES_MAX = 1 << 20;
+/** Chunks are joined or split into pieces of about this size. */
+const PIECE_BYTES = 128 << 10;
+
+/** @typedef {import("./host.js").Reply} Reply */
+/** @typedef {ReadableStreamDefaultReader<unknown>} Reader */
+
+/** How many reads of a fetch's response wait for the host. */
+let reads = 0;
+export const hasReads = () => reads > 0;
+
+/** @type {(content: unknown) => content is string | ArrayBuffer} */
+export const isWhole = (content) => typeof content === "string" || content instanceof ArrayBuffer;
+
+/**
+ * Returns a stream of `first` and of the pieces that `source` reads.
+ * @param {ArrayBuffer} first
+ * @param {{ read: () => Promise<Reply>, close: () => void, check: () => void }} source `check` throws after an abort.
+ * @param {boolean} isFetched A fetch's body is read ahead, so that a short one frees its connection even if the script
+ *   ignores it. The invocation waits for a script that is reading it.
+ */
+export function readable(first, source, isFetched) {
+  const pieces = first.byteLength ? [first] : [];
+  let [bytes, hasMore] = [first.byteLength, true];
+  /** @type {Promise<void> | undefined} */
+  let reading;
+  const readAhead = () => void (isFetched && hasMore && bytes <= WHOLE_BYTES_MAX && read().catch(() => {}));
+  // After a failure `reading` stays, so that each later read gets the error.
+  const read = () =>
+    (reading ??= source.read().then((reply) => {
+      if (reply.body.byteLength) pieces.push(reply.body);
+      [bytes, hasMore, reading] = [bytes + reply.body.byteLength, reply.hasMore, undefined];
+      readAhead();
+    }));
+  readAhead();
+  /** @param {ReadableStreamDefaultController<Uint8Array>} controller */
+  const pull = async (controller) => {
+    reads += Number(isFetched);
+    try {
+      while (hasMore && !pieces.length) await read();
+    } finally {
+      reads -= Number(isFetched);
+    }
+    source.check();
+    const piece = pieces.shift();
+    if (!piece) return controller.close();
+    bytes -= piece.byteLength;
+    controller.enqueue(new Uint8Array(piece));
+    readAhead();
+  };
+  return new ReadableStream({ pull, cancel: () => source.close() }, { highWaterMark: 0 });
+}
+
+/**
+ * Returns the bytes of a chunk. A short one is copied, because it may wait while its producer reuses the buffer.
+ * @param {unknown} chunk
+ */
+function bytesOf(chunk) {
+  if (typeof chunk === "string") return new Uint8Array(encode(chunk));
+  const view = chunk instanceof ArrayBuffer ? new Uint8Array(chunk) : chunk;
+  if (!ArrayBuffer.isView(view)) throw new TypeError("the chunks of a body must be Uint8Arrays");
+  const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+  return bytes.length < PIECE_BYTES ? bytes.slice() : bytes;
+}
+
+/** @param {Uint8Array[]} chunks */
+function join(chunks) {
+  const all = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
+  let at = 0;
+  for (const chunk of chunks) {
+    all.set(chunk, at);
+    at += chunk.length;
+  }
+  return all.buffer;
+}
+
+/**
+ * Reads a body to its end, or until it is too long to be passed whole, which the host then reports.
+ * @param {Reader} reader
+ */
+export async function collect(reader) {
+  const chunks = [];
+  for (let bytes = 0; bytes <= WHOLE_BYTES_MAX; ) {
+    const { done, value } = await reader.read();
+    if (done) break;
+    const chunk = bytesOf(value).subarray(0, WHOLE_BYTES_MAX + 1);
+    if (chunk.length) chunks.push(chunk);
+    bytes += chunk.length;
+  }
+  return join(chunks);
+}
+
+/** Writes a body to one of the host's streams. Chunks that are produced during a write are sent together. */
+export class Writer {
+  #stream;
+  #reader;
+  /** @type {Uint8Array[]} */
+  #chunks = [];
+  #bytes = 0;
+  /** @type {Promise<void> | undefined} */
+  #writing;
+  #isStopped = false;
+
+  /** @param {number} stream @param {Reader} reader */
+  constructor(stream, reader) {
+    this.#stream = stream;
+    this.#reader = reader;
+  }
+
+  /** Resolves when the body is complete or has been stopped, and rejects if its source fails. */
+  async run() {
+    for (let read = await this.#reader.read(); !read.done; read = await this.#reader.read()) {
+      const chunk = bytesOf(read.value);
+      for (let at = 0; at < chunk.length && !this.#isStopped; at += PIECE_BYTES) {
+        const piece = chunk.length > PIECE_BYTES ? chunk.subarray(at, at + PIECE_BYTES) : chunk;
+        this.#chunks.push(piece);
+        this.#bytes += piece.length;
+        this.#writing ??= this.#flush();
+        if (this.#bytes >= PIECE_BYTES || chunk.length >= PIECE_BYTES) await this.#writing;
+      }
+    }
+    await this.#writing;
+    if (!this.#isStopped) await send("end", [this.#stream]);
+  }
+
+  /**
+   * Cancels the source, and leaves the body incomplete.
+   * @param {unknown} [reason]
+   */
+  stop(reason) {
+    this.#isStopped = true;
+    this.#reader.cancel(reason).catch(() => {});
+  }
+
+  async #flush() {
+    do {
+      const piece = join(this.#chunks);
+      [this.#chunks, this.#bytes] = [[], 0];
+      const { error } = await send("write", [this.#stream], piece);
+      if (error) this.stop(new TypeError(error.detail));
+    } while (this.#chunks.length && !this.#isStopped);
+    this.#writing = undefined;
+  }
+}

@@ -1,0 +1,188 @@
+// `fetch`, and `commons.call` and `commons.stream`, which reach the catalogue.
+
+import { WHOLE_BYTES_MAX, Writer, isWhole, readable } from "./bodies.js";
+import { decode, encode, wellFormed } from "./encoding.js";
+import { Request, contentOf, headersOf, receivedResponse } from "./fetch.js";
+import { Permits, inTurn, request, send } from "./host.js";
+
+/** The host allows this many fetches and streams to be open. */
+const openStreams = new Permits(16);
+const REDIRECTS = [301, 302, 303, 307, 308];
+const WITHOUT_BODY = [204, 205, 304];
+/** The number 0 is the visitor's. */
+let lastStream = 0;
+
+/** @typedef {import("./host.js").Reply} Reply */
+/** @typedef {Pick<AbortSignal, "throwIfAborted" | "addEventListener" | "removeEventListener" | "reason">} Signal */
+
+/** A fetch or a stream of the catalogue. It is open until the host has no more to read, or until it is closed. */
+class HostStream {
+  id = ++lastStream;
+  /** @type {Writer | undefined} */
+  writer;
+  /** @type {"waiting" | "open" | "closed"} */
+  #state = "waiting";
+  #signal;
+  #failure;
+  /** @type {(reason: unknown) => void} */
+  #reject = () => {};
+  #onAbort = () => this.abort(this.#signal?.reason);
+
+  /** @param {Signal | undefined} signal @param {(error: import("./host.js").HostError) => Error} failure */
+  constructor(signal, failure) {
+    signal?.throwIfAborted();
+    signal?.addEventListener("abort", this.#onAbort);
+    this.#signal = signal;
+    this.#failure = failure;
+  }
+
+  /**
+   * Waits for its turn, and returns the reply to the request that `begin` sends.
+   * @param {() => Promise<Reply>} begin
+   * @returns {Promise<Reply>}
+   */
+  open(begin) {
+    const start = async () => {
+      if (this.#state === "closed") {
+        openStreams.give();
+        throw this.#signal?.reason;
+      }
+      this.#state = "open";
+      return this.#note(await begin());
+    };
+    return new Promise((resolve, reject) => {
+      this.#reject = reject;
+      const turn = openStreams.take();
+      (turn ? turn.then(() => inTurn(start)) : inTurn(start)).then(resolve, reject);
+    });
+  }
+
+  async read() {
+    this.check();
+    return this.#note(await send("read", [this.id]));
+  }
+
+  check() {
+    this.#signal?.throwIfAborted();
+  }
+
+  /** @param {unknown} reason */
+  abort(reason) {
+    this.#reject(reason);
+    this.close(reason);
+  }
+
+  /** @param {unknown} [reason] */
+  close(reason) {
+    if (this.#state === "open") send("close", [this.id]).then(() => openStreams.give());
+    this.#end(reason);
+  }
+
+  /** @param {Reply} reply */
+  #note(reply) {
+    if (!reply.hasMore && this.#state === "open") {
+      openStreams.give();
+      this.#end();
+    }
+    this.check();
+    if (reply.error) throw this.#failure(reply.error);
+    return reply;
+  }
+
+  /** @param {unknown} [reason] */
+  #end(reason) {
+    this.#state = "closed";
+    this.#signal?.removeEventListener("abort", this.#onAbort);
+    this.writer?.stop(reason);
+  }
+}
+
+/**
+ * Returns a request's body as the host takes it. One that is too long to be passed whole becomes a stream.
+ * @param {any} sent @param {[string, string][]} headers
+ * @returns {string | ArrayBuffer | import("./bodies.js").Reader}
+ */
+function bodyOf(sent, headers) {
+  const content = contentOf(sent);
+  if (!isWhole(content)) return content.getReader();
+  if (typeof content === "string" && content.length * 3 <= WHOLE_BYTES_MAX) return content;
+  const bytes = typeof content === "string" ? encode(content) : content;
+  if (bytes.byteLength <= WHOLE_BYTES_MAX) return bytes;
+  headers.unshift(["content-length", String(bytes.byteLength)]);
+  return new ReadableStream({ start: (controller) => void (controller.enqueue(bytes), controller.close()) }).getReader();
+}
+
+/** @param {any} input @param {any} [init] */
+export async function fetch(input, init = undefined) {
+  const sent = new Request(input, init);
+  const { method, redirect } = /** @type {any} */ (sent);
+  const [url, headers] = [sent.url.split("#")[0], [...headersOf(sent)]];
+  const stream = new HostStream(sent.signal, (cause) => new TypeError(`fetch failed: ${cause.detail}`, { cause }));
+  const body = bodyOf(sent, headers);
+  const reply = await stream.open(() => {
+    const head = [stream.id, method, url, headers, redirect === "follow", !isWhole(body)];
+    if (isWhole(body)) return send("fetch", head, body);
+    const replied = send("fetch", head);
+    stream.writer = new Writer(stream.id, body);
+    stream.writer.run().catch((cause) => stream.abort(new TypeError(`fetch failed: ${cause}`, { cause })));
+    return replied;
+  });
+  const { status } = reply;
+  const isRefused = redirect === "error" && REDIRECTS.includes(status);
+  const hasBody = !isRefused && method !== "HEAD" && !WITHOUT_BODY.includes(status);
+  if (!hasBody) stream.close();
+  if (isRefused) throw new TypeError(`fetch failed: ${url} redirects, and the option redirect is "error"`);
+  const content = !hasBody ? null : reply.hasMore ? readable(reply.body, stream, true) : reply.body;
+  return receivedResponse({ status, headers: reply.headers, url: reply.url ?? url, redirected: Boolean(reply.url) }, content);
+}
+
+/** The error of `commons.call` and `commons.stream`, with the fields of the API's errors. */
+export class CommonsError extends Error {
+  name = "CommonsError";
+}
+
+/**
+ * Returns a function that completes an error. The error is made now, while the stack still has the script's frames.
+ * @param {string} service @param {string} endpoint
+ */
+function failureOf(service, endpoint) {
+  const error = new CommonsError();
+  return (/** @type {import("./host.js").HostError} */ fields) =>
+    Object.assign(error, fields, { message: `${service}.${endpoint}: ${fields.detail}` });
+}
+
+/** @param {unknown} body */
+const jsonOf = (body) => JSON.stringify(body, (_, value) => (typeof value === "bigint" ? String(value) : value));
+
+/** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
+export async function call(service, endpoint, body = {}, options = {}) {
+  const failure = failureOf(service, endpoint);
+  const reply = await request("call", [service, endpoint, options.key ?? ""].map(wellFormed), jsonOf(body));
+  if (reply.error) throw failure(reply.error);
+  return JSON.parse(decode(reply.body));
+}
+
+/**
+ * Opens a stream of the catalogue. The promise resolves to its items once it is live, and can also be iterated itself.
+ * @param {string} service @param {string} endpoint @param {unknown} body @param {{ signal?: Signal }} options
+ */
+export function stream(service, endpoint, body = {}, options = {}) {
+  const opening = (async () => {
+    const [json, names] = [jsonOf(body), [service, endpoint].map(wellFormed)];
+    const opened = new HostStream(options.signal, failureOf(service, endpoint));
+    await opened.open(() => send("open", [opened.id, ...names], json));
+    /** @param {ReadableStreamDefaultController<unknown>} controller */
+    const pull = async (controller) => {
+      const reply = await opened.read();
+      if (reply.hasMore) controller.enqueue(JSON.parse(decode(reply.body)));
+      else controller.close();
+    };
+    // Nothing is read ahead, because an item counts as consumed when the next one is asked for.
+    return new ReadableStream({ pull, cancel: () => opened.close() }, { highWaterMark: 0 });
+  })();
+  return Object.assign(opening, {
+    async *[Symbol.asyncIterator]() {
+      yield* /** @type {any} */ (await opening);
+    },
+  });
+}

@@ -1,0 +1,86 @@
+// The request's body and the response, as they travel from and to the caller. Only the visitor of a public URL can
+// stream them. For any other caller, a streamed response is read to its end first.
+
+import { Writer, collect, isWhole, readable } from "./bodies.js";
+import { contentOf, headersOf } from "./fetch.js";
+import { host, send } from "./host.js";
+
+/** The number of the visitor's stream. */
+const VISITOR = 0;
+
+/**
+ * @typedef {object} Visitor
+ * @property {boolean} hasMore Whether the request's body is streamed.
+ * @property {boolean} isEarly Whether a whole response leaves before the invocation has ended.
+ */
+
+/**
+ * Returns the streamed body of the request.
+ * @param {ArrayBuffer} start
+ */
+export function requestBody(start) {
+  const read = async () => {
+    const reply = await send("read", [VISITOR]);
+    if (reply.error) throw new TypeError(`the request's body cannot be read: ${reply.error.detail}`);
+    return reply;
+  };
+  return readable(start, { read, close() {}, check() {} }, false);
+}
+
+/** A response on its way to the caller. */
+export class Delivery {
+  isStreamed;
+  /** Whether the whole body has been produced. */
+  isDone = false;
+  /** Whether the visitor has stopped reading it. */
+  hasLeft = false;
+  #head;
+  /** @type {string | ArrayBuffer} */
+  #whole = "";
+  #isEarly = false;
+
+  /**
+   * @param {import("./fetch.js").Response} response @param {Visitor | null} visitor
+   * @param {(error: unknown) => void} fail @param {(reason: unknown) => void} onLeft
+   */
+  constructor(response, visitor, fail, onLeft) {
+    const content = contentOf(response);
+    this.#head = [response.status, headersOf(response)];
+    this.isStreamed = !isWhole(content);
+    if (isWhole(content)) [this.#whole, this.isDone, this.#isEarly] = [content, true, Boolean(visitor?.isEarly)];
+    else (visitor ? this.#stream(content, onLeft) : this.#collect(content)).then(() => (this.isDone = true), fail);
+  }
+
+  /** Sends a whole response now, if it need not wait for the end of the invocation. */
+  sendEarly() {
+    if (!this.#isEarly) return;
+    send("respond", [VISITOR, ...this.#head, false], this.#whole);
+    this.#isEarly = false;
+  }
+
+  /** Ends the invocation. The host ignores the response if it has left already. */
+  respond() {
+    host("respond", JSON.stringify(this.#head), this.#whole);
+  }
+
+  /** @param {ReadableStream} body */
+  async #collect(body) {
+    this.#whole = await collect(body.getReader());
+  }
+
+  /** @param {ReadableStream} body @param {(reason: unknown) => void} onLeft */
+  async #stream(body, onLeft) {
+    const writer = new Writer(VISITOR, body.getReader());
+    const leave = () => {
+      if (this.isDone) return;
+      const reason = new DOMException("The visitor has left", "AbortError");
+      this.hasLeft = true;
+      writer.stop(reason);
+      onLeft(reason);
+    };
+    const { error } = await send("respond", [VISITOR, ...this.#head, true]);
+    if (error) return leave();
+    send("watch", [VISITOR]).then(leave);
+    await writer.run();
+  }
+}

@@ -1,0 +1,133 @@
+//! The requests that a script makes of the node: calls of the catalogue, and operations on streams.
+
+use crate::child::call::{CANCEL_CHECKED_EVERY, Call, check_size};
+use crate::protocol::{REQUESTS_MAX, Reply, Request};
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+use service_support_guest::engine::{Failure, HostCall, STREAM_BYTES_MAX, StreamCall};
+use service_support_guest::http::{Header, HttpRequest, HttpResponse};
+use std::sync::mpsc;
+use std::time::{Duration, Instant};
+use wasmtime::{Result, bail, ensure};
+use wire::Bytes;
+
+type Pairs = Vec<(String, String)>;
+
+/// A request as the prelude writes it. The body, the JSON or the piece comes beside it.
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Operation {
+    /// The service, the endpoint and the key.
+    Call(String, String, String),
+    /// The stream, the method, the URL, the headers, whether to follow redirects, and whether the body is streamed.
+    Fetch(u32, String, String, Pairs, bool, bool),
+    /// The stream, the service and the endpoint.
+    Open(u32, String, String),
+    /// The stream, the status, the headers, and whether the body is streamed.
+    Respond(u32, u16, Pairs, bool),
+    Watch([u32; 1]),
+    Read([u32; 1]),
+    Write([u32; 1]),
+    End([u32; 1]),
+    Close([u32; 1]),
+}
+
+pub struct Requests {
+    /// Each reply comes with the ticket that the prelude chose for its request.
+    sender: mpsc::Sender<(u32, Reply)>,
+    replies: mpsc::Receiver<(u32, Reply)>,
+    /// The number of requests whose replies the prelude has not yet taken.
+    in_flight: usize,
+    written_bytes: usize,
+}
+
+impl Default for Requests {
+    fn default() -> Requests {
+        let (sender, replies) = mpsc::channel();
+        Requests { sender, replies, in_flight: 0, written_bytes: 0 }
+    }
+}
+
+impl Requests {
+    /// Checks a request against the limits, and sends it.
+    pub fn start(&mut self, call: &Call, json: &[u8], data: Vec<u8>) -> Result<()> {
+        let (ticket, operation): (u32, Operation) = serde_json::from_slice(json)?;
+        let check =
+            |url: &str, headers: &[Header], body: &[u8]| check_size("a request", call.limits, url, headers, body);
+        let text = |data: &[u8]| String::from_utf8_lossy(data).into_owned();
+        let request = match operation {
+            Operation::Call(service, endpoint, key) => {
+                check(&format!("{service}{endpoint}{key}"), &[], &data)?;
+                Request::Call(HostCall::Call { service, endpoint, json: text(&data), key })
+            }
+            Operation::Fetch(stream, method, url, pairs, follows_redirects, has_more) => {
+                let request = HttpRequest::default().method(method).url(url).headers(headers(pairs)).body(Bytes(data));
+                check(&request.url, &request.headers, &request.body.0)?;
+                Request::Stream(stream, StreamCall::Fetch { request, follows_redirects, has_more })
+            }
+            Operation::Open(stream, service, endpoint) => {
+                check(&format!("{service}{endpoint}"), &[], &data)?;
+                Request::Stream(stream, StreamCall::Open { service, endpoint, json: text(&data) })
+            }
+            Operation::Respond(stream, status, pairs, has_more) => {
+                let response = response(status, pairs, data);
+                check_size("the response", call.limits, "", &response.headers, &response.body.0)?;
+                Request::Stream(stream, StreamCall::Respond { response, has_more })
+            }
+            Operation::Write([stream]) => {
+                check("", &[], &data)?;
+                self.written_bytes += data.len();
+                if self.written_bytes > STREAM_BYTES_MAX {
+                    bail!(Failure::Limit(format!("the function streamed more than {} MiB", STREAM_BYTES_MAX >> 20)));
+                }
+                Request::Stream(stream, StreamCall::Write(Bytes(data)))
+            }
+            Operation::Watch([stream]) => Request::Stream(stream, StreamCall::Watch),
+            Operation::Read([stream]) => Request::Stream(stream, StreamCall::Read),
+            Operation::End([stream]) => Request::Stream(stream, StreamCall::End),
+            Operation::Close([stream]) => Request::Stream(stream, StreamCall::Close),
+        };
+        ensure!(self.in_flight < REQUESTS_MAX, "too many calls are in flight");
+        self.in_flight += 1;
+        let sender = self.sender.clone();
+        call.link.request(request, move |reply| drop(sender.send((ticket, reply))));
+        Ok(())
+    }
+
+    /// Waits for a reply, for at most `ms` if that is given. Returns it as the prelude reads it, and its body.
+    pub fn wait(&mut self, call: &Call, ms: Option<f64>) -> Result<Option<(Json, Vec<u8>)>> {
+        let time = ms.map_or(Duration::MAX, |ms| Duration::try_from_secs_f64(ms / 1e3).unwrap_or_default());
+        let start = Instant::now();
+        let (ticket, reply) = loop {
+            let slice = time.saturating_sub(start.elapsed()).min(call.time_left()?).min(CANCEL_CHECKED_EVERY);
+            match self.replies.recv_timeout(slice) {
+                Ok(numbered) => break numbered,
+                Err(_) if start.elapsed() >= time => return Ok(None),
+                Err(_) => {}
+            }
+        };
+        self.in_flight -= 1;
+        Ok(Some(match reply {
+            Ok(reply) => {
+                let (status, headers) = (reply.response.status, pairs(&reply.response.headers));
+                let (url, has_more) = (reply.redirected_to, reply.has_more);
+                let head =
+                    json!({ "ticket": ticket, "status": status, "headers": headers, "url": url, "hasMore": has_more });
+                (head, reply.response.body.0)
+            }
+            Err(error) => (json!({ "ticket": ticket, "error": error }), vec![]),
+        }))
+    }
+}
+
+pub fn response(status: u16, pairs: Pairs, body: Vec<u8>) -> HttpResponse {
+    HttpResponse::default().status(status).headers(headers(pairs)).body(Bytes(body))
+}
+
+fn headers(pairs: Pairs) -> Vec<Header> {
+    pairs.into_iter().map(|(name, value)| Header::new(name, value)).collect()
+}
+
+pub fn pairs(headers: &[Header]) -> Vec<[&str; 2]> {
+    headers.iter().map(|header| [&*header.name, &*header.value]).collect()
+}
