@@ -201,7 +201,7 @@ class Apps(WithPebble):
         self.publish(domain, "bob")
         bob.call("app/AddDomain", name="shop", domain=domain)
         self.wait_for_page(domain, b"bob")
-        self.node.cli("import", "--replace", self.folder / "export")
+        self.node.cli("import", "--account", "ann", "--replace", self.folder / "export")
         self.assertEqual(ann.call("app/Status", name="shop")["service"]["custom_domains"], [])
         self.assertEqual(visit(self.node, domain, "/", self.tls)[1], b"bob")
 
