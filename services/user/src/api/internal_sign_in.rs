@@ -37,11 +37,18 @@ wire::api_types! {
         pub session: String,
     }
 
-    /// Create a guest and open their session.
+    /// Create a guest.
     pub struct InsertGuestRequest {
         /// The user's id.
         #[schemars(transform = TEXT.on())]
         pub id: String,
+    }
+
+    /// Open the session of a guest who has just been created.
+    pub struct AdmitGuestRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
         /// The value that the caller gave.
         #[schemars(transform = TEXT.on())]
         pub device: String,

@@ -122,8 +122,9 @@ endpoints! { user:
         internal sensitive Command Prove(ProveRequest) -> Done, key(|r: &ProveRequest| of_token(&r.token), "the token's user");
         internal Command SetSessionEnd(SetSessionEndRequest) -> Done, key key;
         internal Command SessionOpened(SessionOpenedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-        internal sensitive settles Command InsertGuest(InsertGuestRequest) -> LoginResponse, key(|r: &InsertGuestRequest| of_id(&r.id), "id");
-        internal sensitive settles Command UpgradeGuest(UpgradeGuestRequest) -> Verdict, key key;
+        internal settles Command InsertGuest(InsertGuestRequest) -> Done, key(|r: &InsertGuestRequest| of_id(&r.id), "id");
+        internal sensitive Command AdmitGuest(AdmitGuestRequest) -> LoginResponse, key key;
+        internal settles Command UpgradeGuest(UpgradeGuestRequest) -> Verdict, key key;
         internal Command ExpireGuest(ExpireGuestRequest) -> Done, key key;
         internal frees settles Command DeleteSelf(DeleteSelfRequest) -> Done, key key;
         internal frees Command UserDeleted(UserDeletedRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
@@ -134,7 +135,7 @@ endpoints! { user:
         internal settles Command LinkToSession(LinkToSessionRequest) -> Done, key key;
         internal sensitive Query Callback(CallbackRequest) -> Served, key(|_| SETTINGS.into(), "the settings");
         internal Query DeriveIds(DeriveIdsRequest) -> DerivedIds, key(|_| SETTINGS.into(), "the settings");
-        internal sensitive settles Command InsertImported(InsertImportedRequest) -> Verdict, key(|r: &InsertImportedRequest| of_id(&r.id), "id");
+        internal settles Command InsertImported(InsertImportedRequest) -> Verdict, key(|r: &InsertImportedRequest| of_id(&r.id), "id");
     }
 }
 

@@ -22,15 +22,25 @@ pub fn is_guest(account: &Account) -> bool {
 pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInAsGuestRequest) -> Result<SignInResponse> {
     options::require(options::load(&cx).await?.guests, "guests")?;
     let Drawn { id, .. } = inner::call(&cx, DrawRequest {}).await?;
-    let LoginResponse { session } = inner::call(&cx, InsertGuestRequest { id, device: req.device }).await?;
+    let key = keys::of_id(&id);
+    inner::call(&cx, InsertGuestRequest { id }).await?;
+    let LoginResponse { session } = inner::call(&cx, AdmitGuestRequest { key, device: req.device }).await?;
     access::grant_for_new(&cx, caller, session).await
 }
 
-pub fn insert(tx: &mut Tx, req: InsertGuestRequest) -> Result<LoginResponse> {
+pub fn insert(tx: &mut Tx, req: InsertGuestRequest) -> Result<Done> {
     let (username, created) = (keys::generated_username(&req.id), accounts::now_secs(tx));
-    let account = Account { id: req.id.clone(), username, created, updated: created, ..Account::default() };
+    let account = Account { id: req.id, username, created, updated: created, ..Account::default() };
     accounts::begin(tx, Pending::SignUp { account, hash: String::new() })?;
-    let session = sessions::open(tx, req.id, req.device, String::new())?;
+    // This removes the guest even if the call is lost before it opens a session.
+    expire_after(tx, tx.now())?;
+    Ok(Done {})
+}
+
+pub fn admit(tx: &mut Tx, req: AdmitGuestRequest) -> Result<LoginResponse> {
+    let guest =
+        tx.get(&accounts::ACCOUNT)?.filter(|user| is_guest(user) && !user.suspended).ok_or_else(sessions::ended)?;
+    let session = sessions::open(tx, guest.id, req.device, String::new())?;
     expire_after(tx, sessions::time(session.expires))?;
     Ok(LoginResponse { session })
 }

@@ -162,6 +162,7 @@ fn internal(service: Service) -> Service {
         .command(sessions::set_end)
         .command(options::session_opened)
         .command(guests::insert)
+        .command(guests::admit)
         .command(guests::upgrade)
         .command(guests::expire)
         .command(accounts::delete_self)
