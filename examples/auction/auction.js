@@ -46,8 +46,8 @@ export class Auction extends Actor {
 
   close() {
     const { status, closes, leader, high, title } = this.state;
-    // The deadline may have been moved while this message was waiting.
     if (status !== "open") return;
+    // The deadline may have been moved while this message was waiting.
     if (Date.now() < closes) return void this.after((closes - Date.now()) / 1000, "close", null, { name: "deadline" });
     const payment = { from_id: leader, to_id: `lot:${this.key}`, amount: high, reference: title };
     if (leader) this.call("wallet", "Transfer", payment, { reply: "paid" });
