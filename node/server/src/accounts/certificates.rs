@@ -57,6 +57,8 @@ struct Stored {
 
 #[derive(Default, Serialize, Deserialize)]
 struct Order {
+    /// Whether it is for one of the cluster's own names.
+    is_own: bool,
     /// The encrypted key of the new certificate.
     key: Bytes,
     url: String,
@@ -231,7 +233,11 @@ fn begin(tx: &mut Tx, req: BeginAttemptRequest) -> Result<BeginAttemptResponse> 
         tx.put(&ACCOUNT_KEY, &sealed)?;
     }
     stored.attempt = tx.random();
-    let order = stored.order.get_or_insert_with(|| Order { key: tx.seal(&req.name, &req.key.0), ..Order::default() });
+    let order = stored.order.get_or_insert_with(|| Order {
+        is_own: req.account.is_empty(),
+        key: tx.seal(&req.name, &req.key.0),
+        ..Order::default()
+    });
     let attempt = Attempt {
         id: stored.attempt,
         account_key: Bytes(tx.open(ACCOUNT_LABEL, &tx.get_or_default(&ACCOUNT_KEY)?)?),
@@ -288,6 +294,8 @@ fn end(tx: &mut Tx, req: EndAttemptRequest) -> Result<Saved> {
     let summary = stored.summary.error(req.error);
     if req.chain.is_empty() {
         let wait = Duration::from_secs(WAITS_S[(stored.failures as usize).min(WAITS_S.len() - 1)]);
+        // An account can end a wait by adding its domain again, but an operator cannot.
+        let wait = if order.is_own { wait.min(HOUR) } else { wait };
         let (summary, order) = (summary.retry_at(now.plus(wait)), req.keeps_order.then_some(order));
         return write(tx, &Stored { summary, order, attempt: 0, failures: stored.failures + 1, ..stored });
     }
@@ -363,6 +371,10 @@ mod tests {
         sandbox.advance(DAY);
         let each_second = (0..3600).filter(|_| (order(&sandbox, &request, false), sandbox.advance(HOUR / 3600)).0);
         assert_eq!(each_second.count(), 5);
+        for _ in 0..3 {
+            sandbox.advance(HOUR);
+            assert!(order(&sandbox, &request, false));
+        }
         assert_eq!(sandbox.call(ReadCertificateRequest { name: "a.test".into() }).unwrap().chain, "chain");
         assert!(order(&sandbox, &request.authority("https://other.test".into()), true));
     }
