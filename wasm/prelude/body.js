@@ -4,6 +4,7 @@
 // standard, a body that was read whole can be read, cloned and sent again, because released scripts may do that.
 
 import { Blob, bytesOf, streamOf } from "./blob.js";
+import { structuredClone } from "./clone.js";
 import { bufferOf, decode, decodeWithBom, encode } from "./encoding.js";
 import { FormData, encodeMultipart, parseMultipart } from "./form.js";
 import { TOKEN } from "./headers.js";
@@ -112,7 +113,17 @@ export class Body {
     if (this.#usable() !== this.#stream) return new Body(this.#whole);
     const [own, other] = this.stream.tee();
     this.#stream = own;
-    return new Body(undefined, other);
+    const reader = other.getReader();
+    /** @type {UnderlyingDefaultSource} */
+    const copies = {
+      async pull(controller) {
+        const { done, value } = await reader.read();
+        if (done) controller.close();
+        else controller.enqueue(structuredClone(value));
+      },
+      cancel: (reason) => reader.cancel(reason),
+    };
+    return new Body(undefined, new streams.ReadableStream(copies, { highWaterMark: 0 }));
   }
 
   /**
@@ -123,7 +134,7 @@ export class Body {
     const content = this.take();
     if (!(content instanceof streams.ReadableStream)) return content.slice(0);
     const [reader, chunks] = [content.getReader(), /** @type {Uint8Array[]} */ ([])];
-    for (let next; !(next = await reader.read()).done; ) {
+    for (let next; !(next = await reader.read()).done;) {
       if (!(next.value instanceof Uint8Array)) throw new TypeError("the chunks of a body must be Uint8Arrays");
       chunks.push(next.value);
     }

@@ -13,7 +13,7 @@ const known = (argument) => (nameOf(argument) === "base64url" ? "base64" : argum
 
 /** @type {Map<string, (bytes: any) => string>} */
 const PRINTERS = new Map([
-  ["utf8", decodeWithBom],
+  ["utf8", (/** @type {any} */ bytes) => decodeWithBom(bytes)],
   ["hex", (bytes) => bytes.toHex()],
   ["base64", (bytes) => bytes.toBase64()],
   ["base64url", (bytes) => bytes.toBase64({ alphabet: "base64url", omitPadding: true })],
@@ -44,7 +44,7 @@ Object.assign(Buffer, {
 
 Object.assign(Buffer.prototype, {
   /** @type {(this: Uint8Array, encoding?: unknown, start?: number, end?: number) => string} */
-  toString(encoding, start = 0, end = this.length) {
+  toString(encoding, start = 0, end = Infinity) {
     const print = PRINTERS.get(nameOf(encoding));
     return print ? print(this.subarray(Math.max(start, 0), Math.max(end, 0))) : toString.call(this, encoding, start, end);
   },

@@ -49,10 +49,18 @@ function orFail(name, work) {
  */
 function nistKey({ name, namedCurve }, given, secret) {
   const { math, alg } = curveOf({ namedCurve });
-  const point = orFail("DataError", () => (given ? math.Point.fromBytes(given).toBytes(false) : math.getPublicKey(secret, false)));
+  const point = orFail("DataError", () =>
+    given ? math.Point.fromBytes(given).toBytes(false) : math.getPublicKey(secret, false),
+  );
   // The host refuses to sign with a pair that does not match, and finds that out much sooner than the package.
   if (given && secret && !attempt("sign", alg, [secret, point, secret])) {
-    checkData(areEqual(point, orFail("DataError", () => math.getPublicKey(secret, false))), "the key's parts do not match");
+    checkData(
+      areEqual(
+        point,
+        orFail("DataError", () => math.getPublicKey(secret, false)),
+      ),
+      "the key's parts do not match",
+    );
   }
   return keyOf({ name, namedCurve }, point, secret);
 }
@@ -78,14 +86,21 @@ const nist = (params, usages) => ({
     checkJwk(data, "EC", given.name === "ECDSA" ? [alg] : undefined);
     checkData(data.crv === given.namedCurve, `the key's "crv" must be ${given.namedCurve}`);
     const [x, y, secret] = (data.d === undefined ? ["x", "y"] : ["x", "y", "d"]).map((name) => jwkBytes(data, name));
-    checkData([x, y, secret ?? x].every(({ length }) => length === size), `the key's numbers must have ${size} bytes`);
+    checkData(
+      [x, y, secret ?? x].every(({ length }) => length === size),
+      `the key's numbers must have ${size} bytes`,
+    );
     return nistKey(given, concat([[4], x, y]), secret);
   },
   exportKey(key, format) {
     const [{ size, identifier }, { point, secret }] = [curveOf(key.algorithm), key.material];
     if (isDerOf(key, format)) {
       const wrapped = write(PUBLIC_KEY, write(BIT_STRING, [0], point));
-      return wrap(format, identifier, secret ? write(SEQUENCE, write(INTEGER, [1]), write(OCTET_STRING, secret), wrapped) : point);
+      return wrap(
+        format,
+        identifier,
+        secret ? write(SEQUENCE, write(INTEGER, [1]), write(OCTET_STRING, secret), wrapped) : point,
+      );
     }
     if (format === "raw") return rawPoint(key);
     const [x, y] = [point.slice(1, 1 + size), point.slice(1 + size)].map(toBase64Url);
@@ -106,7 +121,10 @@ const rawPoint = ({ material }) =>
 function octetPairs(identifier, pointOf, params, usages) {
   /** @type {(name: string, point?: Bytes, secret?: Bytes) => Key} */
   const checked = (name, point, secret) => {
-    checkData([point, secret].every((bytes) => !bytes || bytes.length === 32), "the key must have 32 bytes");
+    checkData(
+      [point, secret].every((bytes) => !bytes || bytes.length === 32),
+      "the key must have 32 bytes",
+    );
     const right = /** @type {Bytes} */ (secret ? pointOf(secret) : point);
     checkData(!point || areEqual(point, right), "the key's parts do not match");
     return keyOf({ name }, right, secret);
@@ -141,8 +159,24 @@ const agreement = (share) => (params, key, bits) => {
   if (type !== "public" || algorithm.name !== key.algorithm.name || algorithm.namedCurve !== key.algorithm.namedCurve) {
     fail("InvalidAccessError", "public must be a public key of the same algorithm and curve");
   }
-  return firstBits(orFail("OperationError", () => share(key, material.point)), bits);
+  return firstBits(
+    orFail("OperationError", () => share(key, material.point)),
+    bits,
+  );
 };
+
+const FIELD = 2n ** 255n - 19n;
+/** The y coordinates of the points on Edwards25519 whose order divides 8, up to their sign. */
+const SMALL_ORDER = [0n, 1n, 0x05fc536d880238b13933c6d305acdfd5f098eff289f4c345b027b2c28f95e826n];
+
+/**
+ * With such a key, one signature can be valid for many messages.
+ * @param {Bytes} point
+ */
+function hasSmallOrder(point) {
+  const y = BigInt.asUintN(255, toInteger(point.slice().reverse())) % FIELD;
+  return SMALL_ORDER.includes(y) || SMALL_ORDER.includes(FIELD - y);
+}
 
 const SIGNING = { public: ["verify"], private: ["sign"] };
 const AGREEING = { public: [], private: ["deriveKey", "deriveBits"] };
@@ -172,7 +206,10 @@ export const ELLIPTIC = {
   Ed25519: {
     ...octetPairs("06032b6570", (secret) => primitive("ed25519", "", [secret]), { sign: "", verify: "" }, SIGNING),
     sign: (_, { material }, data) => primitive("sign", "Ed25519", [material.secret, material.point, data]),
-    verify: (_, { material }, data, signature) => primitive("verify", "Ed25519", [material.point, data, signature])[0] === 1,
+    verify(_, { material: { point } }, data, signature) {
+      const isValid = primitive("verify", "Ed25519", [point, data, signature])[0] === 1;
+      return isValid && !hasSmallOrder(point) && !hasSmallOrder(signature.slice(0, 32));
+    },
   },
   X25519: {
     ...octetPairs("06032b656e", (secret) => x25519.scalarMult(secret, x25519.GuBytes), { deriveBits: "public" }, AGREEING),

@@ -93,11 +93,15 @@ function patternOf({ patterns, date, time, styles, glue }, fields, hourCycle) {
   }
   const hasDay = fields.era || DEFAULTS.date.some((name) => fields[name]);
   const hasClock = fields.fractionalSecondDigits || DEFAULTS.time.some((name) => fields[name]);
+  const hasGap = fields.fractionalSecondDigits
+    ? !fields.second || !fields.minute
+    : fields.hour && fields.second && !fields.minute;
+  if (hasGap) refuse("a time that leaves out the minute or the second between its fields");
   const day = patterns[date[position(DATE, fields)]] || refuse("this combination of fields in this locale");
   if (!hasClock && !fields.timeZoneName) return day;
   const own = { weekday: hasDay ? undefined : fields.weekday, hourCycle: fields.hour && hourCycle };
   const id = time[position(TIME, { ...fields, ...own, hasFraction: Boolean(fields.fractionalSecondDigits) })];
-  const clock = hasClock || !hasDay ? (patterns[id] ?? refuse("a fraction of a second without the second")) : "{timeZoneName:0}";
+  const clock = hasClock || !hasDay ? patterns[id] : "{timeZoneName:0}";
   if (!hasDay) return clock;
   if (!DEFAULTS.date.some((name) => fields[name])) refuse("an era without a date");
   const length = fields.month === "long" ? (fields.weekday ? 0 : 1) : fields.month === "short" ? 2 : 3;
@@ -114,7 +118,7 @@ export class DateTimeFormat {
 
   /** @param {unknown} [locales] @param {unknown} [given] @param {[symbol, string, string[]] | []} internal */
   constructor(locales, given, ...internal) {
-    const [, required, defaults] = internal[0] === INTERNAL ? internal : [INTERNAL, "any", DEFAULTS.date];
+    const [, required = "any", defaults = DEFAULTS.date] = internal[0] === INTERNAL ? internal : [];
     const [{ locale, data, keywords }, options] = [choose(locales), optionsOf(given)];
     const dates = section(`${data}/dates`);
     const { calendar, numberingSystem } = dates;

@@ -75,7 +75,8 @@ export function round(decimal, options) {
   const { maximumSignificantDigits, maximumFractionDigits, roundingPriority } = options;
   const [bySignificant, byFraction] = [magnitudeOf(decimal) + 1 - maximumSignificantDigits, -maximumFractionDigits];
   const isFiner = bySignificant <= byFraction;
-  const isSignificant = roundingPriority === "auto" ? maximumSignificantDigits : isFiner === (roundingPriority === "morePrecision");
+  const isSignificant =
+    roundingPriority === "auto" ? maximumSignificantDigits : isFiner === (roundingPriority === "morePrecision");
   const rounded = roundAt(decimal, isSignificant ? bySignificant : byFraction, options.roundingMode);
   const places = Math.max(-rounded.exponent, 0);
   const text = `${rounded.digits * 10n ** BigInt(Math.max(rounded.exponent, 0))}`.padStart(places + 1, "0");

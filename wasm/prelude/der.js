@@ -20,7 +20,7 @@ export function write(tag, ...parts) {
  */
 export function elements(bytes) {
   const found = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const [tag, first] = [bytes[at], bytes[at + 1]];
     const start = at + 2 + (first > 0x80 ? first - 0x80 : 0);
     at = start + (first > 0x80 ? bytes.subarray(at + 2, start).reduce((sum, byte) => sum * 256 + byte, 0) : first);

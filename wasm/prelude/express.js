@@ -2,7 +2,7 @@
 
 import { decode, define } from "./encoding.js";
 import { Headers, Response } from "./fetch.js";
-import { URLSearchParams } from "./url.js";
+import { parseQuery } from "./url.js";
 
 /** @typedef {{ method: string, url: string, headers: [string, string][] }} Head */
 
@@ -14,7 +14,7 @@ function fields(text) {
   /** @type {Record<string, string | string[]>} */
   const all = {};
   if (!text) return all;
-  for (const [name, value] of new URLSearchParams(text)) {
+  for (const [name, value] of parseQuery(text.replace(/^\?/, ""))) {
     define(all, name, Object.hasOwn(all, name) ? [all[name], value].flat() : value);
   }
   return all;

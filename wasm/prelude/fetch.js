@@ -42,6 +42,12 @@ const DEFAULTS = {
   ...{ isReloadNavigation: false, isHistoryNavigation: false },
 };
 
+/**
+ * There is no base for a relative URL, unless the script defines `location`.
+ * @type {(url: unknown) => string}
+ */
+const resolve = (url) => `${new URL(url, globalThis.location?.href)}`;
+
 /** @param {Fields} fields @param {unknown} init */
 function setBody(fields, init) {
   const [body, type] = Body.from(init);
@@ -52,7 +58,7 @@ function setBody(fields, init) {
 /** @type {(input: unknown, init: Record<string, any>) => Fields} */
 function newRequest(input, init) {
   const base = input instanceof Request ? requestFields(input) : undefined;
-  const fields = Object.assign(Object.create(DEFAULTS), base ?? { url: `${new URL(input)}` });
+  const fields = Object.assign(Object.create(DEFAULTS), base ?? { url: resolve(input) });
   for (const [name, values] of Object.entries(CHOICES)) {
     if (init[name] !== undefined) fields[name] = oneOf(init[name], values, name);
   }
@@ -60,7 +66,7 @@ function newRequest(input, init) {
   if (!TOKEN.test(fields.method) || /^(CONNECT|TRAC[EK])$/.test(fields.method)) {
     throw new TypeError(`"${fields.method}" is not a method that a request can have`);
   }
-  if (init.referrer !== undefined) fields.referrer = init.referrer === "" ? "" : `${new URL(init.referrer)}`;
+  if (init.referrer !== undefined) fields.referrer = init.referrer === "" ? "" : resolve(init.referrer);
   if (init.integrity !== undefined) fields.integrity = `${init.integrity}`;
   if (init.keepalive !== undefined) fields.keepalive = Boolean(init.keepalive);
   if (init.window !== undefined && init.window !== null) throw new TypeError("window must be null");
@@ -70,6 +76,7 @@ function newRequest(input, init) {
   if (fields.mode === "no-cors" && !/^(GET|HEAD|POST)$/.test(fields.method)) {
     throw new TypeError(`the mode no-cors does not allow ${fields.method}`);
   }
+  if (fields.keepalive && init.body instanceof ReadableStream) throw new TypeError("keepalive needs a body that is no stream");
   fields.follows = init.signal === undefined ? base && (base.signal ?? followed(base)) : init.signal;
   if (fields.follows && !(fields.follows instanceof AbortSignal)) throw new TypeError("signal must be an AbortSignal");
   fields.signal = fields.controller = undefined;
@@ -132,7 +139,7 @@ function newResponse(body, init) {
   if (!(status >= 200 && status <= 599)) throw new RangeError("a status must be from 200 to 599");
   const statusText = init.statusText === undefined ? "" : `${init.statusText}`;
   if (statusText && /[^\t -~\x80-\xff]/.test(statusText)) throw new TypeError("statusText must be one line of Latin-1");
-  const headers = new Headers(init.headers ?? undefined);
+  const headers = new Headers(init.headers);
   const fields = { status, statusText, headers, body: null, type: "default", url: "", redirected: false };
   if (body !== undefined && body !== null && !hasNoBody(status)) setBody(fields, body);
   return fields;
@@ -156,7 +163,7 @@ export class Response extends Message {
 
   /** @param {unknown} value @param {unknown} init */
   static json(value, init = undefined) {
-    const [fields, json] = [newResponse(null, dictionary(init)), JSON.stringify(value)];
+    const [fields, json] = [newResponse(null, dictionary(init)), value === undefined ? "" : JSON.stringify(value)];
     if (json === undefined) throw new TypeError("the value has no JSON form");
     if (!fields.headers.has("content-type")) fields.headers.set("content-type", "application/json");
     if (!hasNoBody(fields.status)) fields.body = new Body(json);

@@ -136,7 +136,7 @@ export function parseMultipart(bytes, type) {
   // The first boundary needs no line break before it.
   let at = find(bytes, delimiter.subarray(2), 0) - 2;
   if (at < -2) malformed("the boundary does not occur");
-  for (at += delimiter.length; bytes[at] !== 0x2d || bytes[at + 1] !== 0x2d; ) {
+  for (at += delimiter.length; bytes[at] !== 0x2d || bytes[at + 1] !== 0x2d;) {
     const end = find(bytes, delimiter, at);
     if (end < 0) malformed("the last boundary is missing");
     entriesOf(form).push(parsePart(bytes.subarray(at, end)));

@@ -44,7 +44,7 @@ export class Headers {
 
   /** @param {unknown} init */
   constructor(init = undefined) {
-    if (init !== undefined) for (const [name, value] of pairsOf(init)) this.#append(name, value);
+    if (init !== undefined && init !== null) for (const [name, value] of pairsOf(init)) this.#append(name, value);
   }
 
   #sort() {

@@ -41,7 +41,10 @@ class RelativeTimeFormat {
     if (!forms || !Number.isFinite(number)) throw new RangeError(`${value} ${units} is not a relative time`);
     if (this.#options.numeric === "auto" && forms.words[number]) return [{ type: "literal", value: forms.words[number] }];
     const template = plural(number < 0 || Object.is(number, -0) ? forms.past : forms.future, this.#plurals.select(number));
-    return fill(template, this.#numbers.formatToParts(Math.abs(number)).map((part) => ({ ...part, unit })));
+    return fill(
+      template,
+      this.#numbers.formatToParts(Math.abs(number)).map((part) => ({ ...part, unit })),
+    );
   }
 }
 
@@ -146,7 +149,7 @@ install(Intl, {
  * Returns `make`, but reusing its last result while the arguments stay the same, as they do in a loop.
  * @template T
  * @param {(locales?: unknown, options?: unknown) => T} make
- * @returns {typeof make}
+ * @returns {(locales?: unknown, options?: unknown) => T}
  */
 function reusing(make) {
   /** @type {{ key: string, made: T } | undefined} */
@@ -160,7 +163,11 @@ function reusing(make) {
   };
 }
 
-for (const [name, kind] of /** @type {const} */ ([["", "any"], ["Date", "date"], ["Time", "time"]])) {
+for (const [name, kind] of /** @type {const} */ ([
+  ["", "any"],
+  ["Date", "date"],
+  ["Time", "time"],
+])) {
   const formatFor = reusing(formatOfDates(kind));
   install(Date.prototype, {
     /** @type {(this: Date, locales?: unknown, options?: unknown) => string} */
@@ -201,10 +208,13 @@ function isTurkic(locales, special) {
 }
 
 const collator = reusing((locales, options) => new Collator(locales, options));
+/** @type {Collator["compare"] | undefined} */
+let compareByDefault;
 install(String.prototype, {
   /** @type {(other: unknown, locales?: unknown, options?: unknown) => number} */
   localeCompare(other, locales, options) {
-    return collator(locales, options).compare(this, other);
+    if (locales !== undefined || options !== undefined) return collator(locales, options).compare(this, other);
+    return (compareByDefault ??= new Collator().compare)(this, other);
   },
   /** @param {unknown} [locales] */
   toLocaleUpperCase(locales) {

@@ -48,7 +48,7 @@ export function attempt(name, variant, inputs, count = 0) {
   const lengths = inputs.map((input) => input.length);
   checkOperation(lengths.reduce((a, b) => a + b) <= INPUT_BYTES_MAX, "crypto.subtle takes at most 32 MiB at once");
   const head = JSON.stringify([name, variant, count, lengths]);
-  const result = host(name === "sign" ? "sign" : "crypto", head, concat(inputs).buffer);
+  const result = host(/^(sign|rsa)/.test(name) ? "sign" : "crypto", head, concat(inputs).buffer);
   return result && new Uint8Array(result);
 }
 
@@ -93,7 +93,7 @@ export function firstBits(bytes, bits) {
   if (bits === null) return bytes;
   checkOperation(bits <= bytes.length * 8, `there are only ${bytes.length * 8} bits`);
   const first = bytes.slice(0, Math.ceil(bits / 8));
-  if (bits % 8) first[first.length - 1] &= 0xff00 >> bits % 8;
+  if (bits % 8) first[first.length - 1] &= 0xff00 >> (bits % 8);
   return first;
 }
 

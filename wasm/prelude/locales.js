@@ -22,8 +22,14 @@ export const refuse = (what) => {
   throw new RangeError(`${what} is not supported by Intl in Commons`);
 };
 
-const TAG = /^([a-z]{2,3}|[a-z]{5,8})(?:-([a-z]{4}))?(?:-([a-z]{2}|\d{3}))?((?:-(?:[a-z\d]{5,8}|\d[a-z\d]{3}))*)((?:-[a-wyz\d](?:-[a-z\d]{2,8})+)*(?:-x(?:-[a-z\d]{1,8})+)?)$/;
-const RENAMED = new Map([["iw", "he"], ["in", "id"], ["tl", "fil"], ["mo", "ro"]]);
+const TAG =
+  /^([a-z]{2,3}|[a-z]{5,8})(?:-([a-z]{4}))?(?:-([a-z]{2}|\d{3}))?((?:-(?:[a-z\d]{5,8}|\d[a-z\d]{3}))*)((?:-[a-wyz\d](?:-[a-z\d]{2,8})+)*(?:-x(?:-[a-z\d]{1,8})+)?)$/;
+const RENAMED = new Map([
+  ["iw", "he"],
+  ["in", "id"],
+  ["tl", "fil"],
+  ["mo", "ro"],
+]);
 
 /** @param {unknown} tag */
 export function parseTag(tag) {

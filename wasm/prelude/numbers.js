@@ -40,9 +40,15 @@ function readStyle(options) {
   }
   if (style !== "currency" && style !== "unit") return { style };
   if (options[style] === undefined) throw new TypeError(`the option ${style} is required with the style ${style}`);
-  if (style === "unit") return { style, unit: `${options.unit}`, unitDisplay: choice(options, "unitDisplay", ["short", "narrow", "long"]) };
+  if (style === "unit")
+    return { style, unit: `${options.unit}`, unitDisplay: choice(options, "unitDisplay", ["short", "narrow", "long"]) };
   const currencySign = choice(options, "currencySign", ["standard", "accounting"]);
-  return { style, currency: `${options.currency}`.toUpperCase(), currencyDisplay: choice(options, "currencyDisplay", DISPLAYS), currencySign };
+  return {
+    style,
+    currency: `${options.currency}`.toUpperCase(),
+    currencyDisplay: choice(options, "currencyDisplay", DISPLAYS),
+    currencySign,
+  };
 }
 
 export class NumberFormat {
@@ -85,7 +91,10 @@ export class NumberFormat {
     const { useGrouping = isCompact ? "min2" : "auto" } = options;
     this.#options = {
       ...{ locale, numberingSystem: numbers.numberingSystem, ...styled, ...readDigits(options, least, most, isCompact) },
-      useGrouping: useGrouping === true ? "always" : Boolean(useGrouping) && choice({ useGrouping }, "useGrouping", ["auto", "always", "min2"]),
+      useGrouping:
+        useGrouping === true
+          ? "always"
+          : Boolean(useGrouping) && choice({ useGrouping }, "useGrouping", ["auto", "always", "min2"]),
       ...{ notation, ...(isCompact && { compactDisplay }) },
       signDisplay: choice(options, "signDisplay", ["auto", "always", "never", "exceptZero", "negative"]),
     };
@@ -99,10 +108,9 @@ export class NumberFormat {
     const { forms, known, other } = section(`${this.#data}/currencies`);
     const [digits, ...displays] = known[currency] ?? other;
     if (currencyDisplay === "name") this.#plurals = section(`${this.#data}/currencyNames`).templates;
-    else {
-      const [symbol, standard, accounting] = displays[DISPLAYS.indexOf(currencyDisplay)];
-      [this.#symbol, this.#form] = [symbol || currency, forms[currencySign === "standard" ? standard : accounting]];
-    }
+    // A name has templates of its own, but the separators of the code.
+    const [symbol, standard, accounting] = displays[DISPLAYS.indexOf(currencyDisplay)] ?? other.at(-1);
+    [this.#symbol, this.#form] = [symbol || currency, forms[currencySign === "standard" ? standard : accounting]];
     return digits;
   }
 
@@ -136,7 +144,12 @@ export class NumberFormat {
     const [group, decimal, size] = this.#form.slice(3);
     const least = useGrouping === "auto" ? section(`${this.#data}/numbers`).minimumGrouping : useGrouping === "min2" ? 2 : 1;
     const text = whole.padStart(minimumIntegerDigits, "0");
-    const parts = fraction ? [{ type: "fraction", value: fraction }, { type: "decimal", value: decimal }] : [];
+    const parts = fraction
+      ? [
+          { type: "fraction", value: fraction },
+          { type: "decimal", value: decimal },
+        ]
+      : [];
     let end = text.length;
     for (let length = 3; useGrouping && text.length >= 3 + least && end > length; length = size) {
       parts.push({ type: "integer", value: text.slice(end - length, end) }, { type: "group", value: group });

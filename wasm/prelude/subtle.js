@@ -44,7 +44,11 @@ function parameter(name, value) {
 function normalize(given, ...operations) {
   /** @type {(name: string) => string | undefined} */
   const paramsOf = (name) => operations.map((one) => ALGORITHMS[name].params[one]).find((list) => list !== undefined);
-  const name = nameOf(given, Object.keys(ALGORITHMS).filter((name) => paramsOf(name) !== undefined), operations[0]);
+  const name = nameOf(
+    given,
+    Object.keys(ALGORITHMS).filter((name) => paramsOf(name) !== undefined),
+    operations[0],
+  );
   /** @type {Params} */
   const params = { name };
   for (const field of paramsOf(name)?.split(" ").filter(Boolean) ?? []) {
@@ -88,7 +92,10 @@ function importKey(format, data, [algorithm, params], extractable, given) {
   if (isJwk) {
     const use = "sign" in algorithm ? "sig" : "enc";
     checkData(!usages.length || (data.use ?? use) === use, `the key's "use" must be ${use}`);
-    checkData(usages.every((usage) => data.key_ops?.includes(usage) ?? true), `the key's "key_ops" lacks a usage`);
+    checkData(
+      usages.every((usage) => data.key_ops?.includes(usage) ?? true),
+      `the key's "key_ops" lacks a usage`,
+    );
     checkData(!extractable || data.ext !== false, "the key is not extractable");
   }
   return finish(key, extractable, usages);

@@ -110,29 +110,31 @@ function ctr({ counter, length }, key, data) {
  * GCM. The host has it for the usual sizes, and the others follow section 7 of NIST SP 800-38D.
  * @type {(isSealing: boolean) => (params: Params, key: Key, data: Bytes) => Bytes}
  */
-const gcm = (isSealing) => ({ iv, additionalData = new Uint8Array(0), tagLength = 128 }, key, data) => {
-  checkOperation([32, 64, 96, 104, 112, 120, 128].includes(tagLength), `a tag cannot have ${tagLength} bits`);
-  checkOperation(iv.length > 0, "iv must not be empty");
-  if (iv.length === 12 && tagLength === 128 && key.algorithm.length !== 192) {
-    return primitive(isSealing ? "seal" : "open", "", [key.material, iv, additionalData, data]);
-  }
-  /** @type {(...parts: Uint8Array[]) => Bytes} */
-  const ghash = (...parts) => {
-    const padded = parts.flatMap((part) => [part, ZEROS.subarray(part.length % BLOCK || BLOCK)]);
-    const blocks = concat([...padded, ...parts.map((part) => fromInteger(part.length * 8, 8))]);
-    return primitive("ghash", "", [cbc("encrypt", key, ZEROS, ZEROS), blocks]);
+const gcm =
+  (isSealing) =>
+  ({ iv, additionalData = new Uint8Array(0), tagLength = 128 }, key, data) => {
+    checkOperation([32, 64, 96, 104, 112, 120, 128].includes(tagLength), `a tag cannot have ${tagLength} bits`);
+    checkOperation(iv.length > 0, "iv must not be empty");
+    if (iv.length === 12 && tagLength === 128 && key.algorithm.length !== 192) {
+      return primitive(isSealing ? "seal" : "open", "", [key.material, iv, additionalData, data]);
+    }
+    /** @type {(...parts: Uint8Array[]) => Bytes} */
+    const ghash = (...parts) => {
+      const padded = parts.flatMap((part) => [part, ZEROS.subarray(part.length % BLOCK || BLOCK)]);
+      const blocks = concat([...padded, ...parts.map((part) => fromInteger(part.length * 8, 8))]);
+      return primitive("ghash", "", [cbc("encrypt", key, ZEROS, ZEROS), blocks]);
+    };
+    const counter = iv.length === 12 ? concat([iv, [0, 0, 0, 1]]) : ghash(new Uint8Array(0), iv);
+    const end = data.length - (isSealing ? 0 : tagLength / 8);
+    checkOperation(end >= 0, "the data is shorter than its tag");
+    // The first block of the key stream masks the tag.
+    const stream = ctr({ counter, length: 32 }, key, concat([ZEROS, data.subarray(0, end)]));
+    const text = stream.slice(BLOCK);
+    const tag = xor(ghash(additionalData, isSealing ? text : data.subarray(0, end)), stream).slice(0, tagLength / 8);
+    if (isSealing) return concat([text, tag]);
+    checkOperation(areEqual(tag, data.subarray(end)), "the operation failed for these inputs");
+    return text;
   };
-  const counter = iv.length === 12 ? concat([iv, [0, 0, 0, 1]]) : ghash(new Uint8Array(0), iv);
-  const end = data.length - (isSealing ? 0 : tagLength / 8);
-  checkOperation(end >= 0, "the data is shorter than its tag");
-  // The first block of the key stream masks the tag.
-  const stream = ctr({ counter, length: 32 }, key, concat([ZEROS, data.subarray(0, end)]));
-  const text = stream.slice(BLOCK);
-  const tag = xor(ghash(additionalData, isSealing ? text : data.subarray(0, end)), stream).slice(0, tagLength / 8);
-  if (isSealing) return concat([text, tag]);
-  checkOperation(areEqual(tag, data.subarray(end)), "the operation failed for these inputs");
-  return text;
-};
 
 const WRAP_CHECK = new Uint8Array(8).fill(0xa6);
 
@@ -171,9 +173,11 @@ const kdf = (params, derive) => ({
 /** @type {(params: Params, password: Bytes, bytes: number) => Bytes} */
 function pbkdf2({ hash, salt, iterations }, password, bytes) {
   checkOperation(iterations > 0, "iterations must not be 0");
+  /** @type {Bytes[]} */
   const blocks = [];
   while (blocks.length * HASHES[hash] < bytes) {
-    let [last, sum] = [concat([salt, fromInteger(blocks.length + 1, 4)]), new Uint8Array(HASHES[hash])];
+    let last = concat([salt, fromInteger(blocks.length + 1, 4)]);
+    let sum = new Uint8Array(HASHES[hash]);
     for (let left = iterations; left > 0; left -= ITERATIONS_MAX) {
       const state = primitive("pbkdf2", hash, [password, last, sum], Math.min(left, ITERATIONS_MAX));
       [last, sum] = [state.slice(0, sum.length), state.slice(sum.length)];

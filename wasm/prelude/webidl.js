@@ -48,7 +48,10 @@ export function oneOf(value, allowed, what) {
  */
 export function pairsOf(init) {
   if (!isObject(init)) throw new TypeError("expected an object or a list of pairs");
-  if (init[Symbol.iterator] === undefined) return Object.entries(init);
+  if (init[Symbol.iterator] === undefined) {
+    const keys = Reflect.ownKeys(init);
+    return keys.flatMap((key) => (Reflect.getOwnPropertyDescriptor(init, key)?.enumerable ? [[key, init[key]]] : []));
+  }
   return [...init].map((item) => {
     const pair = sequence(item);
     if (pair.length !== 2) throw new TypeError("each pair must have a name and a value");
@@ -67,8 +70,7 @@ export function viewOf(source) {
 }
 
 /** @type {(value: unknown) => boolean} */
-export const isBytes = (value) =>
-  value instanceof ArrayBuffer || ArrayBuffer.isView(value) || value instanceof SharedArrayBuffer;
+export const isBytes = (value) => value instanceof ArrayBuffer || ArrayBuffer.isView(value) || value instanceof SharedArrayBuffer;
 
 /** @type {(parts: ArrayLike<number>[]) => Uint8Array<ArrayBuffer>} */
 export function concat(parts) {

@@ -2,6 +2,7 @@
 
 mod end_users;
 mod isolation;
+mod platform;
 mod retries;
 mod streams;
 mod transactions;

@@ -5,12 +5,28 @@ const UNSUPPORTED = /^(bn|fr-CA|hu|ja|ko|th|zh)\b/;
 
 /** Latin, Greek, Cyrillic, Hebrew, Arabic, Devanagari, kana, punctuation, symbols and emoji. */
 const RANGES = [
-  ...[[0, 0x7f], [0x84, 0x52f], [0x591, 0x6ff], [0x900, 0x97f], [0x1e00, 0x27bf], [0x2b00, 0x2b55], [0x3000, 0x30ff]],
-  ...[[0xfb00, 0xfb06], [0xfe00, 0xfe0f], [0xff01, 0xff5e], [0x1f1e6, 0x1f6ff], [0x1f7e0, 0x1f7f0], [0x1f90c, 0x1faff]],
+  ...[
+    [0, 0x7f],
+    [0x84, 0x52f],
+    [0x591, 0x6ff],
+    [0x900, 0x97f],
+    [0x1e00, 0x27bf],
+    [0x2b00, 0x2b55],
+    [0x3000, 0x30ff],
+  ],
+  ...[
+    [0xfb00, 0xfb06],
+    [0xfe00, 0xfe0f],
+    [0xff01, 0xff5e],
+    [0x1f1e6, 0x1f6ff],
+    [0x1f7e0, 0x1f7f0],
+    [0x1f90c, 0x1faff],
+  ],
 ];
 
-const CHARACTERS = RANGES.flatMap(([first, last]) => Array.from({ length: last - first + 1 }, (_, n) => String.fromCodePoint(first + n)))
-  .filter((character) => /\P{Cn}/u.test(character) && character.normalize() === character);
+const CHARACTERS = RANGES.flatMap(([first, last]) =>
+  Array.from({ length: last - first + 1 }, (_, n) => String.fromCodePoint(first + n)),
+).filter((character) => /\P{Cn}/u.test(character) && character.normalize() === character);
 
 const LETTERS = [..."abcdefghijklmnopqrstuvwxyzž"];
 const PAIRS = LETTERS.flatMap((first) => LETTERS.map((second) => first + second));
@@ -39,7 +55,10 @@ export function collation(locale) {
   }
   const order = units.sort(variant).map((text, n) => {
     const before = units[n - 1];
-    return (n === 0 || base(before, text) ? "\x80\x81\x82" : accent(before, text) ? "\x81\x82" : variant(before, text) ? "\x82" : "") + `${text}\x83`;
+    return (
+      (n === 0 || base(before, text) ? "\x80\x81\x82" : accent(before, text) ? "\x81\x82" : variant(before, text) ? "\x82" : "") +
+      `${text}\x83`
+    );
   });
   return { order: order.join(""), contractions, expansions, caseFirst: new Intl.Collator(locale).resolvedOptions().caseFirst };
 }

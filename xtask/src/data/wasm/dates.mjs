@@ -19,9 +19,12 @@ const TIME = {
 
 /** @type {(choices: Choices) => Record<string, any>[]} */
 const combinations = (choices) =>
-  Object.entries(choices).reduce((all, [name, values]) => {
-    return all.flatMap((options) => values.map((value) => ({ ...options, [name]: value })));
-  }, [{}]);
+  Object.entries(choices).reduce(
+    (all, [name, values]) => {
+      return all.flatMap((options) => values.map((value) => ({ ...options, [name]: value })));
+    },
+    [{}],
+  );
 
 /** Each field has one digit here, so that padding shows. */
 const SAMPLE = Date.UTC(2023, 0, 1, 4, 5, 6, 789);
@@ -44,8 +47,8 @@ export function dates(locale) {
   /** @param {Record<string, any>} options */
   const patternOf = (options) => {
     const format = new Intl.DateTimeFormat(locale, { ...options, timeZone: "UTC" });
-    // Formats that agree in three months have the same pattern.
-    const signature = [0, 126, 250].map((days) => format.format(SAMPLE + days * DAY)).join();
+    // Formats that agree on each day of the week, in seven months, have the same pattern.
+    const signature = [0, 34, 68, 102, 136, 170, 204].map((days) => format.format(SAMPLE + days * DAY)).join();
     const key = `${signature} ${options.timeZoneName} ${!options.day} ${!options.hour}`;
     if (seen.has(key)) return /** @type {string} */ (seen.get(key));
     // A few of CLDR's patterns have the year of the week by mistake, and `formatToParts` would crash on them.
@@ -63,9 +66,12 @@ export function dates(locale) {
   const clock = { hour: "numeric", minute: "numeric" };
   const glue = [{ month: "long", weekday: "long" }, { month: "long" }, { month: "short" }, { month: "numeric" }].map((some) => {
     const date = { ...some, year: "numeric", day: "numeric" };
-    return patternOf({ ...date, ...clock }).replace(patternOf(date), "{date}").replace(patternOf(clock), "{time}");
+    return patternOf({ ...date, ...clock })
+      .replace(patternOf(date), "{date}")
+      .replace(patternOf(clock), "{time}");
   });
-  if (!glue.every((pattern) => /^[^{]*(\{(date|time)\}[^{]*){2}$/.test(pattern))) throw new Error(`${locale} has the glue ${glue}`);
+  if (!glue.every((pattern) => /^[^{]*(\{(date|time)\}[^{]*){2}$/.test(pattern)))
+    throw new Error(`${locale} has the glue ${glue}`);
   /** @type {(options: Record<string, any>) => boolean} */
   const isUseful = ({ weekday, hourCycle, hour, minute, second, fractionalSecondDigits, timeZoneName }) =>
     (hour || minute || second || (weekday && timeZoneName)) && (hour || !hourCycle) && (second || !fractionalSecondDigits);
@@ -138,7 +144,11 @@ export function zoneNames(locale, samples) {
   const digits = new Intl.NumberFormat(locale);
   /** @type {(zone: string, style: string) => string} */
   const offset = (zone, style) =>
-    namer(locale, zone, style)(SAMPLE)
+    namer(
+      locale,
+      zone,
+      style,
+    )(SAMPLE)
       .replace(digits.format(30), "{minutes}")
       .replace(digits.format(0).repeat(2), "{minutes}")
       .replace(new RegExp(`${digits.format(0)}?${digits.format(9)}`), "{hours}");

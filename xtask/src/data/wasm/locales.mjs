@@ -30,15 +30,19 @@ const sections = new Map();
 const letters = [..."ABCDEFGHIJKLMNOPQRSTUVWXYZ"];
 const regions = ["001", "150", "419", ...letters.flatMap((first) => letters.map((second) => first + second))];
 for (const language of new Set([...locales, "no"].map((locale) => locale.split("-")[0]))) {
-  const known = regions.map((region) => `${language}-${region}`).filter((tag) => {
-    return new Intl.NumberFormat(tag).resolvedOptions().locale === tag;
-  });
-  const tags = Object.fromEntries([
-    ...known.map((tag) => [tag, null]),
-    [`${language}-${new Intl.Locale(language).maximize().region}`, language],
-    ...locales.map((locale) => [locale, locale]),
-    ...Object.entries(ALIASES),
-  ].filter(([tag]) => tag?.split("-")[0] === language));
+  const known = regions
+    .map((region) => `${language}-${region}`)
+    .filter((tag) => {
+      return new Intl.NumberFormat(tag).resolvedOptions().locale === tag;
+    });
+  const tags = Object.fromEntries(
+    [
+      ...known.map((tag) => [tag, null]),
+      [`${language}-${new Intl.Locale(language).maximize().region}`, language],
+      ...locales.map((locale) => [locale, locale]),
+      ...Object.entries(ALIASES),
+    ].filter(([tag]) => tag?.split("-")[0] === language),
+  );
   sections.set(language, tags);
 }
 

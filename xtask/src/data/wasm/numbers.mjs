@@ -8,7 +8,10 @@
  */
 export function interned() {
   const [values, ids] = [/** @type {unknown[]} */ ([]), new Map()];
-  return [values, (value) => ids.get(JSON.stringify(value)) ?? (ids.set(JSON.stringify(value), values.length), values.push(value) - 1)];
+  return [
+    values,
+    (value) => ids.get(JSON.stringify(value)) ?? (ids.set(JSON.stringify(value), values.length), values.push(value) - 1),
+  ];
 }
 
 /** @type {Record<string, string>} */
@@ -83,8 +86,14 @@ export function currencies(locale) {
   const describe = (currency) => {
     const options = { style: "currency", currency };
     const displays = DISPLAYS.map((currencyDisplay) => {
-      const symbol = partOf(new Intl.NumberFormat(locale, /** @type {Options} */ ({ ...options, currencyDisplay })), 1, "currency");
-      const ids = ["standard", "accounting"].map((currencySign) => formId(form(locale, { ...options, currencyDisplay, currencySign })));
+      const symbol = partOf(
+        new Intl.NumberFormat(locale, /** @type {Options} */ ({ ...options, currencyDisplay })),
+        1,
+        "currency",
+      );
+      const ids = ["standard", "accounting"].map((currencySign) =>
+        formId(form(locale, { ...options, currencyDisplay, currencySign })),
+      );
       return [symbol === currency ? "" : symbol, ...ids];
     });
     return [new Intl.NumberFormat(locale, /** @type {Options} */ (options)).resolvedOptions().maximumFractionDigits, ...displays];

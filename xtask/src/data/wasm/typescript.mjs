@@ -49,7 +49,8 @@ function expand(source, options) {
     const isNamespace = isType && /^(namespace|module)$/.test(text) && /^[{.]$/.test(after?.text) && /^[^"'.:]/.test(name.text);
     if (!isNamespace || before?.text === "declare") continue;
     const close = tokens[tokens.findIndex((token, at) => at > n && token.text === "}")];
-    const inner = after.text === "." ? `export namespace ${source.slice(after.end, close.end)}` : source.slice(after.end, close.start);
+    const inner =
+      after.text === "." ? `export namespace ${source.slice(after.end, close.end)}` : source.slice(after.end, close.start);
     const holder = `_namespace${++count}`;
     const body = compile(inner, holder, options);
     if (!body) continue;

@@ -1,6 +1,6 @@
 //! The primitives of `crypto.subtle`. The prelude checks parameters and converts keys, in `prelude/subtle.js`.
 
-use super::{ciphers, signatures};
+use super::{ciphers, rsa_keys, signatures};
 use ring::{digest, hkdf, hmac};
 
 /// The maximum size of all inputs of one operation together.
@@ -31,16 +31,17 @@ pub fn compute((primitive, variant, count, lengths): Head, data: &[u8]) -> Optio
             Some(vec![signatures::verify(&variant, key, message, signature)?.into()])
         }
         ("ed25519", [seed]) => signatures::ed25519_public_key(seed),
-        ("power", [base, exponent, modulus]) => signatures::power(base, exponent, modulus),
-        ("prime", [candidate]) => Some(vec![signatures::is_prime(candidate)?.into()]),
+        ("prime", [candidate]) => Some(vec![rsa_keys::is_prime(candidate)?.into()]),
         _ => None,
     }
 }
 
-/// Signs a message, which takes random values in most schemes.
-pub fn sign((_, scheme, _, lengths): Head, data: &[u8]) -> Option<Vec<u8>> {
-    let [private, public, message] = split(data, &lengths)?[..] else { return None };
-    signatures::sign(&scheme, private, public, message)
+/// Runs a primitive that may take random values: a signature, or an operation of RSA.
+pub fn sign((primitive, variant, count, lengths): Head, data: &[u8]) -> Option<Vec<u8>> {
+    match (primitive.as_str(), &split(data, &lengths)?[..]) {
+        ("sign", [private, public, message]) => signatures::sign(&variant, private, public, message),
+        (padding, inputs) => rsa_keys::apply(padding, &variant, count, inputs),
+    }
 }
 
 fn split<'a>(mut data: &'a [u8], lengths: &[usize]) -> Option<Vec<&'a [u8]>> {
@@ -123,8 +124,7 @@ mod tests {
         assert_eq!(run("digest", "SHA-256", 0, &[&vec![0; INPUT_BYTES_MAX + 1]]), None);
         assert_eq!(run("hkdf", "SHA-256", 8000, &[b"a", b"b", &vec![0; 1 << 20]]), None);
         assert_eq!(run("hkdf", "SHA-256", usize::MAX, &[b"a", b"b", b""]), None);
-        assert_eq!(run("power", "", 0, &[&[2], &[3], &[255; 1025]]), None);
-        assert_eq!(run("power", "", 0, &[&[2], &[255; 1025], &[255; 256]]), None);
+        assert_eq!(rsa_keys::apply("rsa-pss", "SHA-1", 0, &[b"", b"", &[255; 1025], &[3]]), None);
         assert_eq!(run("prime", "", 0, &[&[255; 257]]), None);
     }
 
@@ -133,9 +133,9 @@ mod tests {
         assert_eq!(compute(("digest".into(), "SHA-1".into(), 0, vec![2]), b"a"), None);
         assert_eq!(run("aes", "ctr", 0, &[&[0; 17], &[0; 16], b""]), None);
         assert_eq!(run("aes", "encrypt", 0, &[&[0; 16], &[0; 16], b"a"]), None);
+        assert_eq!(rsa_keys::apply("rsa-pss", "SHA-1", usize::MAX, &[b"", b"", &[255; 128], &[3]]), Some(vec![0]));
+        assert_eq!(rsa_keys::apply("rsa-oaep", "SHA-1", 0, &[b"", b"", &[254; 128], &[3]]), None);
+        assert_eq!(rsa_keys::apply("rsa-oaep", "SHA-1", 0, &[b"", b"", &[255; 128], &[3], &[0], &[0], &[1]]), None);
         assert_eq!(run("ghash", "", 0, &[b"a", b""]), None);
-        assert_eq!(run("power", "", 0, &[&[2], &[3], &[4]]), None);
-        assert_eq!(run("power", "", 0, &[&[2], &[3], &[]]), None);
-        assert_eq!(run("power", "", 0, &[&[2], &[3], &[5]]), Some(vec![3]));
     }
 }

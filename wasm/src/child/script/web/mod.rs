@@ -7,6 +7,7 @@
 mod ciphers;
 mod crypto;
 mod intl;
+mod rsa_keys;
 mod signatures;
 
 use super::host::Returned;

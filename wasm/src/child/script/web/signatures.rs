@@ -1,14 +1,7 @@
-//! Signatures in the schemes that ring has, by their names in JOSE, and the arithmetic of RSA for the other schemes.
+//! Signatures in the schemes that ring has, by their names in JOSE.
 
-use crypto_bigint::BoxedUint;
-use crypto_bigint::modular::{BoxedMontyForm, BoxedMontyParams};
 use ring::rand::SystemRandom;
 use ring::signature::{self, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RsaKeyPair, UnparsedPublicKey};
-
-/// The size of the largest RSA modulus.
-const MODULUS_BYTES_MAX: usize = 1024;
-/// The size of a prime of the largest RSA key that can be generated.
-const PRIME_BYTES_MAX: usize = 256;
 
 /// Returns whether the signature is valid. An RSA key is in PKCS #1 form, and any other is its raw bytes.
 pub fn verify(scheme: &str, key: &[u8], message: &[u8], signature: &[u8]) -> Option<bool> {
@@ -56,27 +49,4 @@ pub fn sign(scheme: &str, private: &[u8], public: &[u8], message: &[u8]) -> Opti
 
 pub fn ed25519_public_key(seed: &[u8]) -> Option<Vec<u8>> {
     Some(Ed25519KeyPair::from_seed_unchecked(seed).ok()?.public_key().as_ref().to_vec())
-}
-
-/// Raises `base` to `exponent` modulo an odd `modulus`, in a time that depends only on their lengths. All are big-endian,
-/// and the result has the length of the modulus.
-pub fn power(base: &[u8], exponent: &[u8], modulus: &[u8]) -> Option<Vec<u8>> {
-    let length = modulus.len();
-    if length > MODULUS_BYTES_MAX || exponent.len() > length {
-        return None;
-    }
-    let modulus = BoxedMontyParams::new(number(modulus, length)?.into_odd().into_option()?);
-    let power = BoxedMontyForm::new(number(base, length)?, &modulus).pow(&number(exponent, exponent.len())?);
-    let bytes = power.retrieve().to_be_bytes();
-    Some(bytes[bytes.len() - length..].to_vec())
-}
-
-pub fn is_prime(candidate: &[u8]) -> Option<bool> {
-    let candidate = number(candidate, candidate.len().min(PRIME_BYTES_MAX))?;
-    Some(crypto_primes::is_prime(crypto_primes::Flavor::Any, &candidate))
-}
-
-/// Reads a number of at most `length` bytes.
-fn number(bytes: &[u8], length: usize) -> Option<BoxedUint> {
-    (!bytes.is_empty()).then(|| BoxedUint::from_be_slice(bytes, length as u32 * 8).ok())?
 }
