@@ -38,7 +38,7 @@ export class Client {
           // `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
           const options = { ...given, session: auth.session, isPaid: service === "ai" };
           if (kind === "stream") return streams.open(`${service}/${name}`, request ?? {}, options);
-          const hasBlobs = Object.values(request ?? {}).some((value) => value instanceof Blob);
+          const hasBlobs = Object.values(request ?? {}).some(isBinary);
           if (request && hasBlobs) request = await encodeBlobs(request);
           return transport[kind](`/v1/${service}/${name}`, request, options);
         };
@@ -123,20 +123,29 @@ function withPaging(call) {
 }
 
 /**
- * Returns the request with base64 in place of each field that is a `Blob`.
+ * The tag also recognises buffers that were made in another frame or realm.
+ * @param {unknown} value
+ */
+const isBinary = (value) =>
+  value instanceof Blob || ArrayBuffer.isView(value) || /^\[object (Shared)?ArrayBuffer]$/.test(Object.prototype.toString.call(value));
+
+/**
+ * Returns the request with base64 in place of each field that is binary.
  * @param {Fields} request
  */
 async function encodeBlobs(request) {
   const encoded = { ...request };
-  for (const [name, value] of Object.entries(request)) {
-    if (value instanceof Blob) encoded[name] = await base64(value);
-  }
+  const encode = async (/** @type {string} */ name) => (encoded[name] = await base64(request[name]));
+  // All fields start at once, so that a buffer is read before the caller can reuse it.
+  await Promise.all(Object.keys(request).filter((name) => isBinary(request[name])).map(encode));
   return encoded;
 }
 
-/** @param {Blob} blob */
-async function base64(blob) {
-  const bytes = new Uint8Array(await blob.arrayBuffer());
+/** @param {Blob | ArrayBufferView | ArrayBufferLike} binary */
+async function base64(binary) {
+  const whole = binary instanceof Blob ? await binary.arrayBuffer() : binary;
+  // A view, such as Node's `Buffer`, may cover only a part of its buffer.
+  const bytes = ArrayBuffer.isView(whole) ? new Uint8Array(whole.buffer, whole.byteOffset, whole.byteLength) : new Uint8Array(whole);
   // A function takes a limited number of arguments. Pieces whose size divides by three need no padding.
   const step = 3 * 4096;
   let text = "";

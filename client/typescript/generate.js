@@ -7,12 +7,15 @@ import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
 const SOURCES = ["actor.js", "auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js"];
-const COPIED = [...SOURCES, "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
+const COPIED = [...SOURCES, "tables.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
 const METHODS = { command: "write", handler: "write", query: "read", gather: "read", local: "read", stream: "stream" };
 
 /** The type parameter for the application's own JSON objects. */
 const GENERIC = "<T extends object = { [key: string]: unknown }>";
+/** The endpoints of `db` whose requests are checked against a project's tables, and the type that does so. */
+const TYPED = { create: "ForNewRecord", transact: "ForDatabase" };
+for (const name of ["read", "update", "delete", "count", "batch", "aggregate", "watch", "search", "deleteWhere", "truncate"]) TYPED[name] = "ForTable";
 
 const indent = (lines) => lines.flat(Infinity).join("\n").replace(/^(?=.)/gm, "  ");
 const block = (lines) => `{\n${indent(lines)}\n}`;
@@ -74,9 +77,21 @@ function signature(endpoint, schemas) {
   return [about, `${endpoint.name}: ${block([about, `${call}: Promise<${result}>;`, pages, items])};`];
 }
 
+/** Works like `signature`, but the table that a request names decides the type of its records. */
+function typedSignature(endpoint, schemas) {
+  const narrowing = TYPED[endpoint.name];
+  const lines = signature(endpoint, schemas).flat(Infinity);
+  if (!narrowing) return lines;
+  const [name, row] = narrowing === "ForDatabase" ? ["DatabaseName", "object"] : ["TableName", "Row<Name>"];
+  const call = (_, request) => `<Name extends ${name}>(request: ${narrowing}<${request.replace("<Declared<T>>", "")}, Name>, options`;
+  return lines.map((line) => line.replaceAll(GENERIC, "").replace(/\(request\??: (.+?), options/g, call).replace(/<T(?=[>,])/g, `<${row}`));
+}
+
 function declarations(document) {
   const { schemas } = document.components;
-  const service = ([name, summary, endpoints]) => [comment(summary), `readonly ${name}: ${block(endpoints.map((one) => signature(one, schemas)))}${name === "actor" ? " & ActorFactory<Actors>" : ""};`];
+  const methods = (endpoints, write) => block(endpoints.map((one) => write(one, schemas)));
+  const service = ([name, summary, endpoints]) => [comment(summary), `readonly ${name}: ${name === "db" ? "IfDeclared<TypedDb, UntypedDb>" : methods(endpoints, signature)}${name === "actor" ? " & ActorFactory<Actors>" : ""};`];
+  const db = services(document).find(([name]) => name === "db")?.[2] ?? [];
   const named = ([name, schema]) => ["", comment(schema.description), `export type ${typeName(name)}${schema.generic ? GENERIC : ""} = ${type(schema)};`];
   const members = [
     comment("The address of the node that the next call tries first."),
@@ -84,19 +99,26 @@ function declarations(document) {
     comment("Runs `handler` for each event of a group, one at a time, until `signal` aborts. An exception fails the attempt."),
     `work${GENERIC}(request: Omit<EventConsumeRequest, "manual_ack" | "prefetch">, handler: (job: EventConsumeResponse<T>) => unknown, options?: CallOptions): Promise<void>;`,
     comment("Runs `callback` as one transaction of a database, and runs it again if what it read has changed."),
-    'transaction<R>(database: string, callback: (tx: Transaction) => R | Promise<R>, options?: Omit<CallOptions, "idempotencyKey">): Promise<R>;',
+    `transaction<R, Database extends IfDeclared<DatabaseName, string> = IfDeclared<DatabaseName, string>>(database: Database, callback: (tx: IfDeclared<TypedTransaction<Database>, Transaction>) => R | Promise<R>, options?: Omit<CallOptions, "idempotencyKey">): Promise<R>;`,
     document.tags.some(({ name }) => name === "auth") ? [] : [comment("The end user's session."), "readonly auth: Auth;"],
   ];
   const alias = ([name, newest]) => named([name, { $ref: newest, generic: schemas[newest].generic }]);
   return [
     'import type { CallOptions, Options } from "./transport.js";',
     'import type { Auth, Declared, StreamOptions, Transaction, WithBlobs } from "./types.js";',
+    'import type { DatabaseName, ForDatabase, ForNewRecord, ForTable, IfDeclared, Row, TableName, TypedTransaction } from "./tables.js";',
+    'export type { Row, TableName } from "./tables.js";',
     'export { CommonsError, type CallOptions, type Options } from "./transport.js";',
     'export type { Auth, StreamOptions, Transaction, User } from "./types.js";\n',
     'import type { ActorFactory } from "./types.js";',
     'export type { ActorRef, Update, Watcher, WatchOptions } from "./types.js";\n',
     comment("The instance type of each class of actors, by its name. `commons types` fills it in."),
     "export interface Actors {}\n",
+    comment("The project's tables by name. The output of `commons types` fills this in."),
+    "export interface Tables {}\n",
+    comment("`db` for any table. Cast `commons.db` to this to reach a table that the project does not declare."),
+    `export interface UntypedDb ${methods(db, signature)}\n`,
+    `export interface TypedDb ${methods(db, typedSignature)}\n`,
     comment("A client of one cluster."),
     `export class Commons ${block(["constructor(options?: Options);", members, services(document).map(service)])}`,
     Object.entries(schemas).filter(([name]) => name !== "Error").map(named),

@@ -7,9 +7,9 @@ export interface StreamOptions extends CallOptions {
   onGap?: () => void;
 }
 
-/** A request whose fields of bytes also take a `Blob` or a `File`. */
+/** A request whose fields of bytes also take a `Blob`, a `File`, an `ArrayBuffer` or a view such as `Uint8Array`. */
 export type WithBlobs<Request, Bytes> = {
-  [Field in keyof Request]: Field extends Bytes ? Request[Field] | Blob : Request[Field];
+  [Field in keyof Request]: Field extends Bytes ? Request[Field] | Blob | ArrayBufferLike | ArrayBufferView : Request[Field];
 };
 
 /** `T`, but never inferred from an argument. It is `NoInfer` for TypeScript before 5.4. */

@@ -1,4 +1,4 @@
-// The whole app. The rules in setup.sh, and not this code, decide who may see and change what.
+// The whole app. The rules in commons.toml, and not this code, decide who may see and change what.
 
 /**
  * @typedef {object} Photo
@@ -12,7 +12,7 @@
  */
 
 /** @type {{ nodes: string[], token: string }} */
-const { nodes, token } = await (await fetch("config.json")).json();
+const { nodes, token } = await (await fetch("commons.json")).json();
 // With one address, this is `import { Commons } from "http://localhost:8080/client.js"`.
 const { Commons } = await Promise.any(nodes.map((node) => import(`${node}/client.js`)));
 const commons = new Commons({ url: nodes, token });

@@ -45,6 +45,10 @@ pub enum Command {
     Describe(Describe),
     /// Show what happened to the calls made with a request id
     Outcome(Outcome),
+    #[command(flatten)]
+    Project(super::project::Verb),
+    /// Write the Python or the JavaScript client to a folder
+    Client(super::clients::Write),
     /// Deploy and call functions, and read their logs
     #[command(subcommand)]
     Function(super::function::Verb),

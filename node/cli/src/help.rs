@@ -5,8 +5,9 @@ use crate::command::Cli;
 use clap::{Command, CommandFactory};
 
 /// Each heading with the names of its commands. A test checks that every command is listed once.
-const GROUPS: [(&str, &[&str]); 6] = [
+const GROUPS: [(&str, &[&str]); 7] = [
     ("For application developers", &["dev", "services", "describe", "call", "outcome", "function", "actor", "app"]),
+    ("For application developers, to work on a project", &["init", "push", "pull", "types", "client"]),
     ("For account administrators", &["account", "token", "db", "user", "export", "import"]),
     (
         "For operators, to run a cluster",

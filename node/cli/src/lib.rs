@@ -10,6 +10,7 @@ mod args;
 mod backups;
 mod bundle;
 mod call;
+mod clients;
 mod command;
 mod complete;
 mod connect;
@@ -34,6 +35,7 @@ mod operate;
 mod outcome;
 mod output;
 mod owner;
+mod project;
 mod records;
 mod recover;
 mod report;
@@ -89,6 +91,8 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Services => on_runtime(describe::services(&target, format)),
         Command::Describe(wanted) => on_runtime(describe::describe(&target, &wanted, format)),
         Command::Outcome(asked) => on_runtime(outcome::run(&target, &asked, format)),
+        Command::Project(verb) => project::run(&target, verb, format),
+        Command::Client(asked) => clients::run(&asked),
         Command::Function(verb) => on_runtime(function::run(&target, verb, format)),
         Command::Actor(verb) => on_runtime(actor::run(&target, verb, format)),
         Command::App(verb) => on_runtime(app::run(&target, verb, format)),

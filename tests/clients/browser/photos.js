@@ -1,9 +1,9 @@
-// Deploys examples/photos with its own script, and drives it with two users while a node is killed. The arguments after
+// Deploys examples/photos with `commons push`, and drives it with two users while a node is killed. The arguments after
 // the usual ones are the `commons` binary, a node's RPC address, the pid to kill, and the URLs of the nodes.
 
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
-const { dirname, join } = require("node:path");
+const { join } = require("node:path");
 const { address, token, folder, more, withPage } = require("./chromium.js");
 
 const [binary, rpcAddress, victim, ...nodes] = more;
@@ -11,10 +11,9 @@ const site = `http://photos.localhost:${new URL(address).port}/`;
 const PASSWORD = "correct horse battery";
 
 function deploy() {
-  const env = { ...process.env, PATH: `${dirname(binary)}:${process.env.PATH}` };
-  Object.assign(env, { COMMONS_NODE: rpcAddress, COMMONS_TOKEN: token });
+  const env = { ...process.env, COMMONS_NODE: rpcAddress, COMMONS_TOKEN: token };
   execFileSync(binary, ["config", "set", "app.domain", "localhost"], { env });
-  execFileSync(join(__dirname, "../../../examples/photos/setup.sh"), nodes, { env });
+  execFileSync(binary, ["push", join(__dirname, "../../../examples/photos"), ...nodes.flatMap((url) => ["--url", url])], { env });
 }
 
 /** Runs in the page, and returns a landscape as a PNG in base64. */

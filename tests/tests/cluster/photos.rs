@@ -1,5 +1,5 @@
-//! Tests browser applications in headless Chromium: the JavaScript client that a node serves, and `examples/photos`.
-//! The steps and their assertions are in `tests/clients/browser/`.
+//! Tests browser applications in headless Chromium: the JavaScript client that a node serves, the project of
+//! `commons init`, and `examples/photos`. The steps and their assertions are in `tests/clients/browser/`.
 
 use super::browser::drive;
 use anyhow::Result;
@@ -11,6 +11,13 @@ use tests::{Setup, Verb, binary};
 async fn the_served_client_keeps_its_session_and_resumes_its_streams() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     drive("served", &node, &[]).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn the_binary_alone_gives_typed_clients_and_a_working_project() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    drive("project", &node, &[binary::commons()?.display().to_string(), node.listen().to_string()]).await?;
     node.check_no_panic()
 }
 

@@ -33,6 +33,7 @@ mod parked;
 mod people;
 mod pictures;
 mod programs;
+mod projects;
 mod public;
 mod record_files;
 mod records;

@@ -1,8 +1,8 @@
 //! `commons app …` deploys and inspects apps.
 
-mod deploy;
+pub mod deploy;
 mod domain;
-mod pack;
+pub mod pack;
 
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;

@@ -137,33 +137,42 @@ impl Deploy {
 }
 
 impl Prepared {
-    pub async fn send(mut self, client: &Client, format: Format) -> Result<(), Failure> {
-        let (spinner, name) = (Spinner::start("deploying"), self.request["name"].clone());
+    pub async fn send(self, client: &Client, format: Format) -> Result<(), Failure> {
+        let spinner = Spinner::start("deploying");
+        let function = self.deploy(async |endpoint, request| ask(client, endpoint, request).await).await?;
+        drop(spinner);
+        output::show(format, &function, summary)
+    }
+
+    /// Deploys by calling endpoints of `function` with `ask`, and returns the function.
+    pub async fn deploy(
+        mut self,
+        ask: impl AsyncFn(&'static str, Value) -> Result<Value, client::Error>,
+    ) -> Result<Value, Failure> {
+        let name = self.request["name"].clone();
         if let Some(code) = &self.upload {
             let upload = sdk::hex(&rand::random::<[u8; 16]>());
             for (piece, at) in code.chunks(PIECE_BYTES).zip((0..).step_by(PIECE_BYTES)) {
                 let (content, at): (_, u64) = (wire::Bytes(piece.into()), at);
-                ask(client, "Upload", json!({ "name": name, "upload": upload, "at": at, "content": content })).await?;
+                ask("Upload", json!({ "name": name, "upload": upload, "at": at, "content": content })).await?;
             }
             self.request.insert("upload".into(), upload.into());
         }
         let request = Value::Object(self.request);
-        match ask(client, "Deploy", request.clone()).await {
-            Err(error) if error.is(&wire::Reason::conflict("already_exists")) => ask(client, "Update", request).await?,
+        match ask("Deploy", request.clone()).await {
+            Err(error) if error.is(&wire::Reason::conflict("already_exists")) => ask("Update", request).await?,
             deployed => deployed?,
         };
         let mut reads = tokio::time::interval(STATUS_READ_EVERY);
-        let function = loop {
+        loop {
             reads.tick().await;
-            let function = ask(client, "Describe", json!({ "name": name })).await?["function"].take();
+            let function = ask("Describe", json!({ "name": name })).await?["function"].take();
             match text(&function, "status").as_str() {
-                "Deployed" => break function,
+                "Deployed" => return Ok(function),
                 "DeploymentError" => return Err(Failure::Run(printable(&text(&function, "error")))),
                 _ => {}
             }
-        };
-        drop(spinner);
-        output::show(format, &function, summary)
+        }
     }
 }
 

@@ -1,8 +1,6 @@
 //! Lets users' code call the catalogue. Its calls take the same path as those of a token, with the code's scopes.
 
 use super::{IngressResponse, IngressState, Items, ResolvedEndpoint, json, scopes};
-use crate::accounts::api::BAD_SCOPE;
-use crate::accounts::scope;
 use crate::deadline::time_for;
 use crate::request::IngressRequest;
 use actors::call::Call;
@@ -81,20 +79,7 @@ impl Gateway for IngressGateway {
     }
 
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error> {
-        let ingress = self.ingress()?;
-        wanted.iter().try_for_each(|wanted| {
-            if [scope::ADMIN, scope::METRICS].contains(&wanted.as_str()) {
-                return Err(BAD_SCOPE.refuse(format!("scopes: deployed code cannot have the scope {wanted}")));
-            }
-            scopes::check(wanted, &ingress.catalogue)?;
-            // Check a scope that names an endpoint against that endpoint, because `secret:read` allows `secret:Get`
-            // although the strings differ.
-            let (service, verb) = scope::parts(wanted);
-            match ingress.catalogue.exact(service, verb) {
-                Some(resolved) => scope::allow(held, &resolved.endpoint),
-                None => scope::need(held, wanted),
-            }
-        })
+        scopes::check_for_code(held, wanted, &self.ingress()?.catalogue)
     }
 }
 

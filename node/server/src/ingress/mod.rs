@@ -15,6 +15,8 @@ mod tests;
 
 pub use catalogue::{Catalogue, ResolvedEndpoint};
 use operation::Operation;
+#[doc(hidden)]
+pub use scopes::check_for_code;
 
 use crate::accounts::quota::Share;
 use crate::accounts::{Access, Caller, end_users, interceptor};

@@ -3,7 +3,7 @@
 use super::catalogue::{Catalogue, did_you_mean};
 use crate::accounts::SERVICE;
 use crate::accounts::api::BAD_SCOPE;
-use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, parts};
+use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, allow, need, parts};
 use wire::{Endpoint, Error};
 
 /// Rejects scopes and quotas that name a service or endpoint that is not in this node's catalogue.
@@ -29,6 +29,23 @@ pub fn check(scope: &str, catalogue: &Catalogue) -> Result<(), Error> {
         true => Ok(()),
         false => Err(BAD_SCOPE.refuse(format!("scopes: {verb:?} is not read, write, * or an endpoint of {service}"))),
     }
+}
+
+/// Refuses unless deployed code may have every scope of `wanted`, and the scopes `held` allow it.
+pub fn check_for_code(held: &[String], wanted: &[String], catalogue: &Catalogue) -> Result<(), Error> {
+    wanted.iter().try_for_each(|wanted| {
+        if [ADMIN, METRICS].contains(&wanted.as_str()) {
+            return Err(BAD_SCOPE.refuse(format!("scopes: deployed code cannot have the scope {wanted}")));
+        }
+        check(wanted, catalogue)?;
+        // Check a scope that names an endpoint against that endpoint, because `secret:read` allows `secret:Get`
+        // although the strings differ.
+        let (service, verb) = parts(wanted);
+        match catalogue.exact(service, verb) {
+            Some(resolved) => allow(held, &resolved.endpoint),
+            None => need(held, wanted),
+        }
+    })
 }
 
 /// Refuses a `field` that names no service.

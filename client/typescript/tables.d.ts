@@ -1,0 +1,89 @@
+// The types that apply once `commons types` has declared a project's tables.
+
+import type { Tables } from "./index.js";
+import type { Changes, Declared } from "./types.js";
+
+/** `Typed` if the project has declared its tables, and otherwise `Untyped`. */
+export type IfDeclared<Typed, Untyped> = [keyof Tables] extends [never] ? Untyped : Typed;
+
+export type TableName = keyof Tables & string;
+export type DatabaseName = { [Name in TableName]: Name extends `${infer Database}/${string}` ? Database : never }[TableName];
+
+type Part<Name, Key extends string> = Name extends TableName
+  ? Tables[Name] extends { [_ in Key]: infer Type extends object } ? Type : never
+  : never;
+
+/** A record of a table, as it is read. */
+export type Row<Name> = Part<Name, "record">;
+type NewRow<Name> = Part<Name, "create">;
+type Patch<Name> = Partial<Omit<Row<Name>, "_expand">>;
+type Field<Name> = Exclude<keyof Row<Name> & string, "_expand">;
+type Path<Name> = Field<Name> | `${Field<Name>}.${string}`;
+/** Only the first field of an order is checked, and only if it is not in a function or in quotes. */
+type Order<Name> = Path<Name> | `${Field<Name>}${" " | ","}${string}` | `${"instant(" | "lower(" | "`" | '"'}${string}`;
+type Expansion<Name> = Row<Name> extends { _expand?: infer All } ? (unknown extends All ? string : keyof All & string) : never;
+
+interface TypedChanges<Name> {
+  unset?: Field<Name>[];
+  increment?: { [_ in Path<Name>]?: number };
+  add?: { [_ in Path<Name>]?: unknown[] };
+  remove?: { [_ in Path<Name>]?: unknown[] };
+}
+
+/** The types of the fields of requests that name or hold the fields of records. */
+interface Narrowed<Name> extends Required<TypedChanges<Name>> {
+  record: Patch<Name>;
+  fields: Path<Name>[];
+  orderBy: Order<Name>;
+  expand: Expansion<Name>[];
+}
+
+type Narrow<Request, Name> = {
+  [Key in keyof Request]: Key extends keyof Narrowed<Name> ? Narrowed<Name>[Key]
+    : Key extends "writes" ? Request[Key] extends (infer One)[] | undefined ? Write<One, Name>[] : never
+    : Request[Key];
+};
+
+type Write<Request, Name> =
+  | (Omit<Request, "op" | "record"> & { op?: "create"; record: NewRow<Name> })
+  | (Narrow<Omit<Request, "op">, Name> & { op: "update" | "upsert" | "delete" });
+
+/** A request about the table `Name`. */
+export type ForTable<Request, Name> = { table: Name } & Narrow<Omit<Request, "table">, Declared<Name>>;
+
+/** A request that creates a record in the table `Name`. */
+export type ForNewRecord<Request, Name> = { table: Name; record: NewRow<Declared<Name>> } & Omit<Request, "table" | "record">;
+
+/** The names of a database's tables, without that of the database. */
+type TableOf<Database extends string> = { [Name in TableName]: Name extends `${Database}/${infer Table}` ? Table : never }[TableName];
+
+/** A request with writes to the tables of `Database`. */
+export type ForDatabase<Request extends { writes?: unknown[] }, Database extends string> = Omit<Request, "database" | "writes"> & {
+  database: Database;
+  writes?: {
+    [Table in TableOf<Database>]: { table: Table } & Write<Omit<NonNullable<Request["writes"]>[number], "table">, `${Database}/${Table}`>;
+  }[TableOf<Database>][];
+};
+
+type Filter = { query?: string; params?: { [key: string]: unknown } };
+
+/** A `Transaction` of a database whose tables are declared. */
+export interface TypedTransaction<Database extends string> {
+  get<Table extends TableOf<Database>>(table: Table, id: string): Promise<Row<`${Database}/${Table}`> | null>;
+  read<Table extends TableOf<Database>>(
+    table: Table,
+    page?: Filter & Narrow<{ orderBy?: 0; fields?: 0; order?: string; limit?: number; offset?: number; cursor?: string }, `${Database}/${Declared<Table>}`>,
+  ): Promise<{ records: Row<`${Database}/${Table}`>[]; versions: string[]; cursor: string }>;
+  count(table: TableOf<Database>, filter?: Filter): Promise<number>;
+  create<Table extends TableOf<Database>>(table: Table, record: NewRow<`${Database}/${Declared<Table>}`>): void;
+  update: TypedUpdate<Database>;
+  upsert: TypedUpdate<Database>;
+  delete(table: TableOf<Database>, id: string): void;
+}
+
+type TypedUpdate<Database extends string> = <Table extends TableOf<Database>>(
+  table: Table,
+  id: string,
+  record: Patch<`${Database}/${Declared<Table>}`>,
+  changes?: Narrow<Changes, `${Database}/${Declared<Table>}`>,
+) => void;

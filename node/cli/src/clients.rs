@@ -1,0 +1,145 @@
+//! `commons client` writes a client library, so that nobody needs the repository to get one.
+//!
+//! The binary holds the clients' sources and generators. A generator is written in its client's language, so this needs
+//! Python or Node.js, as the client itself does. The client covers the services of this binary, including your own.
+
+use crate::failure::Failure;
+use crate::{linked, output};
+use clap::{Args, ValueEnum};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+macro_rules! embedded {
+    ($($path:literal),* $(,)?) => { &[$(($path, include_str!(concat!("../../../", $path)))),*] };
+}
+
+/// The files by their paths in the repository. A test checks that none is missing.
+const SOURCES: &[(&str, &str)] = embedded![
+    "LICENSE",
+    "client/account.openapi.json",
+    "client/python/README.md",
+    "client/python/generate.py",
+    "client/python/runtime/__init__.py",
+    "client/python/runtime/actor.py",
+    "client/python/runtime/client.py",
+    "client/python/runtime/codec.py",
+    "client/python/runtime/errors.py",
+    "client/python/runtime/resume.py",
+    "client/python/runtime/stream.py",
+    "client/python/runtime/transaction.py",
+    "client/python/runtime/transport.py",
+    "client/python/runtime/worker.py",
+    "client/typescript/README.md",
+    "client/typescript/actor.js",
+    "client/typescript/auth.js",
+    "client/typescript/client.js",
+    "client/typescript/generate.js",
+    "client/typescript/package.json",
+    "client/typescript/positions.js",
+    "client/typescript/refine.js",
+    "client/typescript/socket.js",
+    "client/typescript/streams.js",
+    "client/typescript/tables.d.ts",
+    "client/typescript/transaction.js",
+    "client/typescript/transport.d.ts",
+    "client/typescript/transport.js",
+    "client/typescript/types.d.ts",
+    "client/typescript/watcher.js",
+    "client/typescript/worker.js",
+];
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Language {
+    /// A wheel for `pip install`; needs python3
+    Python,
+    /// An npm package with TypeScript types; needs node
+    #[value(alias = "typescript")]
+    Javascript,
+}
+
+#[derive(Args)]
+pub struct Write {
+    /// The client's language
+    language: Language,
+    /// Where to write it [default: the current folder for the wheel, and commons-client for the package]
+    #[arg(value_name = "DIR")]
+    folder: Option<PathBuf>,
+}
+
+/// Prints the path of the wheel or the package.
+pub fn run(asked: &Write) -> Result<(), Failure> {
+    let sources = tempfile::tempdir().and_then(|sources| unpack(sources.path()).map(|()| sources));
+    let sources = sources.map_err(|why| Failure::Run(format!("cannot write to the temporary folder: {why}")))?;
+    generate(asked, sources.path()).map(|path| output::line(&path))
+}
+
+fn unpack(folder: &Path) -> std::io::Result<()> {
+    let document = sdk::describe::openapi::openapi(&linked::services(), node_server::VERSION).to_string();
+    for (path, content) in SOURCES.iter().chain(&[("openapi.json", document.as_str())]) {
+        let path = folder.join(path);
+        std::fs::create_dir_all(path.parent().unwrap_or(folder))?;
+        std::fs::write(path, content)?;
+    }
+    Ok(())
+}
+
+fn generate(asked: &Write, sources: &Path) -> Result<String, Failure> {
+    let [services, account] = ["openapi.json", "client/account.openapi.json"].map(|path| sources.join(path));
+    let folder = |default: &str| asked.folder.clone().unwrap_or(default.into());
+    let (program, arguments) = match asked.language {
+        Language::Python => ("python3", [sources.join("client/python/generate.py"), folder("."), services, account]),
+        Language::Javascript => {
+            check_replaceable(&folder("commons-client"))?;
+            ("node", [sources.join("client/typescript/generate.js"), services, folder("commons-client"), account])
+        }
+    };
+    let ran = Command::new(program).args(&arguments).output();
+    let ran = ran.map_err(|why| Failure::Usage(format!("cannot run {program}, which this client needs: {why}")))?;
+    if !ran.status.success() {
+        return Err(Failure::Run(format!("{program} failed: {}", String::from_utf8_lossy(&ran.stderr).trim())));
+    }
+    Ok(match asked.language {
+        Language::Python => String::from_utf8_lossy(&ran.stdout).trim().into(),
+        Language::Javascript => arguments[2].display().to_string(),
+    })
+}
+
+/// The package has an `index.js`, a `package.json` and a `README.md`, which must not replace those of a project.
+fn check_replaceable(folder: &Path) -> Result<(), Failure> {
+    let is_empty = std::fs::read_dir(folder).map_or(true, |mut files| files.next().is_none());
+    let package = std::fs::read(folder.join("package.json")).unwrap_or_default();
+    if is_empty || serde_json::from_slice::<serde_json::Value>(&package).is_ok_and(|is| is["name"] == "commons-client")
+    {
+        return Ok(());
+    }
+    Err(Failure::Usage(format!("{} holds other files: choose an empty folder", folder.display())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_file_of_the_clients_is_embedded() {
+        let root = Path::new(&std::env::var("CARGO_MANIFEST_DIR").unwrap()).join("../..");
+        for folder in ["client/python", "client/python/runtime", "client/typescript"] {
+            for file in std::fs::read_dir(root.join(folder)).unwrap().map(Result::unwrap) {
+                let path = format!("{folder}/{}", file.file_name().display());
+                assert!(
+                    file.path().is_dir() || SOURCES.iter().any(|(known, _)| *known == path),
+                    "list {path} in SOURCES"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn the_package_replaces_only_itself() {
+        let folder = tempfile::tempdir().unwrap();
+        assert!(check_replaceable(folder.path()).is_ok());
+        for (name, is_allowed) in [("mine", false), ("commons-client", true)] {
+            std::fs::write(folder.path().join("package.json"), format!(r#"{{"name": "{name}"}}"#)).unwrap();
+            assert_eq!(check_replaceable(folder.path()).is_ok(), is_allowed);
+        }
+    }
+}

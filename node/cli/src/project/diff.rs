@@ -1,0 +1,58 @@
+//! Describes how an entry differs from what the account has.
+
+use super::Object;
+use super::file::dotted;
+use serde_json::Value;
+
+/// A rule is shown whole, because its end can decide who has access.
+const VALUE_CHARS_MAX: usize = 4100;
+
+/// Returns one line for each key that differs. The values of the `private` keys are left out.
+pub fn lines(old: &Object, new: &Object, private: &dyn Fn(&str) -> bool) -> Vec<String> {
+    let mut lines = vec![];
+    compare(&mut lines, &[], old, new, private);
+    lines
+}
+
+fn compare(lines: &mut Vec<String>, path: &[String], old: &Object, new: &Object, private: &dyn Fn(&str) -> bool) {
+    for key in new.keys().chain(old.keys().filter(|key| !new.contains_key(*key))) {
+        let path = [path, std::slice::from_ref(key)].concat();
+        let is_private = private(&path[0]);
+        let change = match (old.get(key), new.get(key)) {
+            (old, new) if old == new => continue,
+            (Some(Value::Object(old)), Some(Value::Object(new))) => {
+                compare(lines, &path, old, new, private);
+                continue;
+            }
+            (_, None) => "removed".into(),
+            (None, Some(new)) if is_private || new.is_object() => "added".into(),
+            (None, Some(new)) => format!("added {}", shown(new)),
+            _ if is_private => "changed".into(),
+            (Some(old), Some(new)) => format!("{} -> {}", shown(old), shown(new)),
+        };
+        lines.push(format!("{}: {change}", dotted(&path)));
+    }
+}
+
+fn shown(value: &Value) -> String {
+    let text = wire::exact::print(value.to_string());
+    text.char_indices().nth(VALUE_CHARS_MAX).map_or(text.clone(), |(end, _)| format!("{}...", &text[..end]))
+}
+
+/// Returns whether a value is what a field has when it is left out.
+pub fn is_zero(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::Bool(is) => !is,
+        Value::Number(number) => number.as_i64() == Some(0),
+        Value::String(text) => text.is_empty(),
+        Value::Array(items) => items.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
+    }
+}
+
+/// Returns the keys of `object` that differ from `defaults`, or from zero if they have no default.
+pub fn without_defaults(mut object: Object, defaults: &Value) -> Object {
+    object.retain(|key, value| defaults.get(key).map_or_else(|| !is_zero(value), |default| default != value));
+    object
+}

@@ -1,0 +1,126 @@
+//! Reads `commons.toml` as JSON, and remembers the line of every key so that a mistake can be located.
+
+use super::{Object, Result};
+use crate::failure::Failure;
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+use toml::de::{DeTable, DeValue};
+
+pub const NAME: &str = "commons.toml";
+const BYTES_MAX: u64 = 8 << 20;
+
+pub struct File {
+    /// The folder that the paths in the file are relative to.
+    pub folder: PathBuf,
+    pub root: Object,
+    /// The path of each key, and its line. Positions in arrays are not part of a path.
+    lines: Vec<(Vec<String>, usize)>,
+}
+
+impl File {
+    /// Reads the file in `folder`, which may also be the path of the file itself.
+    pub fn read(folder: &Path) -> Result<File> {
+        let folder = folder.parent().filter(|_| folder.ends_with(NAME)).unwrap_or(folder);
+        let folder = folder.strip_prefix(".").unwrap_or(folder);
+        let path = folder.join(NAME);
+        let usage = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
+        match std::fs::metadata(&path) {
+            Err(why) if why.kind() == std::io::ErrorKind::NotFound => {
+                Err(usage("there is no such file. Write one with `commons init` or `commons pull`".into()))
+            }
+            Ok(found) if found.len() > BYTES_MAX => Err(usage(format!("the limit is {} MiB", BYTES_MAX >> 20))),
+            _ => File::parse(folder, &wire::text_file::read(&path).map_err(|why| usage(why.to_string()))?),
+        }
+    }
+
+    pub fn parse(folder: &Path, text: &str) -> Result<File> {
+        // A mail's text must not depend on the system on which the project was checked out.
+        let text = text.replace("\r\n", "\n");
+        let breaks: Vec<usize> = text.match_indices('\n').map(|(at, _)| at).collect();
+        let mut reader = Reader { breaks, path: vec![], lines: vec![] };
+        // The parser's own text quotes the line, which may hold a secret by mistake.
+        let root = DeTable::parse(&text).map_err(|why| (why.span().unwrap_or_default().start, why.message().into()));
+        match root.and_then(|root| reader.table(root.get_ref())) {
+            Ok(root) => Ok(File { folder: folder.into(), root, lines: reader.lines }),
+            Err((at, why)) => {
+                Err(Failure::Usage(format!("{}:{}: {why}", folder.join(NAME).display(), reader.line(at))))
+            }
+        }
+    }
+
+    /// Describes a mistake in the entry at `path`. Its line is that of the key below `path` that `why` names best.
+    pub fn mistake(&self, path: &[String], why: &str) -> String {
+        let named = why.split(", expected").next().unwrap_or(why).split("; did you mean").next().unwrap_or(why);
+        let named = named.replace("env_vars", "env").to_lowercase();
+        let score = |keys: &[String]| {
+            let at = |key: &String| position(&named, &key.to_lowercase());
+            let first = keys.last().map_or(Some(0), at)?;
+            let found = keys.iter().filter_map(at).count();
+            Some((found, std::cmp::Reverse((keys.len(), first))))
+        };
+        let scored = self.lines.iter().filter_map(|(keys, line)| Some((score(keys.strip_prefix(path)?)?, *line)));
+        let line = scored.rev().max_by_key(|(score, _)| *score).map_or(1, |(_, line)| line);
+        format!("{}:{line}: {}: {why}", self.folder.join(NAME).display(), dotted(path))
+    }
+}
+
+/// Returns where `word` first appears in `text` as a whole word.
+fn position(text: &str, word: &str) -> Option<usize> {
+    let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
+    let is_whole = |at: &usize| !text[..*at].ends_with(is_letter) && !text[at + word.len()..].starts_with(is_letter);
+    text.match_indices(word).map(|(at, _)| at).find(is_whole).filter(|_| !word.is_empty())
+}
+
+/// Writes a path as TOML does.
+pub fn dotted(path: &[String]) -> String {
+    let key = |key: &String| {
+        let is_bare = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
+        if is_bare { key.clone() } else { Value::from(key.as_str()).to_string().replace('\x7f', "\\u007f") }
+    };
+    path.iter().map(key).collect::<Vec<_>>().join(".")
+}
+
+struct Reader {
+    /// The offsets of the line breaks.
+    breaks: Vec<usize>,
+    path: Vec<String>,
+    lines: Vec<(Vec<String>, usize)>,
+}
+
+impl Reader {
+    fn line(&self, offset: usize) -> usize {
+        self.breaks.partition_point(|at| *at < offset) + 1
+    }
+
+    /// An error is an offset and a message.
+    fn table(&mut self, table: &DeTable) -> Result<Object, (usize, String)> {
+        // The order of a schema's properties is the order of a form's fields.
+        let mut pairs: Vec<_> = table.iter().collect();
+        pairs.sort_by_key(|(key, _)| key.span().start);
+        let mut object = Object::new();
+        for (key, value) in pairs {
+            self.path.push(key.get_ref().to_string());
+            self.lines.push((self.path.clone(), self.line(key.span().start)));
+            object.insert(key.get_ref().to_string(), self.value(value)?);
+            self.path.pop();
+        }
+        Ok(object)
+    }
+
+    fn value(&mut self, value: &toml::Spanned<DeValue>) -> Result<Value, (usize, String)> {
+        let out_of_range = || (value.span().start, "the number is out of range".to_string());
+        Ok(match value.get_ref() {
+            DeValue::String(text) => text.to_string().into(),
+            DeValue::Boolean(is) => (*is).into(),
+            DeValue::Datetime(time) => time.to_string().into(),
+            DeValue::Integer(number) => {
+                i64::from_str_radix(number.as_str(), number.radix()).map_err(|_| out_of_range())?.into()
+            }
+            DeValue::Float(number) => {
+                number.as_str().parse::<f64>().ok().filter(|number| number.is_finite()).ok_or_else(out_of_range)?.into()
+            }
+            DeValue::Array(items) => items.iter().map(|item| self.value(item)).collect::<Result<Value, _>>()?,
+            DeValue::Table(table) => self.table(table)?.into(),
+        })
+    }
+}

@@ -1,0 +1,244 @@
+//! `[apps.NAME]`, with its domains and the publishable token of its pages.
+
+use super::functions::{deployment, live};
+use super::{BASE, Context, Entry, Files, Kind, Live, archive, each, mistake, simple, words};
+use crate::app::deploy::Prepared;
+use crate::app::pack;
+use crate::failure::Failure;
+use crate::function::text;
+use crate::project::api::{Api, detail, items, strings};
+use crate::project::{Result, file, rehearsal};
+use serde_json::{Value, json};
+
+const REPO: [&str; 3] = ["repo", "branch", "path"];
+
+pub static APPS: Kind = Kind {
+    id: "app",
+    path: &["apps", "*"],
+    endpoints: &["app.Run", "app.Update", "app.Upload", "app.Delete"],
+    keys: || [words(&["folder", "scopes", "env", "publishable"]), words(&REPO)].concat(),
+    normal: str::to_ascii_lowercase,
+    unreadable: &["publishable"],
+    private: &["env"],
+    has_code: true,
+    list: |api| api.names("app.List", json!({}), "services").map(simple),
+    read: |api, names| each(names, |name| read(api, &name[0])),
+    prepare,
+    complete,
+    apply,
+    remove: Some(remove),
+    pull,
+    ..BASE
+};
+
+fn get(api: &Api, name: &str) -> Result<Option<Value>> {
+    Ok(api.find("app.Get", json!({ "name": name }))?.map(|mut reply| reply["service"].take()))
+}
+
+fn read(api: &Api, name: &str) -> Result<Option<Live>> {
+    Ok(get(api, name)?.map(|app| live(&app, &app["env_vars"], &(APPS.keys)())))
+}
+
+fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
+    let has_token = entry.value.contains_key("publishable");
+    let folder = match (entry.value.shift_remove("folder"), entry.value.contains_key("repo")) {
+        (Some(Value::String(folder)), false) => context.folder.join(folder),
+        (None, _) if has_token => return mistake("publishable: needs a `folder`, to which the push adds files"),
+        (None, true) => return Ok(()),
+        // An app that was uploaded keeps its files.
+        (None, false) if *entry.old("repo") == "" => return Ok(()),
+        _ => return mistake("give either `folder`, relative to commons.toml, or `repo`"),
+    };
+    if folder.join(file::NAME).exists() && folder.join("index.html").exists() && !folder.join("app.toml").exists() {
+        return mistake("folder: this would publish the whole project. Move the site to a folder of its own");
+    }
+    if !folder.is_dir() {
+        return mistake(format!("folder: {} is not a folder", folder.display()));
+    }
+    let packed = pack::archive(&folder).or_else(|why| mistake(format!("folder: {why}")))?;
+    entry.upload = Some(archive::pack(&archive::unpack(&packed)?)?);
+    if has_token {
+        prepare_token(entry, context)?;
+    }
+    Ok(())
+}
+
+fn prepare_token(entry: &mut Entry, context: &Context) -> Result<()> {
+    let scopes = strings(entry.get("publishable"));
+    if scopes.is_empty() {
+        return mistake("publishable: must list the services that the pages call, such as [\"user\", \"db\"]");
+    }
+    let memo = &mut entry.note.memo;
+    // Only a token that manages tokens can tell whether the page's token has been revoked.
+    let active = context.api.call("account.ListTokens", json!({}));
+    let is_listed = |all: &Value| items(&all["tokens"]).any(|token| Some(&token["id"]) == memo.get("token_id"));
+    let is_active = active.as_ref().map_or(true, is_listed);
+    if !is_active || memo.get("scopes") != Some(&json!(scopes)) {
+        if let Some(old) = memo.get("token_id").and_then(Value::as_str).filter(|_| is_active) {
+            entry.warnings.push(format!("open pages still use the old token. Later, run `commons token revoke {old}`"));
+        }
+        memo.clear();
+        let allowed = active.map(drop).map_err(|why| detail(&why));
+        let allowed = allowed.and(rehearsal::check_scopes(context.scopes, &scopes).map_err(|error| error.detail));
+        allowed.or_else(|why| mistake(format!("publishable: {}", why.trim_start_matches("scopes: "))))?;
+        entry.live.iter_mut().for_each(|live| live.problem = Some("its pages get a new token".into()));
+    }
+    if !context.urls.is_empty() {
+        entry.value.insert("nodes".into(), context.urls.into());
+    }
+    Ok(())
+}
+
+/// Adds the repository, which a rehearsal does not use.
+fn complete(entry: &mut Entry) {
+    if !entry.value.contains_key("repo") {
+        return;
+    }
+    // The node chooses the default branch, and an update keeps a path unless it is given `.`.
+    let branch = entry.old("branch").as_str().filter(|old| ["main", "master"].contains(old));
+    let branch = branch.unwrap_or(if entry.live.is_some() { "master" } else { "" });
+    let path = if entry.old("path").as_str().is_none_or(str::is_empty) { "" } else { "." };
+    for (key, default) in REPO.into_iter().zip(["", branch, path].map(Value::from)) {
+        entry.canonical.insert(key.into(), entry.value.get(key).cloned().unwrap_or(default));
+    }
+}
+
+fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
+    let mut request = deployment(entry, "name");
+    let mut take = |key: &str| request.as_object_mut().and_then(|request| request.shift_remove(key));
+    let (scopes, mut nodes) = (take("publishable"), take("nodes"));
+    if api.is_rehearsal() && entry.upload.is_none() {
+        // A rehearsal cannot download a repository.
+        REPO.iter().for_each(|key| request[key] = Value::Null);
+        request["source"] = "export default () => new Response()".into();
+    }
+    let deploy = |archive: Option<Vec<u8>>| {
+        let prepared = Prepared { request: request.clone(), archive };
+        api.runtime.block_on(prepared.deploy(async |endpoint, request| api.send("app", endpoint, request).await))
+    };
+    let mut archive = entry.upload.clone();
+    if let (Some(scopes), Some(plain)) = (scopes.filter(|_| !api.is_rehearsal()), &entry.upload) {
+        if !entry.note.memo.contains_key("token") {
+            let request = json!({ "scopes": scopes, "description": format!("the pages of the app {}", entry.name[0]) });
+            let made = api.call("account.CreatePublishableToken", request)?;
+            let memo =
+                [("token", made["secret"].clone()), ("token_id", made["token"]["id"].clone()), ("scopes", scopes)];
+            entry.note.memo = memo.into_iter().map(|(key, value)| (key.into(), value)).collect();
+            // If the deployment fails, the next push uses this token rather than making another.
+            entry.note.inputs.clear();
+            entry.note.save(api)?;
+        }
+        if nodes.is_none() {
+            // Only an app that exists shows the cluster's public URL.
+            let app = entry.live.as_ref().map_or_else(|| deploy(archive.clone()), |live| Ok(live.reply.clone()))?;
+            nodes = text(&app, "backend").rsplit_once("/apps/").map(|(url, _)| json!([url]));
+        }
+        let config = json!({ "nodes": nodes, "token": entry.note.memo["token"] }).to_string();
+        archive = Some(archive::with_client(plain, &config)?);
+    }
+    let app = deploy(archive)?;
+    entry.url = text(&app, "url");
+    if api.is_rehearsal() {
+        return Ok(());
+    }
+    entry.note.memo.shift_remove("copy");
+    match entry.upload.as_ref().map(|plain| archive::keep_copy(api, &entry.name[0], plain)) {
+        Some(Ok(copy)) => drop(entry.note.memo.insert("copy".into(), copy)),
+        Some(Err(why)) => {
+            entry.warnings.push(format!("a pull will lack its files, because their copy failed: {}", detail(&why)))
+        }
+        None => {}
+    }
+    if entry.value.contains_key("publishable") && app["url"] == app["backend"] {
+        entry.warnings.push("its pages run no scripts until the cluster has the setting app.domain".into());
+    }
+    Ok(())
+}
+
+fn remove(api: &Api, entry: &Entry) -> Result<()> {
+    if let Some(id) = entry.note.memo.get("token_id") {
+        api.find("account.RevokeToken", json!({ "id": id }))?;
+    }
+    if entry.note.memo.contains_key("copy") {
+        archive::delete_copy(api, &entry.name[0])?;
+    }
+    api.call("app.Delete", json!({ "name": entry.name[0] })).map(drop)
+}
+
+fn pull(api: &Api, entry: &mut Entry, files: &mut Files) -> Result<()> {
+    let (name, folder) = (&entry.name[0], entry.path.join("/"));
+    let script = entry.live.as_ref().map(|live| text(&live.reply, "source")).filter(|source| !source.is_empty());
+    let found = match entry.note.memo.get("copy") {
+        _ if entry.value.contains_key("repo") => return Ok(()),
+        Some(copy) => archive::read_copy(api, name, copy)?,
+        None => script.map(|source| Files::from([("app.js".into(), source.into())])),
+    };
+    let Some(found) = found else {
+        entry.warnings.push("its files were not pushed, so they cannot be pulled. Add `folder` to deploy them".into());
+        return Ok(());
+    };
+    files.extend(found.into_iter().map(|(path, content)| (std::path::Path::new(&folder).join(path), content)));
+    entry.value.shift_insert(0, "folder".into(), folder.into());
+    Ok(())
+}
+
+pub static DOMAINS: Kind = Kind {
+    id: "domains",
+    path: &["apps", "*"],
+    endpoints: &["app.AddDomain", "app.RemoveDomain"],
+    keys: || words(&["domains"]),
+    normal: str::to_ascii_lowercase,
+    is_extra: true,
+    list: |api| (APPS.list)(api),
+    read: |api, names| each(names, |name| read_domains(api, &name[0])),
+    prepare: prepare_domains,
+    apply: apply_domains,
+    ..BASE
+};
+
+/// A rehearsal cannot verify a domain, so it returns nothing, and the entry is compared as it is.
+fn read_domains(api: &Api, name: &str) -> Result<Option<Live>> {
+    let app = if api.is_rehearsal() { None } else { get(api, name)? };
+    Ok(app.map(|app| Live::of(&json!({ "domains": app["custom_domains"] }), &(DOMAINS.keys)())))
+}
+
+fn prepare_domains(entry: &mut Entry, context: &Context) -> Result<()> {
+    let given = entry.value.entry("domains").or_insert(json!([]));
+    let mut domains: Vec<_> = strings(given).iter().map(|name| name.trim_end_matches('.').to_lowercase()).collect();
+    let is_label =
+        |label: &str| !label.is_empty() && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+    if given.as_array().map(Vec::len) != Some(domains.len())
+        || !domains.iter().all(|name| name.split('.').all(is_label))
+    {
+        return mistake("domains: must be a list of host names in ASCII, such as [\"www.example.com\"]");
+    }
+    let kept: Vec<_> =
+        strings(entry.old("domains")).into_iter().filter(|old| !context.prune && !domains.contains(old)).collect();
+    entry.kept = kept.iter().map(|domain| format!("the domain {domain}")).collect();
+    domains.extend(kept);
+    domains.sort();
+    domains.dedup();
+    entry.value.insert("domains".into(), domains.into());
+    Ok(())
+}
+
+fn apply_domains(api: &Api, entry: &mut Entry) -> Result<()> {
+    if api.is_rehearsal() {
+        return Ok(());
+    }
+    let (old, new) = (strings(entry.old("domains")), strings(entry.get("domains")));
+    let request = |domain: &String| json!({ "name": entry.name[0], "domain": domain });
+    for domain in old.iter().filter(|domain| !new.contains(domain)) {
+        api.call("app.RemoveDomain", request(domain))?;
+    }
+    for domain in new.iter().filter(|domain| !old.contains(domain)) {
+        match api.call("app.AddDomain", request(domain)) {
+            // The error says which DNS record is missing. The next push tries again.
+            Err(Failure::Call(client::Error::Answered(error))) if error.reason == "domain_not_verified" => {
+                entry.warnings.push(error.detail);
+            }
+            other => drop(other?),
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,164 @@
+//! `[databases.NAME]`, in the shape of `db.SetSchema`. A table that is removed keeps its records.
+
+use super::{BASE, Context, Entry, Files, Kind, Live, each, mistake, simple, words};
+use crate::function::text;
+use crate::project::api::{Api, items, strings};
+use crate::project::{Object, Result, render};
+use serde_json::{Value, json};
+use std::time::{Duration, Instant};
+
+/// How long a push waits for indexes to be built and records to be checked.
+const READY_WITHIN: Duration = Duration::from_secs(10);
+const READ_EVERY: Duration = Duration::from_millis(100);
+
+pub static DATABASES: Kind = Kind {
+    id: "database",
+    path: &["databases", "*"],
+    sections: &[&["lookups"], &["tables"], &["tables", "*"]],
+    endpoints: &["db.SetSchema"],
+    keys: || words(&["lookups", "tables"]),
+    normal,
+    list: |api| api.names("db.ListDatabases", json!({}), "databases").map(simple),
+    read: |api, names| each(names, |name| read(api, &name[0])),
+    prepare,
+    check_change,
+    apply,
+    pull,
+    ..BASE
+};
+
+pub fn normal(name: &str) -> String {
+    name.to_ascii_lowercase().replace('-', "_")
+}
+
+fn read(api: &Api, database: &str) -> Result<Option<Live>> {
+    let Some(reply) = api.find("db.DescribeDatabase", json!({ "database": database }))? else { return Ok(None) };
+    let mut live = Live::of(&reply, &(DATABASES.keys)());
+    for table in tables(&mut live.value).filter_map(|(_, table)| table.as_object_mut()) {
+        table.retain(|_, value| !value.is_null());
+    }
+    live.problem = items(&reply["states"]).find_map(failed_index);
+    Ok(Some(live))
+}
+
+/// Describes an index of a table whose build has failed.
+pub fn failed_index(table: &Value) -> Option<String> {
+    let failed = items(&table["indexes"]).find(|index| index["failure"] != "" && table["in_schema"] != false)?;
+    Some(format!("the index {} could not be built: {}", text(failed, "field"), text(failed, "failure")))
+}
+
+fn tables(database: &mut Object) -> impl Iterator<Item = (&String, &mut Value)> {
+    database.get_mut("tables").and_then(Value::as_object_mut).into_iter().flatten()
+}
+
+/// Replaces each `schema` that is given as JSON text by its value. TOML has no other way to write null.
+pub fn parse_schemas(database: &mut Object) -> Result<()> {
+    for (name, table) in tables(database) {
+        if let Some(text) = table["schema"].as_str() {
+            match wire::exact::parse(text) {
+                Ok(schema) => table["schema"] = schema,
+                Err(why) => return mistake(format!("tables.{name}.schema: the text is not JSON: {why}")),
+            }
+        }
+    }
+    Ok(())
+}
+
+fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
+    parse_schemas(&mut entry.value)?;
+    for part in ["lookups", "tables"] {
+        let old = entry.old(part).as_object().cloned().unwrap_or_default();
+        let Value::Object(new) = entry.value.entry(part).or_insert(json!({})) else {
+            return mistake(format!("{part}: must be a table"));
+        };
+        for (name, old) in old.into_iter().filter(|_| !context.prune) {
+            match new.iter_mut().find(|(key, _)| **key == name || (part == "tables" && normal(key) == name)) {
+                Some((_, Value::Object(table))) => {
+                    let kept = keep_indexes(table, &old["indexes"]).into_iter();
+                    entry.kept.extend(kept.map(|index| format!("the index {index} of tables.{name}")));
+                }
+                Some(_) => {}
+                None => {
+                    entry.kept.push(format!("{part}.{name}"));
+                    new.insert(name, old);
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Adds those of the `old` indexes that the table lacks, and returns their names.
+pub fn keep_indexes(table: &mut Object, old: &Value) -> Vec<String> {
+    let name = |index: &Value| strings(&index["fields"]).join(",");
+    let is_same = |a: &Value, b: &Value| {
+        let [a, b] = [a, b].map(|index| name(index).replace([' ', '`', '"'], ""));
+        // An index can be read in both directions.
+        a == b || [(&a, &b), (&b, &a)].iter().any(|(up, down)| format!("{}desc", up.replace(',', "desc,")) == **down)
+    };
+    let mut kept = vec![];
+    for index in items(old) {
+        if let Value::Array(new) = table.entry("indexes").or_insert(json!([]))
+            && !new.iter().any(|new| is_same(new, index))
+        {
+            kept.push(name(index));
+            new.push(index.clone());
+        }
+    }
+    kept
+}
+
+fn check_change(entry: &mut Entry, _: &Context) -> Result<()> {
+    let old = entry.old("tables").as_object().cloned().unwrap_or_default();
+    for name in old.keys().filter(|name| entry.canonical["tables"].get(name).is_none()) {
+        entry.warnings.push(format!("tables.{name} is closed, and keeps its records until you call db.DropTable"));
+    }
+    Ok(())
+}
+
+fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
+    let reply = api.call("db.SetSchema", entry.request("database"))?;
+    if api.is_rehearsal() {
+        entry.warnings.extend(strings(&reply["warnings"]));
+        return Ok(());
+    }
+    let described = until_ready(api, entry, "db.DescribeDatabase", "database", |reply| reply["ready"] == true)?;
+    for table in items(&described["states"]).filter(|table| table["in_schema"] == true) {
+        let (name, misfits) = (text(table, "name"), text(table, "misfit_count"));
+        entry.warnings.extend(failed_index(table).map(|why| format!("tables.{name}: {why}")));
+        if misfits != "0" {
+            entry.warnings.push(format!("tables.{name}: {misfits} records do not fit. db.ValidateRecords lists them"));
+        }
+    }
+    Ok(())
+}
+
+/// Calls `endpoint` with the entry's name in `field` until the reply is ready, and returns the last reply.
+pub fn until_ready(
+    api: &Api,
+    entry: &mut Entry,
+    endpoint: &str,
+    field: &str,
+    is_ready: fn(&Value) -> bool,
+) -> Result<Value> {
+    let began = Instant::now();
+    loop {
+        let reply = api.call(endpoint, json!({ field: entry.name[0] }))?;
+        if is_ready(&reply) || api.is_rehearsal() {
+            return Ok(reply);
+        }
+        if began.elapsed() > READY_WITHIN {
+            entry.warnings.push(format!("indexes are still being built. {endpoint} shows the progress"));
+            return Ok(reply);
+        }
+        // tidy: sleep because no endpoint waits for an index.
+        std::thread::sleep(READ_EVERY);
+    }
+}
+
+fn pull(_: &Api, entry: &mut Entry, _: &mut Files) -> Result<()> {
+    for (_, table) in tables(&mut entry.value).filter(|(_, table)| !render::fits(table)) {
+        table["schema"] = wire::exact::print(format!("{:#}\n", table["schema"])).into();
+    }
+    Ok(())
+}

@@ -1,0 +1,114 @@
+//! `[functions.NAME]`, and what functions, actors and apps have in common: a file of code, an environment and scopes.
+
+use super::{BASE, Context, Entry, Files, Kind, Live, each, fields_of, mistake, simple};
+use crate::function::deploy::{Deploy, Prepared};
+use crate::function::text;
+use crate::project::api::{Api, detail, strings};
+use crate::project::migrations;
+use crate::project::{Object, Result};
+use serde_json::{Value, json};
+use service_support_guest::engine::Language;
+use service_support_guest::settings::language;
+
+/// The fields of `function.Deploy` that the key `file` replaces, or that have no effect.
+const NOT_KEYS: [&str; 9] =
+    ["name", "source", "upload", "runtime", "repo", "branch", "subfolder", "region", "env_vars"];
+
+pub static FUNCTIONS: Kind = Kind {
+    id: "function",
+    path: &["functions", "*"],
+    endpoints: &["function.Deploy", "function.Update", "function.Upload", "function.Delete"],
+    keys: || fields_of("function.Deploy", &NOT_KEYS, &["file", "env"]),
+    normal: str::to_ascii_lowercase,
+    private: &["env"],
+    defaults: || json!({ "timeout": 30, "memory": 128 }),
+    has_code: true,
+    list: |api| {
+        let names = api.names("function.List", json!({}), "functions")?;
+        Ok(simple(names.into_iter().filter(|name| !migrations::is_function(name)).collect()))
+    },
+    read: |api, names| each(names, |name| read(api, &name[0])),
+    prepare: read_code,
+    apply,
+    remove: Some(|api, entry| api.call("function.Delete", json!({ "name": entry.name[0] })).map(drop)),
+    pull: |api, entry, files| {
+        entry.value.retain(|key, value| key != "entrypoint" || *value != entry.name[0]);
+        pull_code(api, entry, files)
+    },
+    ..BASE
+};
+
+fn read(api: &Api, name: &str) -> Result<Option<Live>> {
+    let Some(reply) = api.find("function.Describe", json!({ "name": name }))? else { return Ok(None) };
+    let function = &reply["function"];
+    let mut live = live(function, &function["env_vars"], &(FUNCTIONS.keys)());
+    add_code(&mut live, &function["runtime"], &function["source"]);
+    Ok(Some(live))
+}
+
+/// Returns a deployment as an entry.
+pub fn live(reply: &Value, env: &Value, keys: &[String]) -> Live {
+    let mut live = Live { version: json!([reply["created"], reply["version"]]), ..Live::of(reply, keys) };
+    live.value.insert("env".into(), env.clone());
+    live.problem = (reply["status"] == "DeploymentError").then(|| "its last deployment failed".into());
+    live
+}
+
+pub fn add_code(live: &mut Live, runtime: &Value, source: &Value) {
+    let runtime = match runtime.as_str().and_then(language) {
+        Some(Language::JavaScript) => "js",
+        Some(Language::TypeScript) => "ts",
+        _ => "wasm",
+    };
+    live.value.extend([("runtime".into(), runtime.into()), ("source".into(), source.clone())]);
+}
+
+/// Replaces the key `file` by the code and its runtime.
+pub fn read_code(entry: &mut Entry, context: &Context) -> Result<()> {
+    let Some(Value::String(file)) = entry.value.shift_remove("file") else {
+        return mistake("file: give the path of the code, relative to commons.toml");
+    };
+    let prepared = Deploy::of_file(context.folder.join(file)).prepare();
+    let Prepared { mut request, upload } = prepared.or_else(|why| mistake(format!("file: {}", detail(&why))))?;
+    entry.value.extend(["runtime", "source"].iter().filter_map(|key| request.shift_remove_entry(*key)));
+    entry.upload = upload;
+    Ok(())
+}
+
+/// Returns the request that makes a deployment equal to the entry, whether or not it exists.
+pub fn deployment(entry: &Entry, name_field: &str) -> Value {
+    let mut request = entry.complete_request(name_field);
+    let mut env = entry.get("env").as_object().cloned().unwrap_or_default();
+    for name in entry.old("env").as_object().into_iter().flat_map(Object::keys) {
+        env.entry(name).or_insert("".into());
+    }
+    request["env_vars"] = env.into();
+    // Without scopes, code would get those of whoever happens to push.
+    if request["scopes"].is_null() || (request["scopes"].is_array() && strings(&request["scopes"]).is_empty()) {
+        request["scopes"] = json!(["none"]);
+    }
+    if let Some(request) = request.as_object_mut() {
+        request.retain(|key, _| key != "env" && !(key == "source" && entry.upload.is_some()));
+    }
+    request
+}
+
+fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
+    let request = deployment(entry, "name").as_object().cloned().unwrap_or_default();
+    let deploying = Prepared { request, upload: entry.upload.clone() }
+        .deploy(async |endpoint, request| api.send("function", endpoint, request).await);
+    entry.url = text(&api.runtime.block_on(deploying)?, "url");
+    Ok(())
+}
+
+/// Moves the code from the entry to a file.
+pub fn pull_code(_: &Api, entry: &mut Entry, files: &mut Files) -> Result<()> {
+    let [runtime, source] = ["runtime", "source"].map(|key| entry.value.shift_remove(key).unwrap_or_default());
+    let file = format!("{}.{}", entry.path.join("/"), runtime.as_str().unwrap_or_default());
+    entry.value.shift_insert(0, "file".into(), file.as_str().into());
+    match source.as_str().filter(|source| !source.is_empty()) {
+        Some(source) => drop(files.insert(file.into(), source.into())),
+        None => entry.warnings.push(format!("its code cannot be downloaded. Put it in {file}")),
+    }
+    Ok(())
+}

@@ -1,0 +1,292 @@
+//! The kinds of entry in a project file. A [`Kind`] says where its entries are in the file, and how to read, set and
+//! remove one. To add a kind, write its table in a file here and list it in [`ALL`].
+
+mod actors;
+mod apps;
+mod archive;
+pub mod databases;
+mod events;
+mod functions;
+mod rules;
+mod schedules;
+mod tables;
+mod users;
+
+use super::api::Api;
+use super::notes::{Note, digest};
+use super::rehearsal::SERVICES;
+use super::{Object, Result};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+/// The kinds in the order in which a push applies them. Migrations run before the first kind that has code.
+pub static ALL: [&Kind; 15] = [
+    &databases::DATABASES,
+    &tables::TABLES,
+    &tables::SEARCH,
+    &rules::FILES,
+    &rules::IMAGES,
+    &events::GROUPS,
+    &users::MAIL,
+    &users::SIGN_IN,
+    &users::PROVIDERS,
+    &rules::SPAM,
+    &functions::FUNCTIONS,
+    &actors::ACTORS,
+    &apps::APPS,
+    &apps::DOMAINS,
+    &schedules::SCHEDULES,
+];
+
+/// What identifies an entry among those of its kind: one text for each `*` in the kind's path.
+pub type Name = Vec<String>;
+/// The entries of one kind that the account has.
+pub type Lives = BTreeMap<Name, Live>;
+/// The files that a pull writes, by their paths in the project.
+pub type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+pub struct Kind {
+    /// The kind's name in notes, which must never change.
+    pub id: &'static str,
+    /// Where the entries are in the file. Each `*` stands for a part of an entry's name.
+    pub path: &'static [&'static str],
+    /// The paths below an entry that a pull writes as sections.
+    pub sections: &'static [&'static [&'static str]],
+    /// The writing endpoints that the kind stands for. All are of one service.
+    pub endpoints: &'static [&'static str],
+    /// Returns the keys that an entry may have. With none, it may have any.
+    pub keys: fn() -> Vec<String>,
+    /// Returns a part of a name as the service stores it.
+    pub normal: fn(&str) -> String,
+    /// The keys that the service does not return.
+    pub unreadable: &'static [&'static str],
+    /// The keys whose values may name a secret, and are never shown.
+    pub private: &'static [&'static str],
+    /// Returns the values, other than zero, of the keys that are left out.
+    pub defaults: fn() -> Value,
+    /// Whether an entry deploys code, which is slow to rehearse.
+    pub has_code: bool,
+    /// Whether the kind only adds keys to the entries of another kind.
+    pub is_extra: bool,
+    /// Returns the names of the account's entries.
+    pub list: fn(&Api) -> Result<Vec<Name>>,
+    /// Returns those of the named entries that the account has.
+    pub read: fn(&Api, &[Name]) -> Result<Lives>,
+    /// Reads the entry's files, and adds what the account has and must keep.
+    pub prepare: fn(&mut Entry, &Context) -> Result<()>,
+    /// Adds what the rehearsal could not find out to `canonical`.
+    pub complete: fn(&mut Entry),
+    /// Refuses a change that would lose something, or adds a warning.
+    pub check_change: fn(&mut Entry, &Context) -> Result<()>,
+    /// Sets the entry up. In a rehearsal, it has no `live` and no `canonical`.
+    pub apply: fn(&Api, &mut Entry) -> Result<()>,
+    /// Removes an entry. Without this, an entry is removed by applying an empty one.
+    pub remove: Option<fn(&Api, &Entry) -> Result<()>>,
+    /// Turns what `read` returned into the form of the file, and adds its files. The entry has a note only if it is as
+    /// a push has left it.
+    pub pull: fn(&Api, &mut Entry, &mut Files) -> Result<()>,
+}
+
+const BASE: Kind = Kind {
+    id: "",
+    path: &[],
+    sections: &[],
+    endpoints: &[],
+    keys: Vec::new,
+    normal: |name| name.into(),
+    unreadable: &[],
+    private: &[],
+    defaults: || Value::Null,
+    has_code: false,
+    is_extra: false,
+    list: |_| Ok(vec![vec![]]),
+    read: |_, _| Ok(BTreeMap::new()),
+    prepare: |_, _| Ok(()),
+    complete: |_| {},
+    check_change: |_, _| Ok(()),
+    apply: |_, _| Ok(()),
+    remove: None,
+    pull: |_, _, _| Ok(()),
+};
+
+impl Kind {
+    pub fn service(&self) -> &'static str {
+        self.endpoints[0].split('.').next().unwrap_or_default()
+    }
+
+    pub fn is_after_migrations(&self) -> bool {
+        ALL.iter().skip_while(|kind| !kind.has_code).any(|kind| kind.id == self.id)
+    }
+
+    /// Returns the path of an entry in the file.
+    pub fn path_of(&self, name: &[String]) -> Vec<String> {
+        let mut name = name.iter().cloned();
+        let part = |part: &&str| if *part == "*" { name.next().unwrap_or_default() } else { part.to_string() };
+        self.path.iter().map(part).collect()
+    }
+
+    pub fn read_one(&self, api: &Api, name: &Name) -> Result<Option<Live>> {
+        Ok((self.read)(api, std::slice::from_ref(name))?.remove(name))
+    }
+}
+
+/// An entry as the account has it.
+#[derive(Clone, Debug, Default)]
+pub struct Live {
+    /// The keys that the service returns, including those that have their default.
+    pub value: Object,
+    /// The service's reply.
+    pub reply: Value,
+    /// It changes with every deployment.
+    pub version: Value,
+    /// The unreadable keys that are known to be set.
+    pub hidden: Vec<&'static str>,
+    /// Why the entry must be applied again even if it is the same.
+    pub problem: Option<String>,
+    /// Why removing the entry would lose data.
+    pub in_use: Option<String>,
+}
+
+impl Live {
+    /// Takes the entry's `keys` from a reply.
+    fn of(reply: &Value, keys: &[String]) -> Live {
+        let value = keys.iter().filter_map(|key| Some((key.clone(), reply.get(key)?.clone()))).collect();
+        Live { value, reply: reply.clone(), ..Live::default() }
+    }
+
+    /// The digest leaves out the environment, whose values could be guessed from it. The version covers them.
+    pub fn digest(&self) -> String {
+        let value: BTreeMap<_, _> = self.value.iter().filter(|(key, _)| *key != "env").collect();
+        digest(json!([value, self.version]).to_string())
+    }
+}
+
+/// An entry of the file, on its way to the account.
+#[derive(Clone)]
+pub struct Entry {
+    pub kind: &'static Kind,
+    pub name: Name,
+    /// The path as the file spells it.
+    pub path: Vec<String>,
+    pub value: Object,
+    /// Code or an archive that is uploaded in pieces.
+    pub upload: Option<Vec<u8>>,
+    /// The entry as the rehearsal returned it.
+    pub canonical: Object,
+    pub live: Option<Live>,
+    /// The note of the last push, which is empty if there was none.
+    pub note: Note,
+    /// The parts that only the account has, and that `--prune` would remove.
+    pub kept: Vec<String>,
+    pub warnings: Vec<String>,
+    /// The address at which the entry is served.
+    pub url: String,
+}
+
+impl Entry {
+    pub fn new(kind: &'static Kind, name: Name, value: Object) -> Entry {
+        Entry {
+            kind,
+            path: kind.path_of(&name),
+            name,
+            value,
+            upload: None,
+            canonical: Object::new(),
+            live: None,
+            note: Note::default(),
+            kept: vec![],
+            warnings: vec![],
+            url: String::new(),
+        }
+    }
+
+    pub fn get(&self, key: &str) -> &Value {
+        self.value.get(key).unwrap_or(&Value::Null)
+    }
+
+    /// Returns a key of what the account has.
+    fn old(&self, key: &str) -> &Value {
+        self.live.as_ref().and_then(|live| live.value.get(key)).unwrap_or(&Value::Null)
+    }
+
+    /// Warns of the unreadable keys that a pull cannot know.
+    fn warn_of_unreadable(&mut self) {
+        if !self.note.is_applied {
+            self.warnings
+                .push(format!("these cannot be read, so add any that it has: {}", self.kind.unreadable.join(", ")));
+        }
+    }
+
+    /// Returns the entry with its name in `field`.
+    fn request(&self, field: &str) -> Value {
+        let mut request = Value::from(self.value.clone());
+        request[field] = self.name[0].as_str().into();
+        request
+    }
+
+    /// Works like [`Entry::request`] for an endpoint that keeps the fields that are left out, by adding their defaults.
+    fn complete_request(&self, field: &str) -> Value {
+        let mut request = self.request(field);
+        self.canonical.iter().for_each(|(key, value)| request[key] = value.clone());
+        request
+    }
+}
+
+/// The circumstances of a push.
+pub struct Context<'a> {
+    pub api: &'a Api,
+    pub folder: &'a Path,
+    pub prune: bool,
+    /// The addresses at which browsers reach the nodes.
+    pub urls: &'a [String],
+    /// The scopes of the token that pushes.
+    pub scopes: &'a [String],
+}
+
+/// Returns the fields of an endpoint's request without `except`, followed by `more`. A new field of the endpoint
+/// thereby becomes a key of the file.
+fn fields_of(endpoint: &str, except: &[&str], more: &[&str]) -> Vec<String> {
+    let fields = request_fields(endpoint).into_iter().map(|field| field.name);
+    fields.filter(|name| !except.contains(&name.as_str())).chain(words(more)).collect()
+}
+
+fn request_fields(endpoint: &str) -> Vec<sdk::describe::Field> {
+    static DESCRIBED: std::sync::LazyLock<Vec<sdk::describe::Described>> = std::sync::LazyLock::new(|| {
+        let is_used = |service: &&sdk::Service| ALL.iter().any(|kind| kind.service() == service.name());
+        sdk::describe::describe(&SERVICES.iter().filter(is_used).cloned().collect::<Vec<_>>())
+    });
+    let (service, name) = endpoint.split_once('.').unwrap_or_default();
+    let mut endpoints = DESCRIBED.iter().filter(|one| one.name == service).flat_map(|one| &one.endpoints);
+    endpoints.find(|one| one.name == name).map(|one| one.fields.clone()).unwrap_or_default()
+}
+
+fn words(words: &[&str]) -> Vec<String> {
+    words.iter().map(|word| word.to_string()).collect()
+}
+
+/// Turns names of one part into [`Name`]s.
+fn simple(names: Vec<String>) -> Vec<Name> {
+    names.into_iter().map(|name| vec![name]).collect()
+}
+
+/// Reads entries one at a time.
+fn each(names: &[Name], read: impl Fn(&Name) -> Result<Option<Live>>) -> Result<Lives> {
+    names.iter().filter_map(|name| read(name).map(|live| Some((name.clone(), live?))).transpose()).collect()
+}
+
+/// Picks the named entries from a list whose items have their name in `field`.
+fn among(names: &[Name], list: &[Value], field: &str, live: impl Fn(&Value) -> Live) -> Lives {
+    let named = list.iter().map(|item| (vec![crate::function::text(item, field)], item));
+    let wanted: std::collections::BTreeSet<&Name> = names.iter().collect();
+    named.filter(|(name, _)| wanted.contains(name)).map(|(name, item)| (name, live(item))).collect()
+}
+
+/// Replies have 64-bit integers as strings, and the file has them as numbers.
+fn number(value: &Value) -> Value {
+    value.as_str().and_then(|text| text.parse::<i64>().ok()).map_or_else(|| value.clone(), Value::from)
+}
+
+fn mistake<T>(why: impl Into<String>) -> Result<T> {
+    Err(crate::failure::Failure::Usage(why.into()))
+}

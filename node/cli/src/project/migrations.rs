@@ -1,0 +1,256 @@
+//! The scripts in `migrations`, which run once each in the order of their numbers.
+//!
+//! A script runs as a private function that exists only meanwhile. It can run in several *steps*, and each step has a
+//! request id that is stored before the step begins. A push that continues after a crash therefore repeats no write.
+
+use super::api::{Api, Backend, detail};
+use super::notes::{self, digest};
+use super::plan::{Planner, is_mistake};
+use super::{Object, Result};
+use crate::failure::Failure;
+use crate::function::deploy::{Deploy, Prepared};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::path::Path;
+
+const FOLDER: &str = "migrations";
+const EXTENSIONS: [&str; 4] = ["js", "mjs", "ts", "mts"];
+const FUNCTION_PREFIX: &str = "commons-migration-";
+/// For this long after a step has begun, no other push touches the migration. A step takes at most 30 seconds.
+const LEASE_SECS: i64 = 45;
+/// A request id is kept for 24 hours. This leaves an hour for clocks that differ.
+const REPEATABLE_SECS: i64 = 23 * 3600;
+/// The handler that is added to a script. `MIGRATE` stands for the script's function.
+const HANDLER: &str = r#"
+if (typeof MIGRATE !== "function") throw new Error("a migration must have `export async function migrate() { }`");
+export const commonsMigration = async ({ body }) => ({ resume: (await MIGRATE(body.resume ?? undefined))?.resume || null });
+"#;
+
+/// The note about one migration. Later releases must be able to read it.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Progress {
+    project: String,
+    /// The file's name without its extension.
+    name: String,
+    /// The digest of the file.
+    digest: String,
+    is_done: bool,
+    /// The request id of the current step, and when that step first began, in seconds.
+    request_id: String,
+    began: i64,
+    /// What the previous step returned.
+    resume: Value,
+    /// Until this time, a push may be running the current step.
+    leased_until: i64,
+}
+
+pub struct Migration {
+    pub path: String,
+    progress: Progress,
+    /// The version of the note, or null if there is none.
+    version: Value,
+    request: Object,
+}
+
+#[derive(Default)]
+pub struct Pending {
+    pub migrations: Vec<Migration>,
+    pub mistakes: Vec<String>,
+    pub warnings: Vec<String>,
+}
+
+pub fn is_function(name: &str) -> bool {
+    name.starts_with(FUNCTION_PREFIX)
+}
+
+fn number(name: &str) -> Option<u64> {
+    name.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()
+}
+
+fn digest_of(file: &Path) -> Result<String, String> {
+    wire::text_file::read(file).map(|text| digest(text.replace("\r\n", "\n"))).map_err(|why| why.to_string())
+}
+
+fn now() -> i64 {
+    jiff::Timestamp::now().as_second()
+}
+
+/// Returns the migrations that have not finished, after checking them.
+pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending> {
+    let (folder, mut pending) = (planner.context.folder.join(FOLDER), Pending::default());
+    let listed = match std::fs::read_dir(&folder).and_then(Iterator::collect::<std::io::Result<Vec<_>>>) {
+        Err(why) if why.kind() == std::io::ErrorKind::NotFound => return Ok(pending),
+        listed => listed.map_err(|why| Failure::Usage(format!("{}: {why}", folder.display())))?,
+    };
+    let name_of = |path: &Path| path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let mut files: Vec<_> = listed.iter().map(|file| file.path()).filter(|path| path.is_file()).collect();
+    // Any other file, such as a README or an editor's copy, is no migration, unless its name says that it should be.
+    files.retain(|path| {
+        let is_script = EXTENSIONS.iter().any(|known| path.extension().is_some_and(|is| is == *known));
+        let is_other_language =
+            ["sql", "py", "sh", "cjs"].iter().any(|known| path.extension().is_some_and(|is| is == *known));
+        (is_script || is_other_language) && !name_of(path).starts_with('.')
+    });
+    files.sort_by_key(|path| (number(&name_of(path)), path.clone()));
+    let notes: Vec<(Progress, Value)> = notes::load(planner.context.api, FOLDER)?;
+    // Renaming the project must not run its migrations again, so a project that has run one of these very files is taken
+    // for this one under an earlier name.
+    let is_here = |old: &Progress| {
+        files.iter().any(|file| name_of(file) == old.name && digest_of(file).is_ok_and(|is| is == old.digest))
+    };
+    let earlier = notes.iter().filter(|(old, _)| old.project != project && is_here(old));
+    let names: Vec<String> = earlier.map(|(old, _)| old.project.clone()).chain([project.into()]).collect();
+    for (at, file) in files.iter().enumerate() {
+        let (name, path) = (name_of(file), file.display().to_string());
+        let checked = match number(&name) {
+            None => Err("the name must start with a number, as in 0001-add-status.js".to_string()),
+            Some(_) if !EXTENSIONS.iter().any(|known| file.extension().is_some_and(|is| is == *known)) => {
+                Err("a migration is a .js or .ts file".into())
+            }
+            same if at > 0 && number(&name_of(&files[at - 1])) == same => {
+                Err("another migration has this number".into())
+            }
+            Some(_) => digest_of(file),
+        };
+        let migration = checked.map_err(Failure::Usage).and_then(|digest| {
+            let new = Progress { project: project.into(), name, digest, ..Progress::default() };
+            let Some((progress, version)) = resumed(new, &notes, &names, rerun, &mut pending.warnings)? else {
+                return Ok(None);
+            };
+            let migration = Migration { path: path.clone(), request: request(file, &progress)?, progress, version };
+            planner.need(&["function:write".into(), "secret:Set".into()])?;
+            migration.deploy(planner.rehearsal).map(|()| Some(migration))
+        });
+        match migration {
+            Ok(migration) => pending.migrations.extend(migration),
+            Err(failure) if is_mistake(&failure) => pending.mistakes.push(format!("{path}: {}", detail(&failure))),
+            Err(failure) => return Err(failure),
+        }
+    }
+    Ok(pending)
+}
+
+/// Returns where a migration must start, with the version of its note, or `None` if it has run. `names` are the
+/// names that the project has had.
+fn resumed(
+    new: Progress,
+    notes: &[(Progress, Value)],
+    names: &[String],
+    rerun: bool,
+    warnings: &mut Vec<String>,
+) -> Result<Option<(Progress, Value)>> {
+    let refuse = |why: String| Err(Failure::Usage(why));
+    let is_own = |old: &Progress| names.contains(&old.project);
+    let is_same = |old: &Progress| {
+        is_own(old) && (old.name == new.name || (old.digest == new.digest && number(&old.name) == number(&new.name)))
+    };
+    let Some((old, version)) = notes.iter().find(|(old, _)| is_same(old)) else {
+        return match notes.iter().find(|(old, _)| is_own(old) && number(&old.name) >= number(&new.name)) {
+            Some((later, _)) => refuse(format!("{} has already run, so this one needs a higher number", later.name)),
+            None => Ok(Some((new, Value::Null))),
+        };
+    };
+    let is_edited = old.digest != new.digest;
+    if old.is_done {
+        warnings.extend(
+            is_edited.then(|| format!("the migration {} was edited after it ran, and does not run again", old.name)),
+        );
+        return Ok(None);
+    }
+    if old.leased_until > now() {
+        return refuse(format!("another push may be running it. Try again in {} s", old.leased_until - now()));
+    }
+    if !rerun && (is_edited || now() - old.began > REPEATABLE_SECS) {
+        let cause = if is_edited { "has been edited since" } else { "that was too long ago to continue safely" };
+        return refuse(format!(
+            "it began and did not finish, and {cause}. Check what it has written, and pass --rerun to run it again"
+        ));
+    }
+    let request_id = if rerun { String::new() } else { old.request_id.clone() };
+    Ok(Some((Progress { digest: new.digest, request_id, ..old.clone() }, version.clone())))
+}
+
+/// Returns the request that deploys the script.
+fn request(file: &Path, progress: &Progress) -> Result<Object> {
+    let mut request = Deploy::of_file(file.into()).prepare()?.request;
+    let source = request.get("source").and_then(Value::as_str);
+    let source = source.ok_or_else(|| Failure::Usage("a migration has at most 2 MiB".into()))?;
+    // A bundler may rename the function, and export it as in `migrate2 as migrate`.
+    let is_letter = |letter: char| letter.is_alphanumeric() || "_$".contains(letter);
+    let exports = source.rsplit_once("export {").and_then(|(_, rest)| rest.split('}').next()).unwrap_or_default();
+    let renamed = exports.split(',').find_map(|export| export.trim().strip_suffix(" as migrate"));
+    let function = renamed.filter(|name| name.chars().all(is_letter)).unwrap_or("migrate");
+    let source = format!("{source}\n;{}", HANDLER.replace("MIGRATE", function));
+    let name = format!("{FUNCTION_PREFIX}{}", &digest(json!([progress.project, progress.name]).to_string())[..16]);
+    let fields = [
+        ("name", json!(name)),
+        ("source", json!(source)),
+        ("entrypoint", json!("commonsMigration")),
+        ("private", json!(true)),
+    ];
+    request.extend(fields.map(|(key, value)| (key.to_string(), value)));
+    Ok(request)
+}
+
+impl Migration {
+    fn deploy(&self, api: &Api) -> Result<()> {
+        let prepared = Prepared { request: self.request.clone(), upload: None };
+        let deploying = prepared.deploy(async |endpoint, request| api.send("function", endpoint, request).await);
+        api.runtime.block_on(deploying).map(drop)
+    }
+
+    pub fn run(mut self, api: &Api) -> Result<()> {
+        self.begin_step(api)?;
+        let ran = self.deploy(api).and_then(|()| self.run_steps(api));
+        // After an unknown outcome, the step may still be running.
+        let has_ended = !matches!(&ran, Err(Failure::Call(error)) if error.answer().is_none());
+        if ran.is_err() && has_ended {
+            self.progress.leased_until = 0;
+            self.save(api)?;
+        }
+        // The function has all scopes of this token, so it must not stay.
+        let deleted = api.call("function.Delete", json!({ "name": self.request["name"] }));
+        ran.and(deleted.map(drop))
+    }
+
+    fn run_steps(&mut self, api: &Api) -> Result<()> {
+        let Backend::Cluster(client) = &api.backend else { return Ok(()) };
+        loop {
+            let request = json!({ "name": self.request["name"], "request": { "resume": self.progress.resume } });
+            let client = client.with_request_id(&self.progress.request_id);
+            let mut reply = api.runtime.block_on(client.call_json("function", "Call", &request))?;
+            self.progress.resume = reply["response"]["resume"].take();
+            self.progress.request_id.clear();
+            if self.progress.resume.is_null() {
+                self.progress.is_done = true;
+                return self.save(api);
+            }
+            self.begin_step(api)?;
+        }
+    }
+
+    fn begin_step(&mut self, api: &Api) -> Result<()> {
+        if self.progress.request_id.is_empty() {
+            (self.progress.request_id, self.progress.began) = (sdk::hex(&rand::random::<[u8; 16]>()), now());
+        }
+        self.progress.leased_until = now() + LEASE_SECS;
+        self.save(api)
+    }
+
+    /// Stores the note, unless another push has changed it.
+    fn save(&mut self, api: &Api) -> Result<()> {
+        let key = notes::key(FOLDER, &json!([self.progress.project, self.progress.name]));
+        let value = json!(self.progress).to_string();
+        let request =
+            json!({ "key": key, "value": value, "if_version": self.version, "if_absent": self.version.is_null() });
+        let taken = || Failure::Run("another push is running it".into());
+        match api.call("secret.Set", request) {
+            Err(Failure::Call(client::Error::Answered(error))) if error.code == 409 => return Err(taken()),
+            other => other?,
+        };
+        let mut stored = api.call("secret.Get", json!({ "key": key }))?;
+        self.version = stored["version"].take();
+        if stored["value"] == value { Ok(()) } else { Err(taken()) }
+    }
+}

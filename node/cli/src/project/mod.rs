@@ -1,0 +1,57 @@
+//! Projects: a folder whose `commons.toml` describes the set-up of an account.
+//!
+//! The file holds *entries*, such as one database or one function, and each entry is of one of the [`kinds`]. A push
+//! has two phases. [`plan`] reads the account, and tries every entry on the same services in memory, which is the
+//! [`rehearsal`]. That finds the mistakes, and gives each entry the form in which the account would return it, so that
+//! the two can be compared. Only then does [`push`] change the account.
+//!
+//! This module uses only public endpoints. What they cannot return, it remembers in [`notes`].
+
+mod api;
+mod diff;
+mod entries;
+mod file;
+mod init;
+mod kinds;
+mod migrations;
+mod notes;
+mod plan;
+mod pull;
+mod push;
+mod rehearsal;
+mod render;
+mod secrets;
+#[cfg(test)]
+mod tests;
+mod types;
+mod variables;
+mod watch;
+
+use crate::connect::ConnectArgs;
+use crate::failure::Failure;
+use crate::output::Format;
+use clap::Subcommand;
+
+type Object = serde_json::Map<String, serde_json::Value>;
+type Result<T, E = Failure> = std::result::Result<T, E>;
+
+#[derive(Subcommand)]
+pub enum Verb {
+    /// Write a small working project: a page, a database and its rules
+    Init(init::Init),
+    /// Set up the account as commons.toml describes it
+    Push(push::Push),
+    /// Write commons.toml from the account's set-up
+    Pull(pull::Pull),
+    /// Print TypeScript types for the project's tables and actors
+    Types(types::Types),
+}
+
+pub fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<()> {
+    match verb {
+        Verb::Init(asked) => init::run(&asked),
+        Verb::Push(asked) => push::run(target, &asked, format),
+        Verb::Pull(asked) => pull::run(target, &asked),
+        Verb::Types(asked) => types::run(&asked),
+    }
+}

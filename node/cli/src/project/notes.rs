@@ -1,0 +1,75 @@
+//! What a push remembers in the account: which entries a project has pushed, and which migrations have run.
+//!
+//! Notes are secrets below [`PREFIX`]. They decide what `--prune` removes and which token a page gets, and functions
+//! that may write records seldom may write secrets. A note never holds the value of a secret or of a variable.
+
+use super::api::Api;
+use super::{Object, Result};
+use crate::failure::Failure;
+use crate::function::text;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+
+pub const PREFIX: &str = "commons-project";
+/// The limit of a secret, less room for the other fields of a note.
+pub const DECLARED_BYTES_MAX: usize = 48 << 10;
+
+/// The note about one entry. Later releases must be able to read it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Note {
+    pub project: String,
+    pub kind: String,
+    pub name: Vec<String>,
+    /// The digest of the entry with its files and the versions of its secrets.
+    pub inputs: String,
+    /// The digest of what the account had after the push. If that differs now, somebody else has changed it.
+    pub seen: String,
+    /// Whether a push has set the entry up, rather than found it as the file describes it.
+    pub is_applied: bool,
+    /// The keys that the account cannot return, and those that name a secret, as the file had them.
+    pub declared: Object,
+    /// Whatever else the entry's kind needs.
+    pub memo: Object,
+}
+
+impl Note {
+    pub fn all(api: &Api) -> Result<Vec<Note>> {
+        Ok(load(api, "entries")?.into_iter().map(|(note, _)| note).collect())
+    }
+
+    fn key(&self) -> String {
+        key("entries", &json!([self.project, self.kind, self.name]))
+    }
+
+    pub fn save(&self, api: &Api) -> Result<()> {
+        api.call("secret.Set", json!({ "key": self.key(), "value": json!(self).to_string() })).map(drop)
+    }
+
+    pub fn delete(&self, api: &Api) -> Result<()> {
+        api.find("secret.Delete", json!({ "key": self.key() })).map(drop)
+    }
+}
+
+/// Returns the key of the note in `folder` that `id` identifies.
+pub fn key(folder: &str, id: &Value) -> String {
+    format!("{PREFIX}/{folder}/{}", &digest(id.to_string())[..32])
+}
+
+/// Returns the notes in `folder`, each with its version.
+pub fn load<T: DeserializeOwned>(api: &Api, folder: &str) -> Result<Vec<(T, Value)>> {
+    let mut notes = vec![];
+    for key in api.names("secret.List", json!({ "prefix": format!("{PREFIX}/{folder}/") }), "keys")? {
+        let Some(mut found) = api.find("secret.Get", json!({ "key": key }))? else { continue };
+        let note = serde_json::from_str(&text(&found, "value"));
+        let note = note.map_err(|_| Failure::Run(format!("the secret {key} is not a note that a push has written")))?;
+        notes.push((note, found["version"].take()));
+    }
+    Ok(notes)
+}
+
+pub fn digest(content: impl AsRef<[u8]>) -> String {
+    sdk::hex(&Sha256::digest(content))
+}

@@ -1,0 +1,163 @@
+//! `commons pull` writes a project from an account. It writes no secret, and no value that may be one.
+
+use super::api::Api;
+use super::diff::without_defaults;
+use super::file::{self, dotted};
+use super::kinds::{ALL, Entry, Files, Kind, Live};
+use super::notes::Note;
+use super::secrets::{self, Secrets, may_hold_key, placeholder};
+use super::{Object, Result, rehearsal, render, variables};
+use crate::connect::ConnectArgs;
+use crate::failure::Failure;
+use crate::output;
+use clap::Args;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::path::{Component, Path, PathBuf};
+
+#[derive(Args)]
+pub struct Pull {
+    /// The folder to write the project to
+    #[arg(value_name = "DIR", default_value = ".")]
+    folder: PathBuf,
+    /// Replace files that exist and differ
+    #[arg(long)]
+    force: bool,
+}
+
+pub fn run(target: &ConnectArgs, asked: &Pull) -> Result<()> {
+    let (files, warnings) = pull(&Api::connect(target)?)?;
+    write(
+        &asked.folder,
+        &files,
+        asked.force.then_some(()).ok_or("pass --force to replace it, or choose another folder"),
+    )?;
+    warnings.iter().for_each(|warning| output::remark(&output::one_line(&format!("warning: {warning}"))));
+    Ok(())
+}
+
+/// Writes files into a folder, and prints their paths. If one exists and differs, `may_replace` decides, and nothing is
+/// written if it holds advice.
+pub fn write(folder: &Path, files: &Files, may_replace: Result<(), &str>) -> Result<()> {
+    let folder = folder.strip_prefix(".").unwrap_or(folder);
+    for (path, content) in files {
+        // The names come from the cluster.
+        if !path.components().all(|part| matches!(part, Component::Normal(_))) {
+            return Err(Failure::Run(format!("{} is not inside the project", path.display())));
+        }
+        let path = folder.join(path);
+        if let Err(advice) = may_replace
+            && path.exists()
+            && std::fs::read(&path).ok().as_ref() != Some(content)
+        {
+            return Err(Failure::Usage(format!("{} exists: {advice}", path.display())));
+        }
+    }
+    for (path, content) in files {
+        let path = folder.join(path);
+        let written =
+            std::fs::create_dir_all(path.parent().unwrap_or(folder)).and_then(|()| std::fs::write(&path, content));
+        written.map_err(|why| Failure::Run(format!("{}: {why}", path.display())))?;
+    }
+    files.keys().for_each(|path| output::line(&output::one_line(&format!("wrote {}", folder.join(path).display()))));
+    Ok(())
+}
+
+/// Returns the files of the project, and what the user must know about them.
+pub fn pull(api: &Api) -> Result<(Files, Vec<String>)> {
+    let (notes, empty) = (Note::all(api)?, rehearsal::start(&api.runtime, &[], &Secrets::default()));
+    let (mut files, mut warnings) = (Files::new(), vec![]);
+    let apps = api.list("app.List", serde_json::json!({}), "services")?;
+    let mut sections: Vec<(&Kind, Vec<String>, Object)> = vec![];
+    for kind in ALL {
+        let lives = match (kind.list)(api).and_then(|names| (kind.read)(api, &names)) {
+            // The cluster runs an earlier release, which has no set-up of this kind.
+            Err(Failure::Call(error)) if error.answer().is_some_and(is_unknown_endpoint) => continue,
+            lives => lives?,
+        };
+        for (name, live) in lives {
+            let path = kind.path_of(&name);
+            let about: Vec<&Note> = notes.iter().filter(|note| note.kind == kind.id && note.name == name).collect();
+            let note = about.iter().find(|note| note.seen == live.digest()).or(about.first()).copied();
+            let built_in = kind.read_one(&empty, &name)?.map(|live| live.value).filter(|value| !value.is_empty());
+            let is_built_in = built_in.is_some() || (kind.keys)().is_empty();
+            let mut value = without_defaults(live.value.clone(), &built_in.map_or_else(kind.defaults, Value::from));
+            let hidden = hide(kind, &path, &mut value, &live, note);
+            // A table or a group that a program has created and nobody has configured is not set-up.
+            if value.is_empty() && !kind.has_code && (note.is_none() || is_built_in || kind.is_extra) {
+                continue;
+            }
+            let note = note.filter(|note| note.is_applied && note.seen == live.digest()).cloned().unwrap_or_default();
+            let mut entry = Entry { live: Some(live), note, ..Entry::new(kind, name, value) };
+            (kind.pull)(api, &mut entry, &mut files)?;
+            if !hidden.is_empty() {
+                entry.warnings.push(format!("these may be secret, so the file only names them: {}", hidden.join(", ")));
+            }
+            warnings.extend(entry.warnings.iter().map(|warning| format!("{}: {warning}", dotted(&path))));
+            let mut value = entry.value;
+            variables::restore(&mut value, &apps);
+            match sections.iter_mut().find(|(_, other, _)| *other == path) {
+                Some((_, _, section)) => section.extend(value),
+                None => sections.push((kind, path, value)),
+            }
+        }
+    }
+    let mut text = String::from("# The set-up of a Commons account. `commons push` applies it.\n");
+    if let [project] = Vec::from_iter(notes.iter().map(|note| &note.project).collect::<BTreeSet<_>>())[..]
+        && !project.is_empty()
+    {
+        render::pair(&mut text, &["name".into()], &project.as_str().into());
+    }
+    for (kind, path, value) in sections {
+        let is_section = |inner: &[String]| {
+            let inner = &inner[path.len()..];
+            let fits = |pattern: &&[&str]| {
+                pattern.len() == inner.len() && pattern.iter().zip(inner).all(|(a, b)| *a == "*" || a == b)
+            };
+            kind.sections.iter().any(fits)
+        };
+        render::section(&mut text, &path, &value, &is_section);
+    }
+    files.insert(file::NAME.into(), text.into());
+    Ok((files, warnings))
+}
+
+fn is_unknown_endpoint(error: &wire::Error) -> bool {
+    error.code == 404 || error.is(&wire::error::reasons::UPGRADE_PENDING)
+}
+
+/// Adds the keys that only the note has, and replaces the values that may be secret by placeholders. Returns the keys
+/// that got one.
+fn hide(kind: &Kind, path: &[String], value: &mut Object, live: &Live, note: Option<&Note>) -> Vec<String> {
+    // What a push has set came from a project file, so it may return to one.
+    let is_pushed = note.is_some_and(|note| note.seen == live.digest() && note.is_applied);
+    let declared = note.map(|note| note.declared.clone()).unwrap_or_default();
+    let mut hidden = vec![];
+    for (key, own) in value.iter_mut().filter(|(key, _)| kind.private.contains(&key.as_str())) {
+        let leaves: Vec<(&String, &mut Value)> = match own {
+            Value::Object(env) => env.iter_mut().collect(),
+            url => vec![(key, url)],
+        };
+        for (last, leaf) in leaves.into_iter().filter(|(_, leaf)| secrets::named(leaf).is_none()) {
+            let is_suspect = key == "env" || may_hold_key(leaf.as_str().unwrap_or_default());
+            if let Some(reference) =
+                declared.get(key).and_then(|all| if all.is_object() { all.get(last) } else { Some(all) })
+            {
+                *leaf = reference.clone();
+            } else if is_suspect && !is_pushed {
+                *leaf = placeholder(path, last);
+                hidden.push(last.clone());
+            }
+        }
+    }
+    if note.is_some_and(|note| note.seen == live.digest()) {
+        value.extend(declared.into_iter().filter(|(key, _)| kind.unreadable.contains(&key.as_str())));
+    }
+    for key in &live.hidden {
+        value.entry(*key).or_insert_with(|| {
+            hidden.push(key.to_string());
+            placeholder(path, key)
+        });
+    }
+    hidden
+}

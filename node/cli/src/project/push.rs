@@ -1,0 +1,213 @@
+//! `commons push` prints its [plan](super::plan), and carries it out.
+
+use super::api::{Api, detail, strings};
+use super::file::{File, dotted};
+use super::kinds::Context;
+use super::migrations::{self, Migration};
+use super::plan::{Action, Planner, Step};
+use super::secrets::Secrets;
+use super::{Result, rehearsal, watch};
+use crate::connect::ConnectArgs;
+use crate::failure::Failure;
+use crate::function::{printable, text};
+use crate::output::{self, Format};
+use crate::spinner::Spinner;
+use clap::Args;
+use serde_json::{Value, json};
+use std::path::PathBuf;
+
+#[derive(Args)]
+pub struct Push {
+    /// The project's folder
+    #[arg(value_name = "DIR", default_value = ".")]
+    folder: PathBuf,
+    /// Check the project and show the differences, but change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Push again whenever a file changes; new migrations wait for a push without this
+    #[arg(long, conflicts_with_all = ["prune", "rerun"])]
+    watch: bool,
+    /// Remove what this project has pushed before and no longer has; records, files and events stay
+    #[arg(long)]
+    prune: bool,
+    /// Run an unfinished migration again, even though some of its writes may then happen twice
+    #[arg(long)]
+    rerun: bool,
+    /// An address at which the apps' pages reach a node; may be repeated [default: the cluster's public URL]
+    #[arg(long = "url", value_name = "URL", value_parser = url)]
+    urls: Vec<String>,
+}
+
+fn url(text: &str) -> Result<String, &'static str> {
+    let is_url = sdk::fetch::Url::parse(text).is_ok();
+    if is_url { Ok(text.trim_end_matches('/').into()) } else { Err("expected a URL such as https://n1.example.net") }
+}
+
+pub fn run(target: &ConnectArgs, asked: &Push, format: Format) -> Result<()> {
+    let file = File::read(&asked.folder);
+    if !asked.watch {
+        let file = file?;
+        return push(&Api::connect(target)?, &file, asked, format);
+    }
+    let (folder, api) = (file?.folder, Api::connect(target)?);
+    watch::follow(&folder, || {
+        if let Err(failure) = File::read(&folder).and_then(|file| push(&api, &file, asked, format)) {
+            failure.report(format, Some(target));
+        }
+    })
+}
+
+fn push(api: &Api, file: &File, asked: &Push, format: Format) -> Result<()> {
+    let me = api.call("account.Whoami", json!({}))?;
+    let (scopes, secrets, is_dry) = (strings(&me["scopes"]), Secrets::default(), asked.dry_run);
+    let mut pusher = Pusher { api, format, secrets, is_dry, is_second_pass: false, changes: 0 };
+    if !pusher.pass(file, asked, &scopes)? {
+        pusher.is_second_pass = true;
+        pusher.pass(file, asked, &scopes)?;
+    }
+    let (changes, account) = (count(pusher.changes, "change"), text(&me, "account"));
+    output::remark(&match (pusher.changes, is_dry) {
+        (0, _) => format!("the account {account} is up to date"),
+        (_, true) => format!("a push would make {changes} in the account {account}"),
+        (_, false) => format!("made {changes} in the account {account}"),
+    });
+    Ok(())
+}
+
+fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+struct Pusher<'a> {
+    api: &'a Api,
+    format: Format,
+    secrets: Secrets,
+    is_dry: bool,
+    is_second_pass: bool,
+    changes: usize,
+}
+
+impl Pusher<'_> {
+    /// Plans and applies the project. Returns `false` if entries have waited for the address of a new app.
+    fn pass(&mut self, file: &File, asked: &Push, scopes: &[String]) -> Result<bool> {
+        let (api, spinner) = (self.api, Spinner::start("checking"));
+        let context = Context { api, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes };
+        let rehearsal = rehearsal::start(&api.runtime, scopes, &self.secrets);
+        let planner = Planner { context, rehearsal: &rehearsal, secrets: &self.secrets };
+        let mut plan = planner.plan(file)?;
+        let pending = if self.is_second_pass {
+            Default::default()
+        } else {
+            migrations::pending(&planner, &plan.project, asked.rerun)?
+        };
+        drop(spinner);
+        plan.mistakes.extend(pending.mistakes);
+        if !plan.mistakes.is_empty() {
+            plan.mistakes.iter().for_each(|mistake| self.remark(mistake));
+            let changed = if self.changes == 0 { "nothing" } else { "nothing more" };
+            return Err(Failure::Usage(format!("{}, so {changed} was changed", count(plan.mistakes.len(), "mistake"))));
+        }
+        pending.warnings.iter().for_each(|warning| self.remark(&format!("warning: {warning}")));
+        let is_final = self.is_dry || plan.steps.iter().all(|step| !step.is_provisional);
+        // An app cannot wait for its own address, nor a database for an app that comes after its migrations.
+        plan.steps.retain(|step| is_final || !step.is_provisional || ["app", "database"].contains(&step.entry.kind.id));
+        // New code may rely on migrated data, and a migration may need what is about to be removed.
+        let (removals, steps): (Vec<_>, Vec<_>) =
+            plan.steps.into_iter().partition(|step| step.action == Action::Remove);
+        let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
+        data.into_iter().try_for_each(|step| self.take(step))?;
+        for migration in pending.migrations {
+            // An editor saves a migration long before it is finished.
+            match asked.watch {
+                true => self.remark(&format!("warning: {} waits for a push without --watch", migration.path)),
+                false => self.migrate(migration)?,
+            }
+        }
+        code.into_iter().chain(removals.into_iter().rev()).try_for_each(|step| self.take(step))?;
+        Ok(is_final)
+    }
+
+    fn take(&mut self, mut step: Step) -> Result<()> {
+        let path = dotted(&step.entry.path);
+        if !self.is_dry {
+            let _spinner = Spinner::start("pushing");
+            self.apply(&mut step).map_err(|why| self.stopped(&path, &why))?;
+        }
+        let Step { action, entry, details, .. } = &mut step;
+        let verb = match action {
+            Action::Create => Some("create"),
+            Action::Update => Some("update"),
+            Action::Remove => Some("remove"),
+            Action::Keep => (!self.is_second_pass).then_some("keep"),
+            Action::Leave | Action::Forget => None,
+        };
+        if let Some(verb) = verb {
+            self.changes += usize::from(*action != Action::Keep);
+            self.show(verb, &path, details, &entry.url)?;
+        }
+        if !entry.kept.is_empty() && !self.is_second_pass {
+            let line = |part| format!("{part} is not in the file, but only --prune removes it");
+            self.show("keep", &path, &entry.kept.iter().map(line).collect::<Vec<_>>(), "")?;
+        }
+        let mut shown = std::collections::BTreeSet::new();
+        for warning in entry.warnings.iter().filter(|warning| verb.is_some() && shown.insert(*warning)) {
+            self.remark(&format!("warning: {path}: {warning}"));
+        }
+        Ok(())
+    }
+
+    fn apply(&self, step: &mut Step) -> Result<()> {
+        let (api, kind, entry) = (self.api, step.entry.kind, &mut step.entry);
+        match step.action {
+            Action::Keep => return Ok(()),
+            Action::Forget => return entry.note.delete(api),
+            Action::Remove => {
+                match kind.remove {
+                    Some(remove) => remove(api, entry)?,
+                    None => (kind.apply)(api, entry)?,
+                }
+                return entry.note.delete(api);
+            }
+            Action::Create | Action::Update => {
+                (kind.apply)(api, entry)?;
+                (entry.live, entry.note.is_applied) = (kind.read_one(api, &entry.name)?, true);
+            }
+            Action::Leave => {}
+        }
+        let seen = entry.live.as_ref().map(|live| live.digest()).unwrap_or_default();
+        entry.note.is_applied &= step.action != Action::Leave || entry.note.seen == seen;
+        (entry.note.seen, entry.note.inputs, entry.note.declared) = (seen, step.inputs.clone(), step.declared.clone());
+        if step.stored.as_ref() == Some(&entry.note) { Ok(()) } else { entry.note.save(api) }
+    }
+
+    fn migrate(&mut self, migration: Migration) -> Result<()> {
+        let path = migration.path.clone();
+        if !self.is_dry {
+            let _spinner = Spinner::start("migrating");
+            migration.run(self.api).map_err(|why| self.stopped(&path, &why))?;
+        }
+        self.changes += 1;
+        self.show("run", &path, &[], "")
+    }
+
+    fn stopped(&self, path: &str, why: &Failure) -> Failure {
+        self.remark(&format!("{path}: {}", detail(why)));
+        Failure::Run(format!(
+            "the push stopped at {path}, after {}. Push again to continue",
+            count(self.changes, "change")
+        ))
+    }
+
+    fn show(&self, action: &str, path: &str, details: &[String], url: &str) -> Result<()> {
+        let details: Vec<String> = details.iter().map(|line| self.secrets.hide(line)).collect();
+        let item = json!({ "action": action, "path": path, "details": details, "url": url });
+        output::show_item(self.format, &item, |_: &Value| {
+            let lines: String = details.iter().map(|line| format!("\n        {line}")).collect();
+            printable(&format!("{}{lines}", format!("{action:6}  {path}  {url}").trim_end()))
+        })
+    }
+
+    fn remark(&self, text: &str) {
+        output::remark(&printable(&self.secrets.hide(text)));
+    }
+}

@@ -1,0 +1,130 @@
+//! Tests what needs no node. `tests/tests/node/projects` pushes and pulls.
+
+use super::entries::Entries;
+use super::file::File;
+use super::kinds::ALL;
+use super::rehearsal::SERVICES;
+use super::*;
+use serde_json::{Value, json};
+use std::path::Path;
+
+/// The writing endpoints, of the services that have set-up, that act on data or are one-off operations.
+const NOT_SET_UP: [(&str, &str); 11] = [
+    ("actor", "Call Send Signal Delete ReplayDeadLetters DeleteDeadLetters Rollback Take Commit"),
+    ("app", "Reserve Rollback"),
+    ("cron", "Trigger Pause Resume RotateSecret"),
+    ("db", "Create Update Delete Truncate RenameTable DropTable Batch Transact DeleteWhere DropDatabase"),
+    ("event", "Publish PublishBatch Consume Ack Nack Extend Delete ReplayDeadLetters DeleteDeadLetters"),
+    ("function", "Call Reserve Rollback"),
+    ("image", "Upload Resize Convert Delete Link"),
+    ("search", "Index IndexMany Delete DeleteIndex"),
+    ("space", "Create Update Delete Upload Copy Move DeleteMany"),
+    ("spam", "Train Forget"),
+    (
+        "user",
+        "Create Update Delete Import Suspend UpdatePassword Login Logout LogoutAll RevokeSession EnrollTotp VerifyTotp \
+         DisableTotp SendVerificationEmail VerifyEmail SendPasswordResetEmail ResetPassword SendMagicLink VerifyToken \
+         SignUp SignIn Refresh StartOidc FinishOidc SignInAsGuest SendSignInLink SignInWithLink LinkProvider \
+         UnlinkProvider Outbox",
+    ),
+];
+/// In any other service, an endpoint whose name starts like this is taken for set-up, unless it is one of `DATA`.
+const SET_UP_VERBS: [&str; 7] = ["Set", "Configure", "Deploy", "Define", "Enable", "Install", "Register"];
+const DATA: [&str; 3] = ["cache.Set", "cache.SetMany", "secret.Set"];
+
+#[test]
+fn every_kind_of_set_up_has_a_place_in_the_file() {
+    let covered: Vec<&str> = ALL.iter().flat_map(|kind| kind.endpoints).copied().collect();
+    let mut placeless = std::collections::BTreeSet::new();
+    for endpoint in SERVICES.iter().flat_map(|service| service.endpoints()).filter(|one| !one.internal && !one.reads) {
+        let (service, name) = (endpoint.service, endpoint.public_name());
+        let id = format!("{service}.{name}");
+        let is_set_up = match NOT_SET_UP.iter().find(|(known, _)| *known == service) {
+            Some((_, names)) => !names.split_whitespace().any(|known| known == name),
+            None => SET_UP_VERBS.iter().any(|verb| name.starts_with(verb)) && !DATA.contains(&id.as_str()),
+        };
+        placeless.extend((is_set_up && !covered.contains(&id.as_str())).then_some(id));
+    }
+    assert!(placeless.is_empty(), "add a kind to `project::kinds`, or list these here as data: {placeless:?}");
+    for kind in ALL {
+        assert!(NOT_SET_UP.iter().any(|(service, _)| *service == kind.service()), "list the service of {}", kind.id);
+        for (service, name) in kind.endpoints.iter().filter_map(|endpoint| endpoint.split_once('.')) {
+            let exists = SERVICES.iter().any(|one| one.name() == service && one.versions(name).is_some());
+            assert!(exists, "{service}.{name} does not exist");
+        }
+    }
+}
+
+fn parse(text: &str) -> File {
+    File::parse(Path::new(""), text).unwrap()
+}
+
+#[test]
+fn a_written_section_is_read_back_with_the_same_values_in_the_same_order() {
+    let long = "x".repeat(100);
+    let value = json!({
+        "z": "two\nlines \"\"\" ''' \\ \r\n \u{7f} \u{0} é",
+        "a.b": { "": -1, "\u{7f}\"": 1.0, "big": 1e300, "empty": {} },
+        "wide": { "z": long, "a": { "list": [long, { "text": "a\nb" }, []] } },
+    });
+    let mut text = String::new();
+    render::section(&mut text, &["files".into(), "a/$user/".into()], value.as_object().unwrap(), &|_| false);
+    assert_eq!(parse(&text).root["files"]["a/$user/"].to_string(), value.to_string(), "{text}");
+    assert!(!render::fits(&json!({ "enum": [null] })) && !render::fits(&json!(u64::MAX)));
+}
+
+#[test]
+fn a_mistake_gets_the_line_of_the_key_that_it_names() {
+    let file = parse(
+        "[databases.app.tables.teams]\nrules.read = 'a'\n\n[databases.app.tables.tasks]\nrules.read = 'b'\n\
+         rules.raed = 'c'\nindexes = [\n  { fields = ['a'] },\n]\n",
+    );
+    for (why, line) in [
+        ("tables.tasks.rules.read: unexpected end", 5),
+        ("tables.teams.rules.read: unexpected end", 2),
+        ("tables.tasks: unknown field `raed`, expected one of `read`, `create`", 6),
+        ("tables.tasks: something else", 4),
+        ("nothing in particular", 1),
+    ] {
+        let mistake = file.mistake(&["databases".into(), "app".into()], why);
+        assert_eq!(mistake, format!("commons.toml:{line}: databases.app: {why}"));
+    }
+}
+
+#[test]
+fn unknown_keys_and_repeated_names_are_mistakes() {
+    for (text, mistake) in [
+        ("\n[function.a]", "2: function: unknown key; did you mean \"functions\"?"),
+        ("[functions.abc]\n\nscope = []", "3: functions.abc.scope: unknown key; did you mean \"scopes\"?"),
+        ("[topics.a]\ngroups = 1", "2: topics.a.groups: must be a table, as in [topics.NAME.groups.NAME]"),
+        ("[tables.a-b]\n[tables.A_B]", "2: tables.A_B: another entry has this name, apart from its spelling"),
+        ("name = 1", "1: name: must be a text of at most 64 bytes"),
+    ] {
+        assert_eq!(Entries::of(&parse(text)).mistakes, [format!("commons.toml:{mistake}")]);
+    }
+}
+
+#[test]
+fn a_syntax_error_does_not_quote_its_line() {
+    let failure = File::parse(Path::new(""), "\r\n\r\nclient_secret = hunter2 x").err().unwrap();
+    let detail = api::detail(&failure);
+    assert!(detail.starts_with("commons.toml:3: ") && !detail.contains("hunter2"), "{detail}");
+}
+
+#[test]
+fn a_diff_shows_no_private_value() {
+    let object = |value: Value| value.as_object().unwrap().clone();
+    let old = object(json!({ "timeout": 30, "env": { "A": "old-a", "B": "old-b" } }));
+    let new = object(json!({ "timeout": 5, "env": { "A": "new-a", "C": "new-c" } }));
+    let lines = diff::lines(&old, &new, &|key| key == "env");
+    assert_eq!(lines, ["timeout: 30 -> 5", "env.A: changed", "env.C: added", "env.B: removed"]);
+}
+
+#[test]
+fn a_folder_of_any_name_gives_a_valid_project() {
+    for (folder, name) in [("My Tasks_2", "my-tasks-2"), ("x", "tasks"), ("日本語", "tasks")] {
+        let text = String::from_utf8(init::files(folder)[Path::new("commons.toml")].clone()).unwrap();
+        let entries = Entries::of(&parse(&text));
+        assert_eq!((entries.project.as_str(), entries.mistakes), (name, vec![]));
+    }
+}

@@ -1,0 +1,64 @@
+//! Follows the edits of a project, for `commons push --watch`.
+
+use super::file::File;
+use crate::output;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+const LOOK_EVERY: Duration = Duration::from_millis(300);
+const IGNORED: [&str; 3] = ["node_modules", "target", "commons-dev"];
+
+/// The time of the last change and the size of each file.
+type Stamps = BTreeMap<PathBuf, (Option<SystemTime>, u64)>;
+
+/// Calls `push` now, and again whenever the project's files have changed and then stayed the same for a moment.
+pub fn follow(folder: &Path, push: impl Fn()) -> ! {
+    let (mut pushed, mut last) = (None, stamps(folder));
+    loop {
+        let now = stamps(folder);
+        if now == last && pushed.as_ref() != Some(&now) {
+            push();
+            output::remark("watching for changes; press Ctrl-C to stop");
+            pushed = Some(now.clone());
+        }
+        last = now;
+        // tidy: sleep because polling works on every file system, and with editors that replace a file to save it.
+        std::thread::sleep(LOOK_EVERY);
+    }
+}
+
+/// Looks at the project file, the apps' folders, and the folders of the scripts, which may import their neighbours.
+/// Other files, such as a log or a node's data, would cause endless pushes.
+fn stamps(folder: &Path) -> Stamps {
+    let mut stamps = Stamps::new();
+    add(&mut stamps, &folder.join(super::file::NAME), &|_| true);
+    let is_code = |path: &Path| {
+        let extension = path.extension().unwrap_or_default().to_string_lossy();
+        ["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx", "wasm", "wat"].contains(&&*extension)
+    };
+    add(&mut stamps, &Path::new(".").join(folder), &is_code);
+    let root = File::read(folder).map(|file| file.root).unwrap_or_default();
+    let entries = root.values().filter_map(Value::as_object).flat_map(|all| all.values());
+    for path in entries.flat_map(|entry| [&entry["file"], &entry["folder"]]).filter_map(Value::as_str) {
+        add(&mut stamps, &folder.join(path), &|_| true);
+    }
+    stamps
+}
+
+fn add(stamps: &mut Stamps, path: &Path, is_wanted: &dyn Fn(&Path) -> bool) {
+    match std::fs::metadata(path) {
+        Ok(found) if found.is_dir() => {
+            for entry in std::fs::read_dir(path).into_iter().flatten().flatten() {
+                let name = entry.file_name().to_string_lossy().into_owned();
+                let is_link = entry.file_type().is_ok_and(|kind| kind.is_symlink());
+                if !is_link && !name.starts_with('.') && !IGNORED.contains(&name.as_str()) {
+                    add(stamps, &entry.path(), is_wanted);
+                }
+            }
+        }
+        Ok(found) if is_wanted(path) => drop(stamps.insert(path.into(), (found.modified().ok(), found.len()))),
+        _ => {}
+    }
+}

@@ -1,0 +1,54 @@
+// Checks the client against the output of `commons types` for `tables.toml`. It is compiled and never run.
+
+import type { Row, UntypedDb } from "commons-client";
+import { commons, type AppTasks } from "./commons.js";
+
+export async function typed() {
+  const { records } = await commons.db.read({ table: "app/tasks", orderBy: "created desc", fields: ["title", "place.city"], expand: ["team"] });
+  const task: AppTasks & Row<"app/tasks"> = records[0];
+  const texts: (string | undefined)[] = [task.id, task.title, task.created, task.place?.city, task._expand?.team?.name];
+  const status: "open" | "done" = task.status;
+  await commons.db.create({ table: "app/tasks", record: { title: "Plan", team: "red", tags: ["a"], due: null } });
+  await commons.db.update({ table: "app/tasks", id: "1", record: { status }, unset: ["due"] });
+  await commons.db.batch({ table: "app/tasks", writes: [{ record: { title: "a", team: "red" } }, { op: "delete", id: "1" }] });
+  await commons.db.create({ table: "logs", record: { anything: 1 } });
+  await commons.db.read({ table: "logs", orderBy: "anything", fields: ["anything"] });
+  await commons.db.transact({ database: "app", writes: [{ op: "update", table: "tasks", id: "1", increment: { points: 1 } }] });
+  for await (const { record } of await commons.db.watch({ table: "app/tasks" })) texts.push(record?.title);
+  for await (const team of commons.db.read.items({ table: "app/teams" })) texts.push(team._expand?.["tasks.team"]?.[0].title);
+  await commons.transaction("app", async (tx) => {
+    texts.push((await tx.get("teams", "red"))?.name, (await tx.read("tasks", { orderBy: "title" })).records[0].title);
+    tx.create("teams", { name: "Red" });
+    tx.update("tasks", "1", { title: "a" }, { increment: { points: 1 } });
+  });
+  return (commons.db as UntypedDb).read({ table: `tenant-${texts[0]}/tasks` });
+}
+
+export async function mistakes() {
+  // @ts-expect-error there is no such table
+  await commons.db.read({ table: "app/taks" });
+  // @ts-expect-error a task has no such field
+  (await commons.db.read({ table: "app/tasks" })).records.map((task) => task.titel);
+  // @ts-expect-error a task has no such field
+  await commons.db.create({ table: "app/tasks", record: { title: "a", team: "red", pionts: 1 } });
+  // @ts-expect-error a task needs a title
+  await commons.db.create({ table: "app/tasks", record: { team: "red" } });
+  // @ts-expect-error the status is open or done
+  await commons.db.update({ table: "app/tasks", id: "1", record: { status: "closed" } });
+  // @ts-expect-error that is a field of teams
+  await commons.db.update({ table: "app/tasks", id: "1", record: { name: "a" } });
+  // @ts-expect-error a task has no such field
+  await commons.db.read({ table: "app/tasks", orderBy: "craeted desc" });
+  // @ts-expect-error the title is no reference
+  await commons.db.read({ table: "app/tasks", expand: ["title"] });
+  // @ts-expect-error a task has no such field
+  await commons.db.batch({ table: "app/tasks", writes: [{ op: "update", id: "1", record: { titel: "a" } }] });
+  // @ts-expect-error a team has no title
+  await commons.db.transact({ database: "app", writes: [{ table: "teams", record: { name: "a", title: "a" } }] });
+  // @ts-expect-error there is no such database
+  await commons.transaction("ap", () => {});
+  // @ts-expect-error there is no such table
+  await commons.transaction("app", (tx) => tx.get("taks", "1"));
+  // @ts-expect-error a task has no such field
+  await commons.transaction("app", (tx) => tx.update("tasks", "1", {}, { increment: { pionts: 1 } }));
+}

@@ -1,0 +1,59 @@
+//! Migrations run once each, in order.
+
+use super::*;
+
+const CREDIT: &str = r#"await commons.call("wallet", "Credit", { amount: AMOUNT, reference: "migration" });"#;
+
+fn credit(amount: u32, then: &str) -> String {
+    format!("export async function migrate(resume = 0) {{ {} {then} }}", CREDIT.replace("AMOUNT", &amount.to_string()))
+}
+
+async fn credits(project: &Project) -> Result<Value> {
+    Ok(project.call("wallet.Balance", json!({})).await?["balance"].take())
+}
+
+#[tokio::test]
+async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeating_a_write() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "migrated").await?;
+    project.write("commons.toml", "name = \"a\"\n[functions.late]\nfile = \"late.js\"")?;
+    project.write("late.js", "export default () => ({})")?;
+    project.write("migrations/README.md", "Not a migration.")?;
+    project.write("migrations/9-steps.js", credit(1, "return { resume: resume < 2 && resume + 1 }"))?;
+    let waits = r#"if (!(await commons.call("db", "ListTables", {})).tables.length) throw new Error("no table")"#;
+    project.write("migrations/10-fails.ts", credit(10, waits))?;
+    assert_has(&project.done("push --dry-run")?, &["9-steps.js run", "10-fails.ts create functions.late"]);
+    assert_eq!(credits(&project).await?, "0");
+    for _ in 0..2 {
+        assert_has(&project.refused("push")?, &["no table", "the push stopped at"]);
+        assert_eq!(credits(&project).await?, "13");
+        assert_eq!(project.call("function.List", json!({})).await?["functions"], json!([]));
+    }
+    project.call("db.Create", json!({ "record": { "a": 1 } })).await?;
+    project.done("push")?;
+    assert_eq!(credits(&project).await?, "13");
+
+    // Neither an edit nor a new name of the project runs a migration again.
+    project.write("commons.toml", "name = \"b\"")?;
+    assert_eq!(project.done("push")?, "");
+    project.write("migrations/9-steps.js", credit(1000, ""))?;
+    assert_has(&project.run("push")?.err, &["9-steps was edited after it ran"]);
+    project.write("migrations/8-early.js", credit(1000, ""))?;
+    assert_has(&project.refused("push")?, &["8-early.js: ", "needs a higher number"]);
+    std::fs::remove_file(project.folder.join("migrations/8-early.js"))?;
+
+    project.write("migrations/11-wrong.js", credit(100, "throw new Error('wrong')"))?;
+    project.refused("push")?;
+    project.write("migrations/11-wrong.js", credit(100, ""))?;
+    assert_has(&project.refused("push")?, &["--rerun"]);
+    assert_eq!(credits(&project).await?, "113");
+    project.done("push --rerun")?;
+    assert_eq!(credits(&project).await?, "213");
+
+    project.write("migrations/12-raced.js", credit(1000, ""))?;
+    let raced =
+        std::thread::scope(|scope| [(); 3].map(|()| scope.spawn(|| project.run("push"))).map(|push| push.join()));
+    assert!(raced.iter().flatten().flatten().any(|ran| ran.code == Some(0)), "{raced:#?}");
+    assert_eq!((project.done("push")?, credits(&project).await?), (String::new(), json!("1213")));
+    node.check_no_panic()
+}

@@ -1,0 +1,84 @@
+//! Tests `commons push` and `commons pull` against a real node.
+
+mod migrations;
+mod round_trip;
+mod safety;
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use std::path::PathBuf;
+use tests::cli::{Ran, commons_in};
+use tests::http::Http;
+use tests::{Node, Setup, Verb, binary};
+
+async fn node() -> Result<Node> {
+    Setup::new(Verb::Start)?.arg("--groups").arg("2").arg("--outbound").arg("private").start().await
+}
+
+/// A project's folder, and the account that it is pushed to.
+#[derive(Clone)]
+struct Project {
+    folder: PathBuf,
+    node: String,
+    http: Http,
+}
+
+impl Project {
+    /// Makes a folder and an account of this name.
+    async fn new(node: &Node, name: &str) -> Result<Project> {
+        node.caller().registry("Create", json!({ "account": name })).await?;
+        let http = node.caller().new_token(name, &["*", "account"]).await?;
+        Ok(Project { folder: node.path(name), node: node.listen().to_string(), http })
+    }
+
+    /// Returns another folder for the same account.
+    fn beside(&self, name: &str) -> Project {
+        Project { folder: self.folder.with_file_name(name), ..self.clone() }
+    }
+
+    fn write(&self, path: &str, content: impl AsRef<[u8]>) -> Result<()> {
+        let path = self.folder.join(path);
+        std::fs::create_dir_all(path.parent().context("a parent")?)?;
+        Ok(std::fs::write(path, content)?)
+    }
+
+    fn arguments(&self, command: &str) -> Vec<String> {
+        let token = self.http.token.clone().unwrap_or_default();
+        let rest = [self.folder.display().to_string(), "--node".into(), self.node.clone(), "--token".into(), token];
+        command.split(' ').map(String::from).chain(rest).collect()
+    }
+
+    fn run(&self, command: &str) -> Result<Ran> {
+        let env = vec![("COMMONS_WASM_CACHE", binary::wasm_cache()?.into())];
+        commons_in(env, self.arguments(command).iter().map(String::as_str))
+    }
+
+    /// Runs a command that must succeed, and returns its output with single spaces between the words.
+    fn done(&self, command: &str) -> Result<String> {
+        let ran = self.run(command)?;
+        ensure!(ran.code == Some(0), "{command}: {ran:#?}");
+        Ok(ran.out.split_whitespace().collect::<Vec<_>>().join(" "))
+    }
+
+    /// Runs a command that must fail, and returns its errors.
+    fn refused(&self, command: &str) -> Result<String> {
+        let ran = self.run(command)?;
+        ensure!(matches!(ran.code, Some(1 | 2)), "{command}: {ran:#?}");
+        Ok(ran.err)
+    }
+
+    async fn call(&self, endpoint: &str, request: Value) -> Result<Value> {
+        self.http
+            .call(&format!("/v1/{}", endpoint.replace('.', "/")), &request)
+            .await?
+            .done()
+            .context(endpoint.to_string())
+    }
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "no {part:?} in:\n{text}");
+    }
+}

@@ -1,0 +1,167 @@
+//! What a push must not change or remove.
+
+use super::*;
+
+const MISTAKES: &str = r#"[tables.fine]
+[databases.app.tables.tasks]
+rules.read = "true"
+rules.create = "owner == "
+[schedules.job]
+callback = "http://127.0.0.1:9/"
+interval = "sometimes"
+[functions.broken]
+file = "broken.js"
+[functions.greedy]
+file = "fine.js"
+scopes = ["walet"]
+[functions.keyless]
+file = "fine.js"
+env.KEY = "secret:missing"
+[providers.github]
+client_id = "a"
+client_secret = "hunter2"
+[files."a/"]
+read = "anybody"
+[files."b/"]
+read = "everyone"
+[apps.empty]
+folder = "notes"
+"#;
+
+#[tokio::test]
+async fn every_mistake_is_named_by_its_line_before_anything_changes() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "mistaken").await?;
+    project.write("commons.toml", MISTAKES)?;
+    project.write("broken.js", "let a;\nlet b = = 2;")?;
+    project.write("fine.js", "export default () => ({})")?;
+    project.write("notes/todo.txt", "no page")?;
+    project.write("migrations/1-typo.js", "export function migrat() {}")?;
+    let errors = project.refused("push")?;
+    let lines =
+        ["4: databases", "7: schedules", "8: functions.broken", "12: functions", "15: functions", "18: providers"];
+    assert_has(&errors, &lines.map(|line| format!("commons.toml:{line}")).each_ref().map(String::as_str));
+    assert_has(
+        &errors,
+        &["toml:22: files", "toml:23: apps.empty", "1-typo.js: ", "9 mistakes, so nothing was changed"],
+    );
+    assert!(!errors.contains("hunter2"), "{errors}");
+
+    // A token that could make only the first change makes none.
+    let weak = node.caller().new_token("mistaken", &["db", "secret", "space:read"]).await?;
+    let weak = Project { http: weak, ..project.beside("weak") };
+    weak.write("commons.toml", "[tables.fine]\n[files.\"a/\"]\nread = \"anybody\"")?;
+    assert_has(&weak.refused("push")?, &["commons.toml:2: files", "space:write"]);
+    assert_eq!(project.call("db.ListTables", json!({})).await?["tables"], json!([]));
+    assert_eq!(project.call("secret.List", json!({})).await?["keys"], json!([]));
+    node.check_no_panic()
+}
+
+const BEFORE: &str = r#"name = "mine"
+[databases.app.tables.tasks]
+rules = { read = "true", delete = "true" }
+indexes = [{ fields = ["title"], unique = true }]
+[databases.app.tables.old]
+[databases.gone.tables.old]
+[tables.logs]
+rules.read = "true"
+indexes = [{ fields = ["level"] }]
+[search.products]
+read = "true"
+[files."mine/"]
+read = "anybody"
+[topics.jobs.groups.busy]
+[topics.idle.groups.idle]
+[mail.verification]
+subject = "Mine"
+[functions.mine]
+file = "code.js"
+[schedules.mine]
+interval = "@yearly"
+callback = "http://127.0.0.1:9/"
+"#;
+
+#[tokio::test]
+async fn only_prune_removes_and_only_what_the_project_pushed_and_never_data() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "pruned").await?;
+    let other = project.beside("other");
+    other.write(
+        "commons.toml",
+        "name = \"other\"\n[files.\"other/\"]\nread = \"users\"\n[functions.other]\nfile = \"code.js\"",
+    )?;
+    project.write("commons.toml", BEFORE)?;
+    for one in [&other, &project] {
+        one.write("code.js", "export default () => ({})")?;
+        one.done("push")?;
+    }
+    let reminder = json!({ "id": "reminder", "name": "a", "interval": "@yearly", "callback": "http://127.0.0.1:9/" });
+    project.call("cron.Schedule", reminder).await?;
+    let tables = ["app/tasks", "app/old", "gone/old", "logs"];
+    for table in tables {
+        project.call("db.Create", json!({ "table": table, "record": { "title": "a" } })).await?;
+    }
+    project.call("search.Index", json!({ "index": "products", "data": { "name": "tea" } })).await?;
+    project.call("event.Publish", json!({ "topic": "jobs", "message": { "n": 1 } })).await?;
+    let names = async |endpoint: &str, list: &str, field: &str| -> Result<Vec<Value>> {
+        let reply = project.call(endpoint, json!({})).await?;
+        Ok(reply[list].as_array().context("a list")?.iter().map(|item| item[field].clone()).collect())
+    };
+
+    project.write("commons.toml", "name = \"mine\"\n[databases.app.tables.tasks]\nrules.read = \"true\"")?;
+    let pushed = project.done("push")?;
+    assert_has(
+        &pushed,
+        &["tables.tasks.rules.delete: removed", "the index title of tables.tasks is not", "keep functions.mine"],
+    );
+    assert!(!pushed.contains("remove "), "{pushed}");
+    let tasks = json!({ "rules": { "read": "true" }, "indexes": [{ "fields": ["title"], "unique": true }] });
+    let described = project.call("db.DescribeDatabase", json!({ "database": "app" })).await?;
+    assert_eq!(described["tables"], json!({ "tasks": tasks, "old": {} }));
+    assert_has(&project.done("push --prune --dry-run")?, &["remove functions.mine", "remove files"]);
+    assert_eq!(names("function.List", "functions", "name").await?, ["mine", "other"]);
+
+    assert_has(&project.done("push --prune")?, &["keep topics.jobs.groups.busy", "remove topics.idle.groups.idle"]);
+    assert_eq!(names("function.List", "functions", "name").await?, ["other"]);
+    assert_eq!(names("cron.Jobs", "jobs", "id").await?, ["reminder"]);
+    assert_eq!(names("space.ReadRules", "rules", "prefix").await?, ["other/"]);
+    assert_eq!(names("search.ListIndexes", "indexes", "count").await?, [1]);
+    assert!(!names("user.ListMailTemplates", "templates", "subject").await?.contains(&json!("Mine")));
+    assert_eq!(project.call("search.ReadRules", json!({ "index": "products" })).await?["read"], "");
+    assert_eq!(project.call("db.ReadRules", json!({ "table": "logs" })).await?["read"], "");
+    assert_eq!(project.call("db.DescribeTable", json!({ "table": "logs" })).await?["indexes"], json!([]));
+    for table in tables {
+        assert_eq!(project.call("db.Count", json!({ "table": table })).await?["count"], 1, "{table}");
+    }
+    let again = project.done("push --prune")?;
+    assert!(again.starts_with("keep topics.jobs.groups.busy") && !again.contains("remove "), "{again}");
+    assert_eq!(other.done("push --prune")?, "");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_push_undoes_changes_by_hand_and_reports_an_index_that_fails() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "drifted").await?;
+    project.write("code.js", "export default () => ({})")?;
+    let text = "[functions.check]\nfile = \"code.js\"\nprivate = true\n[databases.app.tables.people]\n";
+    project.write("commons.toml", text)?;
+    project.done("push")?;
+    let opened =
+        json!({ "name": "check", "private": false, "scopes": ["*"], "timeout": 2, "env_vars": { "KEY": "hidden" } });
+    project.call("function.Update", opened).await?;
+    for id in ["a", "b"] {
+        project.call("db.Create", json!({ "table": "app/people", "record": { "id": id, "mail": "same" } })).await?;
+    }
+    project.write("commons.toml", format!("{text}indexes = [{{ fields = [\"mail\"], unique = true }}]"))?;
+    let pushed = project.run("push")?;
+    assert_has(&pushed.out, &["private: false -> true", "env.KEY: removed", "timeout: 2 -> 30"]);
+    assert_has(&pushed.err, &["the index mail could not be built"]);
+    let function = project.call("function.Describe", json!({ "name": "check" })).await?["function"].take();
+    assert_eq!([&function["scopes"], &function["env_vars"], &function["url"]], [&json!([]), &json!({}), &json!("")]);
+
+    project.call("db.Delete", json!({ "table": "app/people", "id": "b" })).await?;
+    assert_has(&project.done("push")?, &["update databases.app"]);
+    assert_eq!(project.done("push")?, "");
+    node.check_no_panic()
+}
