@@ -237,6 +237,17 @@ async function mailAndProvidersAreSet() {
   await confirm("Save");
   await row("Your code for the shop").waitFor();
   await look("user-settings");
+
+  // Saving replaces a provider, so the fields that the form does not show must survive it.
+  const github = { name: "github", preset: "github", client_id: "old", client_secret: "secret", redirect_urls: ["https://shop.example/"] };
+  await api("user/SetOidcProvider", github);
+  await page.reload();
+  await press("Edit github");
+  await type("Client id", "new", modal());
+  await type("Client secret", "secret", modal());
+  await confirm("Save");
+  const { preset, client_id: clientId } = (await api("user/ListOidcProviders")).providers.find(({ name }) => name === "github");
+  assert.deepEqual([preset, clientId], ["github", "new"]);
 }
 
 async function filesAreUploadedAndEdited() {
@@ -373,7 +384,8 @@ async function anActorIsInspectedAndRepaired() {
     }
   }`;
   // The node first compiles its JavaScript engine.
-  for (let status = 503; status >= 503;) ({ status } = await post("actor/Deploy", { source: source('if (by > 9) throw new Error("too much");') }));
+  const faulty = { source: source('if (by > 9) throw new Error("too much");'), scopes: ["none"] };
+  for (let tries = 0; tries < 20 && (await post("actor/Deploy", faulty)).status >= 503;) tries++;
   const actor = { class: "Counter", key: MARKUP };
   await open("Actors");
   await open("Counter");

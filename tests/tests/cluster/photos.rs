@@ -1,5 +1,5 @@
 //! Tests browser applications in headless Chromium: the JavaScript client that a node serves, the project of
-//! `commons init`, and `examples/photos`. The steps and their assertions are in `tests/clients/browser/`.
+//! `commons init`, `examples/photos` and `examples/teams`. The steps and assertions are in `tests/clients/browser/`.
 
 use super::browser::drive;
 use anyhow::Result;
@@ -23,13 +23,23 @@ async fn the_binary_alone_gives_typed_clients_and_a_working_project() -> Result<
 
 #[tokio::test]
 async fn two_users_share_only_their_public_photos_while_a_node_is_killed() -> Result<()> {
-    let cluster = Cluster::start(Size { nodes: 3, groups: 3 }, None).await?;
+    drive_with_a_victim("photos").await
+}
+
+#[tokio::test]
+async fn a_team_works_on_and_shuts_outsiders_out_while_a_node_is_killed() -> Result<()> {
+    drive_with_a_victim("teams").await
+}
+
+async fn drive_with_a_victim(example: &'static str) -> Result<()> {
+    let size = Size { nodes: 3, groups: 3 };
+    let cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--mail=outbox"))).await?;
     cluster.settled(Duration::from_secs(120)).await?;
     let (nodes, victim) = (&cluster.nodes, &cluster.nodes[1]);
     let mut args = vec![binary::commons()?.display().to_string(), nodes[0].listen().to_string()];
     // The pages connect to the victim node first, so it is serving their streams when it is killed.
     args.push(victim.pid().to_string());
     args.extend([victim, &nodes[2], &nodes[0]].map(|node| format!("http://{}", node.http())));
-    drive("photos", &nodes[0], &args).await?;
+    drive(example, &nodes[0], &args).await?;
     cluster.check_no_panic()
 }
