@@ -100,7 +100,7 @@ export class Auth {
    * @param {CallOptions} [options]
    */
   signUp(request, options) {
-    return this.#begin("SignUp", { session_id: this.#guestSessionId, ...request }, options);
+    return this.#begin("SignUp", { guest_session: this.#guestSessionId, ...request }, options);
   }
 
   /**

@@ -19,9 +19,9 @@ wire::api_types! {
         /// Data about the user, which the user can read and change. Names and values may have 8 KiB in total.
         #[schemars(transform = PROFILE.on())]
         pub profile: BTreeMap<String, String>,
-        /// The session of a guest, who then keeps their id and profile. That session ends.
+        /// The `session_id` of a guest, who then keeps their id and profile. That session ends.
         #[schemars(transform = SHORT.on())]
-        pub session_id: String,
+        pub guest_session: String,
     }
 
     /// Check a password, and return an access token that acts as the user.

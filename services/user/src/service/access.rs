@@ -26,7 +26,7 @@ pub async fn sign_up(cx: Cx, caller: EndUser, req: SignUpRequest) -> Result<Sign
     let hash = passwords::hash(&cx, req.password, salt).await?;
     let upgrade = UpgradeGuestRequest::default().email(email.clone()).username(chosen.clone().unwrap_or_default());
     let upgrade = upgrade.profile(req.profile.clone()).hash(hash.clone());
-    let key = match guests::try_upgrade(&cx, &req.session_id, &id, upgrade).await? {
+    let key = match guests::try_upgrade(&cx, &req.guest_session, &id, upgrade).await? {
         Some(key) => key,
         None => {
             let (key, username) = (keys::of_id(&id), chosen.unwrap_or_else(|| keys::generated_username(&id)));

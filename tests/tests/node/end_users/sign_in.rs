@@ -47,7 +47,7 @@ async fn a_guest_keeps_their_records_and_gets_what_is_shared_with_an_address_onl
     let (as_guest, id) = (with_token(&page, &guest["access_token"])?, &guest["user"]["id"]);
     call(&as_guest, "db/Create", json!({"table": "app/notes", "record": {"owner": id, "text": "own"}})).await?;
     assert_eq!(texts(&as_guest).await?, ["own"]);
-    let sign_up = json!({"email": "ada@example.com", "password": PASSWORD, "session_id": guest["session_id"]});
+    let sign_up = json!({"email": "ada@example.com", "password": PASSWORD, "guest_session": guest["session_id"]});
     let ada = twice(&page, "SignUp", sign_up).await?;
     assert_eq!(texts(&with_token(&page, &ada["access_token"])?).await?, ["own"]);
 
@@ -94,7 +94,7 @@ async fn options_guests_and_imported_users_survive_an_export() -> Result<()> {
 
     assert_eq!(call(&operator, "user/GetSignInOptions", json!({})).await?, saved);
     import("exists").await?;
-    let sign_up = json!({"email": "ada@example.com", "password": PASSWORD, "session_id": guest["session_id"]});
+    let sign_up = json!({"email": "ada@example.com", "password": PASSWORD, "guest_session": guest["session_id"]});
     assert_eq!(call(&operator, "user/SignUp", sign_up).await?["user"]["id"], guest["user"]["id"]);
     node.check_no_panic()
 }

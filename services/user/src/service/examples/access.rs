@@ -4,14 +4,14 @@ use crate::api::*;
 use crate::service::keys;
 use sdk::Service;
 
-const ID: &str = "19aabfdc-e3cb-4121-ba7b-28d59d0db4ca";
+const ID: &str = "d2a2e2f1-1918-4976-b3f9-af88fbb50a56";
 const EMAIL: &str = "ada@example.com";
-const FIRST_SESSION: &str = "066F4Eol9LMnxLZQYsqo4PWRMZAryaHACZ9CUMQRfc1tPtjAjiBvFpI6fTs9OlV6Hh09Wwzf7XWr0KwZBLeVeA\
-    66U89J0wrXpHnslzspHRD7DAjMVyM3kyWxPQSODIsM";
-const FIRST_SIGNATURE: &str = "8pLewgoqmENzmwPEjEjUe_8SfxSj-3ei4PcZCbr9CtQ";
-const SECOND_SESSION: &str = "066F4Eol9LMnxLZQYsqo4PMAYuY68BoSQcPzkP6LV7cBdEygmgMwyKEiTDqBaHs1OhTXObTu7GSZzGUNjL373k\
-    YAzvz2eqfQ6YOFs1J18gcw5zEjhuYVI2RiHZXKe2ql";
-const SECOND_SIGNATURE: &str = "7mAZzZYJGE_dp_jg7577Su9j59ClNXEsFuSeFbV79Hw";
+const FIRST_SESSION: &str = "2CGiE4P10dRmJDUNDNqhwNm4bTn6jGuDhOJxVhEKWZgb7F22vb6Ko3rEo5njcuRTpq9FUGz3WZhWYs3RQT3f0w\
+    eNAU0j58ececSqKdimuFdACwAyTqllkzQhtdPbGhCI";
+const FIRST_SIGNATURE: &str = "2AtCZaW2-k4nojUzoHjpX-AvxE2htcCPlWSYkdmtgJE";
+const SECOND_SESSION: &str = "2CGiE4P10dRmJDUNDNqhwNw1Xbn65w4YnEJBlIrZWiuRvzzpoO4JG09qScqMXzViW8cQrVsd4OLUNAJ0O3ykDF\
+    napvxrI4mZkbvY66Jpt0BoXrYgL9HJLVSix0uheWYf";
+const SECOND_SIGNATURE: &str = "gUuoff8MK72vga1ot2eA41YzDYNyCjwDI1TKFEm8K5g";
 
 pub fn add(service: Service) -> Service {
     let ada =

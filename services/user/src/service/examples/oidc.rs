@@ -12,10 +12,10 @@ const PAGE: &str = "https://photos.example.com/";
 pub const VERIFIER: &str = "use-32-random-bytes-in-url-safe-base64-here";
 const CHALLENGE: &str = "4UBQ-0mgQXWky2ndItrjFPZOLbXpkIfLtBD9yPDe2n4";
 pub const STATE: &str = "example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo";
-pub const GRACE_ID: &str = "d6fbf2f3-8c02-49b9-88af-2ec45684680f";
-pub const SESSION: &str = "0mv32CYaB4Zr428UJop5p2Wk13grZYNgAkOw4mPm3DyT37u6XukA53tCTtDH88Nm4F4RSBFNdconw5MVq8AfL8\
-    CQ3eIaGP7FoNBRSQH1E1oLG4x4zAw1JtqefCmbsUsl";
-const SIGNATURE: &str = "NjAoDycYYtyF454QQjA8-99Ju_523XXYfk6Mg9I7zlk";
+pub const GRACE_ID: &str = "18c0efae-7aea-4e7d-8c53-4389697ad767";
+pub const SESSION: &str = "1ft7097f81EHwTbRJR1cpMJ8qN0ZUWzDIdeSzjnw3PBrQNwKRYLJ7MjCnrVQRfXXVoT6DuUUZ8kJbXa1wZlb8j\
+    YnZQ3MjoWc5u0cu1uuWfrPvnnsn6toOAcGY5Uhp54B";
+const SIGNATURE: &str = "uVRXJs9QzuSKgobkIavjTe3kpAkfHldFfPEcnfy_COQ";
 
 pub fn add(service: Service) -> Service {
     let (name, issuer, client_id) = (String::from(NAME), String::from(ISSUER), String::from(CLIENT_ID));

@@ -7,12 +7,14 @@ use crate::service::keys;
 use sdk::Service;
 
 const EMAIL: &str = "lin@example.com";
-const GUEST_ID: &str = "GUEST-ID";
-const GUEST_SESSION: &str = "GUESTSESSION";
-const GUEST_SIGNATURE: &str = "GUESTSIGNATURE";
-const LINK_TOKEN: &str = "LINKTOKEN";
-const LINK_SESSION: &str = "LINKSESSION";
-const LINK_SIGNATURE: &str = "LINKSIGNATURE";
+const GUEST_ID: &str = "1ba12a6d-784b-4d34-a8ab-c65797d1f580";
+const GUEST_SESSION: &str = "4N6yUEilJFngOtEmNZn9bjUl5Ao7r9lXYP9PXhXzj51UZsuDCXsTRp66sPdlo3vMrzp6yKpRmRUBxvCLV05CA4\
+    adfpT1DsCTDOvD5MSS60asLfuXlLubm660RJHQbNe7";
+const GUEST_SIGNATURE: &str = "qaWuroAIIb4aAi_CAXa4Oj-ThDwlznqJ1EiyOZmUWiE";
+const LINK_TOKEN: &str = "bGluQGV4YW1wbGUuY29t.NQW5vUv84YdYCMFcHdEzGRU7il0TXTFq2l0JOB7AUJ2";
+const LINK_SESSION: &str = "4N6yUEilJFngOtEmNZn9bjxF69SNoeYw9SfW0lNtxRsptBNycM5h9OnFzrgX3dU6o0xMxThwpoTH2unhBA4d3z\
+    nOWNN4Br178BxJkY8LsOaDfDdHnOqO2EkFsGFHybks";
+const LINK_SIGNATURE: &str = "ZfQYpf6eterEjSp4bREwc6aoPvCaz_o48hY2rjv4VR4";
 
 pub fn add(service: Service) -> Service {
     let options =

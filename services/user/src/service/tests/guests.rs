@@ -13,7 +13,7 @@ fn enabled() -> Sandbox {
 
 fn sign_up(on: &Sandbox, email: &str, username: &str, session_id: &str) -> Result<SignInResponse> {
     let request = SignUpRequest::default().email(email.into()).password(PASSWORD.into()).username(username.into());
-    on.call_as_user(&visitor(), request.session_id(session_id.into()))
+    on.call_as_user(&visitor(), request.guest_session(session_id.into()))
 }
 
 fn proved(on: &Sandbox, signed_in: &SignInResponse) -> String {

@@ -66,7 +66,7 @@ fn before_format_5_nothing_new_is_accepted_and_the_rest_works() {
     ] {
         assert!(refusal.unwrap_err().is(&UPGRADE_PENDING));
     }
-    let sign_up = SignUpRequest::default().email(JOE.into()).password(PASSWORD.into()).session_id("a".repeat(128));
+    let sign_up = SignUpRequest::default().email(JOE.into()).password(PASSWORD.into()).guest_session("a".repeat(128));
     let joe = on.call_as_user(&visitor(), sign_up).unwrap();
     refresh(&on, &joe.session_id).unwrap();
     let token = magic_token(&on);
