@@ -28,7 +28,10 @@ pub struct Call {
     pub started: Instant,
     /// The memory of all guests together.
     pub shared_memory_bytes: u64,
-    running: Running,
+    /// The memory that the engine needs for itself, which the guest gets on top of its limit.
+    pub engine_bytes: usize,
+    /// This is `None` once the call has ended.
+    running: Option<Running>,
     /// The thread's CPU time at the start and at the last tick.
     cpu: (Duration, Duration),
     memory_bytes: usize,
@@ -43,7 +46,8 @@ impl Call {
             log,
             started: Instant::now(),
             shared_memory_bytes: u64::MAX,
-            running,
+            engine_bytes: 0,
+            running: Some(running),
             cpu: (cpu, cpu),
             memory_bytes: 0,
         }
@@ -70,17 +74,23 @@ impl Call {
             return Err(Failure::Time(format!("the function used more than {:?} of CPU time", self.limits.cpu)));
         }
         let used = now - std::mem::replace(&mut self.cpu.1, now);
-        self.sleep(self.running.charge(used, Instant::now()))?;
+        self.sleep(self.running.as_ref().map_or(Duration::ZERO, |running| running.charge(used, Instant::now())))?;
         self.time_left().map(drop)
     }
 
-    fn grow(&mut self, bytes: usize) -> Result<bool> {
+    /// Gives up the call's share of the cores and the memory, for a store that outlives it.
+    pub fn end(&mut self) {
+        self.running = None;
+    }
+
+    /// Counts more memory against the limits.
+    pub fn grow(&mut self, bytes: usize) -> Result<bool> {
         self.memory_bytes = self.memory_bytes.saturating_add(bytes);
-        if self.memory_bytes > self.limits.memory_bytes {
+        if self.memory_bytes > self.limits.memory_bytes + self.engine_bytes {
             let mib = self.limits.memory_bytes >> 20;
             return Err(Failure::Limit(format!("the function needs more than its {mib} MiB of memory")).into());
         }
-        if !self.running.reserve(bytes as u64, self.shared_memory_bytes) {
+        if !self.running.as_mut().is_some_and(|running| running.reserve(bytes as u64, self.shared_memory_bytes)) {
             let why = "the functions that are running on this node have used up the memory that they share";
             return Err(Failure::Limit(why.into()).into());
         }

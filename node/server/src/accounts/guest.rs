@@ -29,7 +29,7 @@ pub(super) fn takes_context(endpoint: &Endpoint) -> bool {
 pub(super) fn with_context(caller: &Caller, call: Call, active: Format) -> Result<Call, Error> {
     let invoker = match &call.request_id {
         // Older nodes would treat the invoker as part of the id, and so would a deployment that stores the id.
-        _ if active < Format::V5 || call.endpoint.name != "Call" => Invoker::Caller,
+        _ if active < Format::V5 || call.endpoint.public_name() != "Call" => Invoker::Caller,
         RequestId::None => Invoker::Caller,
         RequestId::Session { .. } => Invoker::Session,
         RequestId::Caller(id) => match CallId::parse(id).origin() {

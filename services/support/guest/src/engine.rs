@@ -28,7 +28,7 @@ impl std::fmt::Debug for SharedEngine {
     }
 }
 
-/// Runs guests. Every invocation gets a new instance, so nothing survives it.
+/// Runs guests. Every invocation starts from the same state, so nothing survives it.
 pub trait Engine: Send + Sync {
     /// Runs one invocation. It compiles the program first unless this node has it cached. Dropping the future stops the
     /// guest, but not the compiler.

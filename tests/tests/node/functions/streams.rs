@@ -133,6 +133,7 @@ async fn a_handler_with_req_and_res_gets_whole_bodies_and_its_status_reaches_the
 
     let reply = http.function("Call", json!({"name": "whole", "request": {"status": 409}, "any_status": true})).await?;
     assert_eq!(reply.done()?, json!({"status": 409, "response": {"body": {"status": 409}}}));
+    assert_eq!(http.function("Call", json!({"name": "whole"})).await?.done()?, json!({"response": {"body": {}}}));
     assert_error(&http.invoke("whole", json!({"status": 409})).await?, "function_failed", "status 409");
     assert_error(&http.invoke("whole", json!({"status": 502})).await?, "function_failed", "status 502");
     let warnings = || async { Ok(Some(node.said().matches("failed call").count()).filter(|&count| count > 0)) };

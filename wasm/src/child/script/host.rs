@@ -66,6 +66,13 @@ pub enum Returned {
     Buffer(Vec<u8>),
 }
 
+impl Session {
+    /// Returns the session of the same instance without anything of a call.
+    pub fn cleared(&self) -> Session {
+        Session { instance: self.instance, scratch: self.scratch, entries: self.entries, ..Session::default() }
+    }
+}
+
 pub fn define(linker: &mut Linker<State>) -> Result<()> {
     linker.func_wrap("env", "host_get_timezone_offset", |_: i32, _: i32| 0)?;
     linker.func_wrap("env", "host_interrupt", || 0)?;

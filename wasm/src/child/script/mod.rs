@@ -1,10 +1,11 @@
 //! Runs JavaScript and TypeScript in QuickJS, which is itself a WebAssembly module.
 //!
 //! The worker starts QuickJS once, evaluates the *prelude* (`wasm/prelude`, the APIs that scripts expect) and takes a
-//! snapshot of the memory. Every call gets a new instance with a copy of that snapshot, and evaluates the script's
+//! snapshot of the memory. Every call gets an instance with a copy of that snapshot, and evaluates the script's
 //! bytecode in it. A script whose top level takes long gets a snapshot of its own: see [`snapshot`](mod@snapshot).
 
 mod host;
+mod idle;
 mod prelude;
 mod requests;
 mod snapshot;
@@ -16,6 +17,7 @@ use super::call::{self, Call};
 use super::wasi::{self, Core};
 use crate::SUCRASE;
 use host::{Entries, Session, State};
+use idle::IdleInstances;
 use service_support_guest::engine::{Delivery, Failure, Invocation};
 use service_support_guest::http::HttpResponse;
 use snapshot::{Snapshot, TopLevels};
@@ -30,6 +32,8 @@ const STACK_BYTES: u32 = 512 << 10;
 const FULFILLED: u32 = 1;
 /// How much a call may allocate before QuickJS first looks for cycles, which makes it copy the whole snapshot.
 const GC_AFTER_BYTES: u32 = 4 << 20;
+/// The free memory in a snapshot. An instance whose memory need not grow can be used again.
+const ROOM_BYTES: u32 = 256 << 10;
 /// A top level that is quicker than this is not worth a snapshot.
 const SNAPSHOT_FROM: Duration = Duration::from_micros(500);
 /// What is put before a CommonJS script.
@@ -39,10 +43,11 @@ const WRAPPER: &str = "(function (exports, module, require) {";
 pub struct QuickJs {
     linked: InstancePre<State>,
     /// The state of an instance after it has evaluated the prelude.
-    prelude: Snapshot,
+    prelude: Arc<Snapshot>,
     scratch: u32,
     entries: Entries,
     top_levels: TopLevels,
+    idle: IdleInstances,
 }
 
 /// A compiled script.
@@ -62,8 +67,10 @@ impl QuickJs {
         let (mut store, _) = instantiate(&linked, call)?;
         let vm = &mut Vm::new(store.as_context_mut())?;
         let entries = evaluate_prelude(vm)?;
-        let (prelude, scratch) = (snapshot(vm)?, store.data().extra.scratch);
-        Ok((QuickJs { linked, prelude, scratch, entries, top_levels: TopLevels::default() }, store.into_data().call))
+        prepare_for_snapshot(vm)?;
+        let (prelude, scratch) = (Arc::new(Snapshot::of(vm.memory().0)?), store.data().extra.scratch);
+        let (top_levels, idle) = Default::default();
+        Ok((QuickJs { linked, prelude, scratch, entries, top_levels, idle }, store.into_data().call))
     }
 
     /// Returns a new instance in the state of a snapshot.
@@ -76,11 +83,12 @@ impl QuickJs {
     }
 }
 
-fn snapshot(vm: &mut Vm) -> Result<Snapshot> {
+fn prepare_for_snapshot(vm: &mut Vm) -> Result<()> {
     vm.export::<_, ()>("qjs_run_gc", ())?;
+    let room: u32 = vm.export("wasm_malloc", ROOM_BYTES)?;
+    vm.export::<_, ()>("wasm_free", room)?;
     let allocated: u32 = vm.export("qjs_get_allocated_size", ())?;
-    vm.export::<_, ()>("qjs_set_gc_threshold", allocated + GC_AFTER_BYTES)?;
-    Snapshot::of(vm.memory().0)
+    vm.export("qjs_set_gc_threshold", allocated + GC_AFTER_BYTES)
 }
 
 fn instantiate(linked: &InstancePre<State>, call: Call) -> Result<(Store<State>, Memory)> {
@@ -145,9 +153,14 @@ impl Script {
         Ok(Script { id: quickjs.top_levels.new_id(), quickjs, bytecode, source_map })
     }
 
-    pub fn run(&self, call: Call, invocation: Invocation, delivery: Option<Delivery>) -> Result<HttpResponse> {
+    pub fn run(&self, mut call: Call, invocation: Invocation, delivery: Option<Delivery>) -> Result<HttpResponse> {
+        call.engine_bytes = self.quickjs.prelude.bytes();
         let top_level = self.quickjs.top_levels.get(self.id, &invocation.env);
-        let mut store = self.quickjs.restore(top_level.as_deref().unwrap_or(&self.quickjs.prelude), call)?;
+        let snapshot = top_level.as_ref().unwrap_or(&self.quickjs.prelude);
+        let mut store = match self.quickjs.idle.take(self.id, snapshot) {
+            Some(store) => idle::reuse(store, snapshot, call)?,
+            None => self.quickjs.restore(snapshot, call)?,
+        };
         let session = &mut store.data_mut().extra;
         (session.invocation, session.delivery) = (Some(invocation), delivery);
         session.source_map = self.source_map.clone();
@@ -166,7 +179,11 @@ impl Script {
                 }
             }
         };
-        drive().or_else(|error: wasmtime::Error| match (error.downcast_ref(), &self.source_map) {
+        let result = drive();
+        if result.is_ok() {
+            self.quickjs.idle.put(self.id, snapshot, store);
+        }
+        result.or_else(|error: wasmtime::Error| match (error.downcast_ref(), &self.source_map) {
             _ if error.is::<host::Unchecked>() => Ok(HttpResponse::default()),
             (Some(Failure::Threw(why)), Some(map)) => Err(Failure::Threw(map.apply(why)).into()),
             _ => Err(error),
@@ -182,11 +199,12 @@ impl Script {
         vm.call(self.quickjs.entries.load, evaluated)?;
         vm.run_jobs()?;
         let is_worth_it = started.elapsed() >= SNAPSHOT_FROM && vm.memory().0.len() <= TopLevels::ONE_BYTES_MAX;
+        if !is_worth_it || !vm.store.data().is_repeatable {
+            return Ok(());
+        }
+        prepare_for_snapshot(vm)?;
         // Without a snapshot, later calls are only slower.
-        if is_worth_it
-            && vm.store.data().is_repeatable
-            && let Ok(snapshot) = snapshot(vm)
-        {
+        if let Ok(snapshot) = Snapshot::of(vm.memory().0) {
             let session = &vm.store.data().extra;
             let env = session.invocation.as_ref().filter(|_| session.has_read_env).map(|one| one.env.clone());
             self.quickjs.top_levels.put(self.id, env, snapshot);
@@ -198,6 +216,7 @@ impl Script {
 impl Drop for Script {
     fn drop(&mut self) {
         self.quickjs.top_levels.remove(self.id);
+        self.quickjs.idle.remove(self.id);
     }
 }
 

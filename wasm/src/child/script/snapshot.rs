@@ -13,36 +13,61 @@ use std::sync::{Arc, Mutex};
 use wasmtime::{Memory, Result, Store};
 
 /// QuickJS's stack is at the start of the memory, and holds nothing between calls.
-const STACK_END: usize = 1 << 20;
+pub const STACK_END: usize = 1 << 20;
 const WASM_PAGE_BYTES: usize = 64 << 10;
+const PAGE_BYTES: usize = 4096;
 
-/// The content of a memory after its stack. On Linux it is mapped copy-on-write, so a call pays only for the pages that
-/// it changes.
+/// The content of a memory after its stack.
 pub struct Snapshot {
-    /// The size of the whole memory.
-    bytes: usize,
-    #[cfg(target_os = "linux")]
-    content: std::fs::File,
-    #[cfg(not(target_os = "linux"))]
     content: Vec<u8>,
+    /// The same bytes in a file. It is mapped copy-on-write, so a new instance pays only for the pages that it changes.
+    #[cfg(target_os = "linux")]
+    file: std::fs::File,
 }
 
-impl Snapshot {
-    pub fn restore<T>(&self, store: &mut Store<T>, memory: Memory) -> Result<()> {
-        let missing = (self.bytes - memory.data_size(&*store)) / WASM_PAGE_BYTES;
-        memory.grow(&mut *store, missing as u64)?;
-        self.fill(&mut memory.data_mut(store)[STACK_END..self.bytes])
-    }
-}
-
-#[cfg(target_os = "linux")]
 impl Snapshot {
     pub fn of(memory: &[u8]) -> Result<Snapshot> {
-        let mut content = std::fs::File::from(rustix::fs::memfd_create("snapshot", rustix::fs::MemfdFlags::CLOEXEC)?);
-        std::io::Write::write_all(&mut content, &memory[STACK_END..])?;
-        Ok(Snapshot { bytes: memory.len(), content })
+        let content = memory[STACK_END..].to_vec();
+        Ok(Snapshot {
+            #[cfg(target_os = "linux")]
+            file: {
+                let file = std::fs::File::from(rustix::fs::memfd_create("snapshot", rustix::fs::MemfdFlags::CLOEXEC)?);
+                std::io::Write::write_all(&mut &file, &content)?;
+                file
+            },
+            content,
+        })
     }
 
+    /// Returns the size of the whole memory.
+    pub fn bytes(&self) -> usize {
+        STACK_END + self.content.len()
+    }
+
+    /// Gives the memory of a new instance this content.
+    pub fn restore<T>(&self, store: &mut Store<T>, memory: Memory) -> Result<()> {
+        let missing = (self.bytes() - memory.data_size(&*store)) / WASM_PAGE_BYTES;
+        memory.grow(&mut *store, missing as u64)?;
+        self.fill(&mut memory.data_mut(store)[STACK_END..self.bytes()])
+    }
+
+    /// Undoes every change to a restored memory, and clears its stack. Returns false if that is impossible, because the
+    /// memory has grown.
+    pub fn reset(&self, memory: &mut [u8]) -> bool {
+        if memory.len() != self.bytes() {
+            return false;
+        }
+        let stack = std::iter::repeat_n(&[0_u8; PAGE_BYTES][..], STACK_END / PAGE_BYTES);
+        for (page, original) in memory.chunks_mut(PAGE_BYTES).zip(stack.chain(self.content.chunks(PAGE_BYTES))) {
+            // A page that is never written stays shared.
+            if *page != *original {
+                page.copy_from_slice(original);
+            }
+        }
+        true
+    }
+
+    #[cfg(target_os = "linux")]
     fn fill(&self, pages: &mut [u8]) -> Result<()> {
         use rustix::mm::{MapFlags, ProtFlags, mmap};
         let (access, flags) = (ProtFlags::READ | ProtFlags::WRITE, MapFlags::PRIVATE | MapFlags::FIXED);
@@ -50,17 +75,11 @@ impl Snapshot {
         // the effect of writing the file into them. The file has their length and never changes. They are part of a
         // mapping that wasmtime makes for one instance and unmaps whole, because it is not configured to pool memories.
         #[allow(unsafe_code)]
-        unsafe { mmap(pages.as_mut_ptr().cast(), pages.len(), access, flags, &self.content, 0) }?;
+        unsafe { mmap(pages.as_mut_ptr().cast(), pages.len(), access, flags, &self.file, 0) }?;
         Ok(())
     }
-}
 
-#[cfg(not(target_os = "linux"))]
-impl Snapshot {
-    pub fn of(memory: &[u8]) -> Result<Snapshot> {
-        Ok(Snapshot { bytes: memory.len(), content: memory[STACK_END..].to_vec() })
-    }
-
+    #[cfg(not(target_os = "linux"))]
     fn fill(&self, pages: &mut [u8]) -> Result<()> {
         pages.copy_from_slice(&self.content);
         Ok(())
@@ -89,8 +108,8 @@ impl Default for TopLevels {
 
 impl TopLevels {
     pub const ONE_BYTES_MAX: usize = 32 << 20;
-    /// Each snapshot has more than a mebibyte, so this also limits the number of open files.
-    const ALL_BYTES_MAX: usize = 256 << 20;
+    /// Snapshots take twice this with their files. Each has several mebibytes, so this also limits the open files.
+    const ALL_BYTES_MAX: usize = 192 << 20;
 
     pub fn new_id(&self) -> u64 {
         self.next_id.fetch_add(1, Ordering::Relaxed)
@@ -105,12 +124,29 @@ impl TopLevels {
     pub fn put(&self, script: u64, env: Option<Env>, snapshot: Snapshot) {
         let mut by_script = lock(&self.by_script);
         by_script.put(script, TopLevel { env, snapshot: Arc::new(snapshot) });
-        while by_script.iter().map(|(_, kept)| kept.snapshot.bytes).sum::<usize>() > TopLevels::ALL_BYTES_MAX {
+        while by_script.iter().map(|(_, kept)| kept.snapshot.bytes()).sum::<usize>() > TopLevels::ALL_BYTES_MAX {
             by_script.pop_lru();
         }
     }
 
     pub fn remove(&self, script: u64) {
         lock(&self.by_script).pop(&script);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reset_leaves_nothing_of_a_call() {
+        let mut memory = [vec![0; STACK_END], vec![7; WASM_PAGE_BYTES]].concat();
+        let (snapshot, original) = (Snapshot::of(&memory).unwrap(), memory.clone());
+        for at in [0, STACK_END - 1, STACK_END, original.len() - 1] {
+            memory[at] = 9;
+        }
+        assert!(snapshot.reset(&mut memory) && memory == original);
+        memory.extend([0; WASM_PAGE_BYTES]);
+        assert!(!snapshot.reset(&mut memory));
     }
 }
