@@ -35,7 +35,7 @@ impl Actor for Counter {
 
 impl Handle<Add> for Counter {
     async fn handle(&mut self, Add(amount): Add, cx: &mut Context<Self>) -> Result<u32, Failure> {
-        self.count = self.count.checked_add(amount).ok_or(Failure::refusal("too_large", "the counter is full"))?;
+        self.count = self.count.checked_add(amount).ok_or(Failure::refusal("overflow", "the counter is full"))?;
         cx.emit("changed", self.count);
         Ok(self.count)
     }

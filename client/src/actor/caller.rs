@@ -72,6 +72,8 @@ impl<C: Class> ActorRef<C> {
         let args = serde_json::to_value(message)
             .map_err(|why| Error::Unsendable(format!("the message is not JSON: {why}")))?;
         let request = json!({"class": C::NAME, "key": self.key, "method": M::METHOD, "args": args});
+        // A call by name does not do this itself, and a retry needs to know other nodes.
+        self.client.inner.refresh_topology();
         self.client.call_json("actor", endpoint, &request).await
     }
 }

@@ -174,6 +174,8 @@ async fn call_until(
     deadline: Option<Instant>,
 ) -> Result<Value, Error> {
     loop {
+        // A call by name does not do this itself, and the worker must know other nodes before its own fails.
+        client.inner.refresh_topology();
         let error = match client.read_json("actor", endpoint, request).await {
             Err(error) if may_pass(&error) => error,
             result => return result,

@@ -7,7 +7,7 @@ pub mod worker;
 
 use crate::cluster::{Cluster, Size};
 use crate::http::Http;
-use crate::{binary, wait};
+use crate::{Node, binary, wait};
 use anyhow::{Context, Result, bail, ensure};
 use client::actor::{Update, Updates};
 use client::{Client, Error, Outcome};
@@ -69,25 +69,24 @@ pub async fn under_faults(runtime: Runtime, rounds: usize) -> Result<()> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 3 }, None).await?;
     cluster.settled(SOON).await?;
-    let mut workers = Vec::new();
-    deploy(&cluster, runtime, &mut workers, 0, 1).await?;
+    // The workers are told only of the node that is killed next, and the watcher begins on such a node too.
+    let (mut workers, mut victim) = (Vec::new(), random.random_range(0..3));
+    deploy(&cluster.nodes[victim], runtime, &mut workers, 0, 1).await?;
     let clients = futures::future::try_join_all((0..3).map(|first| cluster.client(first))).await?;
     open_accounts(&clients[0]).await?;
-    let first_victim = random.random_range(0..3);
-    let updates = clients[first_victim].actor::<Account>(name(0)).watch(None).await?;
-    let (mut tellers, mut version) = (Tellers::start(&clients, seed), 1);
+    let updates = clients[victim].actor::<Account>(name(0)).watch(None).await?;
+    let mut tellers = Tellers::start(&clients, seed);
     for round in 0..rounds {
-        let victim = if round == 0 { first_victim } else { random.random_range(0..3) };
         tellers.progress().await?;
         cluster.nodes[victim].kill()?;
-        if runtime == Runtime::RustWorkers {
-            workers.swap_remove(random.random_range(0..2)).kill().await?;
-            workers.push(start_worker(&cluster, round, version)?);
+        if let Some(mut worker) = workers.pop() {
+            worker.kill().await?;
         }
         tellers.progress().await?;
         cluster.nodes[victim].restart().await?;
-        version = if round < rounds / 2 { 1 } else { 2 };
-        deploy(&cluster, runtime, &mut workers, round + 1, version).await?;
+        victim = random.random_range(0..3);
+        let version = if round < rounds / 2 { 1 } else { 2 };
+        deploy(&cluster.nodes[victim], runtime, &mut workers, round + 1, version).await?;
         tellers.shared.code.store(round + 1, SeqCst);
         tellers.progress().await?;
         cluster.settled(SOON).await?;
@@ -108,18 +107,12 @@ pub async fn under_faults(runtime: Runtime, rounds: usize) -> Result<()> {
 }
 
 /// Deploys the code with this number, and returns once no older code runs.
-async fn deploy(
-    cluster: &Cluster,
-    runtime: Runtime,
-    workers: &mut Vec<Child>,
-    code: usize,
-    version: u32,
-) -> Result<()> {
+async fn deploy(node: &Node, runtime: Runtime, workers: &mut Vec<Child>, code: usize, version: u32) -> Result<()> {
     if runtime == Runtime::JavaScript {
-        return deploy_script(&cluster.http(code % 3), code, version).await;
+        return deploy_script(&node.caller(), code, version).await;
     }
     // The old and the new workers overlap, and the old ones then finish their turns.
-    let new = vec![start_worker(cluster, code, version)?, start_worker(cluster, code, version)?];
+    let new = vec![start_worker(node, code, version)?, start_worker(node, code, version)?];
     let mut old = std::mem::replace(workers, new);
     old.iter_mut().for_each(|worker| drop(worker.stdin.take()));
     for mut worker in old {
@@ -138,11 +131,10 @@ pub async fn deploy_script(node: &Http, code: usize, version: u32) -> Result<()>
     .await
 }
 
-fn start_worker(cluster: &Cluster, code: usize, version: u32) -> Result<Child> {
+fn start_worker(node: &Node, code: usize, version: u32) -> Result<Child> {
     let mut command = Command::new(binary::program("bank_worker")?);
-    command.args([code.to_string(), version.to_string()]);
-    command.args((0..3).map(|n| cluster.nodes[(code + n) % 3].listen().to_string()));
-    command.env("COMMONS_TOKEN", cluster.http(0).token.context("a token")?).env_remove("COMMONS_CA");
+    command.args([code.to_string(), version.to_string(), node.listen().to_string()]);
+    command.env("COMMONS_TOKEN", node.token().context("a token")?).env_remove("COMMONS_CA");
     // The worker ends when this pipe closes, and so also when the test is killed.
     Ok(command.stdin(Stdio::piped()).kill_on_drop(true).spawn()?)
 }

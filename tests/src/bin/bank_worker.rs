@@ -1,4 +1,4 @@
-//! `bank_worker CODE VERSION NODE…` runs the accounts of [`tests::bank`], until it is killed or its input is closed.
+//! `bank_worker CODE VERSION NODE` runs the accounts of [`tests::bank`], until it is killed or its input is closed.
 
 use anyhow::{Context, Result};
 use client::Client;
@@ -12,7 +12,7 @@ async fn main() -> Result<()> {
     let mut args = std::env::args().skip(1);
     CODE.store(args.next().context("CODE")?.parse()?, Ordering::Relaxed);
     let version = args.next().context("VERSION")?;
-    let client = args.fold(Client::builder(), |builder, node| builder.node(node)).connect().await?;
+    let client = Client::connect(args.next().context("NODE")?).await?;
     if version == "1" { serve::<Account<1>>(client).await } else { serve::<Account<2>>(client).await }
 }
 
