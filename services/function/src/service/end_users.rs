@@ -12,11 +12,7 @@ use service_support_guest::http::Header;
 
 const USER_HEADER: &str = "commons-user";
 
-pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallResponse> {
-    Ok(CallResponse { response: call_v2(cx, user, invoke::extended(req)).await?.response })
-}
-
-pub async fn call_v2(cx: Cx, user: EndUser, req: CallV2Request) -> Result<CallV2Response> {
+pub async fn call(cx: Cx, user: EndUser, req: CallV2Request) -> Result<CallV2Response> {
     let loaded = match inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await {
         Ok(loaded) if loaded.settings.end_users && loaded.function.version > 0 => loaded,
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),

@@ -41,7 +41,7 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     Ok(CallResponse { response: call_v2(cx, extended(req)).await?.response })
 }
 
-pub fn extended(CallRequest { name, request, context, .. }: CallRequest) -> CallV2Request {
+fn extended(CallRequest { name, request, context, .. }: CallRequest) -> CallV2Request {
     CallV2Request { name, request, any_status: false, context }
 }
 

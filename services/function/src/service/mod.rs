@@ -106,7 +106,6 @@ pub fn service() -> Service {
         .job(triggers::fire)
         .job(triggers::consume)
         .user_handler(Audience::SignedIn, end_users::call)
-        .user_handler(Audience::SignedIn, end_users::call_v2)
         .refuses::<DeployRequest>(CHANGE_ERRORS)
         .refuses::<UpdateRequest>(CHANGE_ERRORS)
         .refuses::<CallRequest>(CALL_ERRORS)
