@@ -11,7 +11,8 @@ const PROFILE: Bound = Bound::entries(0, 1024).names(&Bound::chars(0, 1024)).eac
 wire::api_types! {
     /// A user of another system.
     pub struct ImportedUser {
-        /// The user's id, with at most 256 bytes. If it is empty, the same UUID is generated for each import of this address.
+        /// The user's id, with at most 256 bytes. If it is empty, the same UUID is generated for each import of this
+        /// address.
         #[schemars(transform = TEXT.on())]
         pub id: String,
         /// The email address.

@@ -26,8 +26,8 @@ wire::api_types! {
         /// The name that pages pass to StartOidc, such as `google`. It consists of a-z, 0-9, `_` and `-`.
         #[schemars(transform = NAME.on())]
         pub name: String,
-        /// The provider's issuer URL, such as `https://accounts.google.com`. A preset has a default. For OAuth 2.0 it is
-        /// any URL that stands for the provider. Users are recognised by it, so never change it.
+        /// The provider's issuer URL, such as `https://accounts.google.com`. A preset has a default. For OAuth 2.0 it
+        /// is any URL that stands for the provider. Users are recognised by it, so never change it.
         #[schemars(transform = ISSUER.on())]
         pub issuer: String,
         /// The id that the provider gave your application.
@@ -40,7 +40,8 @@ wire::api_types! {
         /// The pages to which the provider may send users back. Give at least one, and register them with the provider.
         #[schemars(transform = REDIRECT_URLS.on())]
         pub redirect_urls: Vec<String>,
-        /// Whether to ask for the scope `profile`. A new user's profile gets the `name` and `picture` that the provider sends.
+        /// Whether to ask for the scope `profile`. A new user's profile gets the `name` and `picture` that the provider
+        /// sends.
         pub profile: bool,
         /// A provider whose endpoints are built in: `github`, `microsoft` or `apple`.
         #[schemars(transform = CODE.on())]
@@ -155,7 +156,8 @@ wire::api_types! {
         /// The user's device, which ListSessions shows.
         #[schemars(transform = SHORT.on())]
         pub device: String,
-        /// The current session. It is needed to link a provider to a user who has a password. A guest keeps their id by it.
+        /// The current session. It is needed to link a provider to a user who has a password. A guest keeps their id by
+        /// it.
         #[schemars(transform = SHORT.on())]
         pub session_id: String,
     }

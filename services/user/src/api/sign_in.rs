@@ -46,7 +46,7 @@ wire::api_types! {
         pub options: SignInOptions,
     }
 
-    /// Create a user without an email address or a password, and sign them in. It needs the option `guests`.
+    /// Create and sign in a user without an address or a password. It needs the option `guests`.
     pub struct SignInAsGuestRequest {
         /// The user's device, which ListSessions shows.
         #[schemars(transform = SHORT.on())]

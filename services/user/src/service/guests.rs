@@ -54,8 +54,8 @@ pub fn expire(tx: &mut Tx, _: ExpireGuestRequest) -> Result<Done> {
     if tx.get(&accounts::ACCOUNT)?.as_ref().is_some_and(is_guest) { accounts::remove(tx) } else { Ok(Done {}) }
 }
 
-/// Signs up the guest who has this session, and returns the key of their entity. It returns `None` if the session is not
-/// a guest's, and the caller then creates a user with `new_id`.
+/// Signs up the guest who has this session, and returns the key of their entity. It returns `None` if the session is
+/// not a guest's, and the caller then creates a user with `new_id`.
 ///
 /// The call has a request id of its own, so that the handler's other calls keep their positions.
 pub async fn try_upgrade(cx: &Cx, session_id: &str, new_id: &str, req: UpgradeGuestRequest) -> Result<Option<String>> {

@@ -1,7 +1,7 @@
 //! Magic links that a page asks for. They sign the owner of a mailbox in, and create the user if there is none.
 //!
-//! A link is stored in the entity of its address, so a known and an unknown address get the same reply in the same time.
-//! Its token is the address in Base64, a dot and a secret.
+//! A link is stored in the entity of its address, so a known and an unknown address get the same reply in the same
+//! time. Its token is the address in Base64, a dot and a secret.
 
 use super::mails::{self, MAILS};
 use super::oidc::identities::FINISHED;

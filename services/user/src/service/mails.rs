@@ -1,8 +1,8 @@
 //! The kinds of mail that a server sends. Each issues a token, inserts it into the caller's text and sends the result.
 //!
 //! A call that is repeated under its request id finds the recorded result of its mail and sends no other. The `email`
-//! service never sends it twice. With `--mail sendgrid` it goes out twice if no result is recorded: a node failed before
-//! recording it, the provider did not answer, or the repeat overlaps the first call.
+//! service never sends it twice. With `--mail sendgrid` it goes out twice if no result is recorded: a node failed
+//! before recording it, the provider did not answer, or the repeat overlaps the first call.
 
 use super::limits::Rate;
 use super::provider::{Destination, MailProvider};

@@ -46,7 +46,8 @@ pub fn callback_request(visit: &PublicRequest) -> Result<CallbackRequest> {
     Ok(CallbackRequest { state, code, error, user })
 }
 
-/// Redirects only to a page that the provider lists. That page finishes the sign-in only if it has the state's verifier.
+/// Redirects only to a page that the provider lists. That page finishes the sign-in only if it has the state's
+/// verifier.
 pub fn callback(view: &View, req: CallbackRequest) -> Result<Served> {
     let not_ours = || BAD_STATE.because("state: does not belong to a sign-in with Apple");
     let client = providers::get(view, state::provider_of(&req.state))?.filter(|client| client.preset == presets::APPLE);

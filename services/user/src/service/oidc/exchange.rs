@@ -139,9 +139,13 @@ async fn github_claims(cx: &Cx, client: &OidcClient, tokens: &Value, user: &Valu
     let list = list.as_array().ok_or_else(|| format!("answered {status} when it was asked for the email addresses"))?;
     let primary = list.iter().find(|address| address["primary"] == true).unwrap_or(&Value::Null);
     let name = if user["name"].is_string() { &user["name"] } else { &user["login"] };
-    Ok(
-        json!({"sub": user["id"], "email": primary["email"], "email_verified": primary["verified"], "name": name, "picture": user["avatar_url"]}),
-    )
+    Ok(json!({
+        "sub": user["id"],
+        "email": primary["email"],
+        "email_verified": primary["verified"],
+        "name": name,
+        "picture": user["avatar_url"],
+    }))
 }
 
 /// Some providers write `email_verified` as a string.

@@ -1,9 +1,10 @@
-//! The providers that depart from OpenID Connect. Their endpoints follow from the issuer, so setting one sends no request.
+//! The providers that depart from OpenID Connect. Their endpoints follow from the issuer, so setting one sends no
+//! request.
 //!
 //! | Preset | How it differs |
 //! |---|---|
 //! | `github` | It has only OAuth 2.0, and lists the user's addresses at an endpoint of their own. |
-//! | `microsoft` | One endpoint serves many issuers. A tenant can give its users any address, so only `xms_edov` verifies one. |
+//! | `microsoft` | One endpoint serves many issuers. Only `xms_edov` shows that an address is verified. |
 //! | `apple` | See [`super::apple`]. |
 
 use crate::api::internal_oidc::OidcClient;

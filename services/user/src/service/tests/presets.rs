@@ -1,4 +1,5 @@
-//! Providers that have only OAuth 2.0, and the presets. The replies follow the examples in each provider's documentation.
+//! Providers that have only OAuth 2.0, and the presets. The replies follow the examples in each provider's
+//! documentation.
 
 use super::oidc_provider::{Provider, parameter};
 use super::*;
@@ -67,7 +68,8 @@ fn github_gives_its_numeric_id_and_only_a_verified_primary_address() {
         let (url, finish) = start(&on, preset("github"));
         assert!(url.starts_with("https://github.com/login/oauth/authorize?response_type=code&scope=user%3Aemail&"));
         let user = json!({"id": 1, "login": login, "name": null, "email": JOE, "avatar_url": "https://a.example/1"});
-        let emails = json!([{"email": JOE, "primary": false, "verified": true}, {"email": "octocat@example.com", "primary": true, "verified": verified}]);
+        let emails = json!([{"email": JOE, "primary": false, "verified": true},
+            {"email": "octocat@example.com", "primary": true, "verified": verified}]);
         serve(
             &on,
             json!({
@@ -126,7 +128,8 @@ fn microsoft_admits_the_chosen_tenants_and_trusts_an_address_only_with_xms_edov(
         let (url, finish) = start(&on, preset("microsoft").issuer(given));
         let base = format!("https://login.microsoftonline.com/{admitted}");
         assert!(url.starts_with(&format!("{base}/oauth2/v2.0/authorize?")));
-        let mut claims = json!({"iss": issuer(tenant), "tid": tenant, "aud": "photos", "exp": 60, "sub": "s", "nonce": parameter(&url, "nonce"), "email": format!("{tenant}@example.com"), "xms_edov": true});
+        let mut claims = json!({"iss": issuer(tenant), "tid": tenant, "aud": "photos", "exp": 60, "sub": "s",
+            "nonce": parameter(&url, "nonce"), "email": format!("{tenant}@example.com"), "xms_edov": true});
         claims.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
         let mut keys = provider.pages.lock().unwrap()["/keys"].clone();
         keys["keys"][0]["issuer"] = issuer(key_tenant).into();
@@ -175,7 +178,8 @@ fn apples_form_leads_back_to_the_page_with_the_code_and_the_name() {
 
     let page = post(&state, r#"code=c1.0.a&user={"name":{"firstName":"Zoë","lastName":"Li"}}"#).unwrap();
     let code = percent_decode_str(parameter(&page, "code")).decode_utf8_lossy().into_owned();
-    let claims = json!({"iss": "https://appleid.apple.com", "aud": "photos", "exp": 60, "sub": "0.a", "nonce": parameter(&url, "nonce"), "email": JOE, "email_verified": "true"});
+    let claims = json!({"iss": "https://appleid.apple.com", "aud": "photos", "exp": 60, "sub": "0.a",
+        "nonce": parameter(&url, "nonce"), "email": JOE, "email_verified": "true"});
     let tokens = json!({"id_token": provider.sign(&json!({"alg": "ES256"}), &claims)});
     let keys = provider.pages.lock().unwrap()["/keys"].clone();
     serve(&on, json!({"https://appleid.apple.com/auth/token": tokens, "https://appleid.apple.com/auth/keys": keys}));
