@@ -43,7 +43,7 @@ class Packages(PeerTest):
         (cls.project / "package.json").write_text("{}")
         (cls.project / "node_modules").symlink_to(npm("packages", *PACKAGES))
         cls.server, _ = cls.serve(answer)
-        cls.node = cls.start_node()
+        cls.node = cls.start_node("--outbound", "private")
 
     def in_node(self, file, request):
         bundle = self.folder / f"{file}.cjs"
