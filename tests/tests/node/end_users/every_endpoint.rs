@@ -71,7 +71,6 @@ async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
         "closed": {},
     }});
     for (path, body) in [
-        ("actor/Deploy", json!({"source": DIARY})),
         ("db/SetSchema", schema),
         ("db/Create", json!({"table": "app/members", "record": {"team": "intruder", "user": "intruder"}})),
         ("db/Create", json!({"table": "app/boards", "record": {"id": "public"}})),
@@ -84,6 +83,7 @@ async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
     ] {
         call(&owner, path, body).await?;
     }
+    owner.call_compiled("/v1/actor/Deploy", json!({"source": DIARY})).await?.done()?;
     create_user(&owner, "intruder", "").await?;
     let (visitor, _) = page(operator, name, &["*"]).await?;
     let (intruder, _) = enter(&visitor, "SignIn", "intruder").await?;
