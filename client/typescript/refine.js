@@ -40,6 +40,8 @@ export function refine([document, ...more]) {
     Object.assign(document.paths, paths);
     Object.assign(schemas, components.schemas);
   }
+  // The description leaves this field out, because only a call with `any_status` gets it.
+  Object.assign(schemas["function.CallResponse"]?.properties ?? {}, { status: { type: "integer", format: "int32" } });
   for (const [name, schema] of Object.entries(schemas)) {
     for (const [pattern, field, typescript] of OWN_OBJECTS) {
       const property = pattern.test(name) ? schema.properties?.[field] : undefined;

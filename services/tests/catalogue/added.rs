@@ -28,7 +28,6 @@ pub const ADDED: &[(&str, &str, &str, &str)] = &[
     ("function.deploy", "request", "respond_early", "bool"),
     ("function.update", "request", "respond_early", "bool"),
     ("function.call", "request", "any_status", "bool"),
-    ("function.call", "response", "status", "int32"),
     ("function.update", "request", "upload", "string"),
     ("function.update", "request", "scopes", "list of string"),
     ("function.update", "request", "schedule", "string"),

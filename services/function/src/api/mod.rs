@@ -37,7 +37,6 @@ endpoints! { function:
         Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
         Handler Rollback(RollbackRequest) -> RollbackResponse;
     }
-    extends(CallRequest) since(Format::V5) body(2 << 20) Handler CallV2(CallV2Request) -> CallV2Response;
 
     internal sensitive Query Load(LoadRequest) -> Loaded, key name;
     internal Query ReadCode(ReadCodeRequest) -> Piece, key name;
@@ -270,40 +269,21 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// Whether the reply gets the field `status` beside `response`, even if that status is 400 or more. By default
+        /// such a status is the error `function_failed`. For an end user, one of 500 or more remains that error.
+        pub any_status: bool,
     }
 
     /// The function's response.
     pub struct CallResponse {
         /// The JSON object that it responded with. Any other value or text is under `result`.
         pub response: JsonObject,
-    }
-
-    /// Calls a function with a JSON object.
-    ///
-    /// The function gets `POST /` with the object as its body. A retry under the same request id gets the response of the
-    /// first attempt that succeeded. Otherwise the function runs again, and each of its `commons.call`s takes effect once.
-    pub struct CallV2Request {
-        /// The function's name.
-        #[schemars(transform = NAME.on())]
-        pub name: String,
-        /// The object to pass.
-        #[schemars(transform = REQUEST.on())]
-        pub request: JsonObject,
-        /// Whether to return the function's status with its response, even if it is 400 or more. By default such a
-        /// status is the error `function_failed`. For an end user, a status of 500 or more remains that error.
-        pub any_status: bool,
-        /// Set by the server.
-        #[serde(skip_serializing_if = "Context::is_empty")]
-        #[schemars(skip)]
-        pub context: Context,
-    }
-
-    /// The function's response.
-    pub struct CallV2Response {
-        /// The JSON object that it responded with. Any other value or text is under `result`.
-        pub response: JsonObject,
         /// The status that it responded with. It is present only with `any_status`.
-        pub status: i32,
+        // A field of the schema would be added to every reply. An extension would rename the internal endpoint for end
+        // users, which nodes of two releases must agree on.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[schemars(skip)]
+        pub status: Option<i32>,
     }
 
     /// Shows a function with its source and environment.

@@ -12,7 +12,7 @@ use service_support_guest::http::Header;
 
 const USER_HEADER: &str = "commons-user";
 
-pub async fn call(cx: Cx, user: EndUser, req: CallV2Request) -> Result<CallV2Response> {
+pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallResponse> {
     let loaded = match inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await {
         Ok(loaded) if loaded.settings.end_users && loaded.function.version > 0 => loaded,
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),

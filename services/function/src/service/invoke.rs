@@ -38,15 +38,7 @@ pub fn retriable<'a>(cx: &'a Cx, name: &str, context: &Context) -> Retriable<'a,
 }
 
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
-    Ok(CallResponse { response: call_v2(cx, extended(req)).await?.response })
-}
-
-fn extended(CallRequest { name, request, context, .. }: CallRequest) -> CallV2Request {
-    CallV2Request { name, request, any_status: false, context }
-}
-
-pub async fn call_v2(cx: Cx, req: CallV2Request) -> Result<CallV2Response> {
-    let CallV2Request { name, request, context, any_status, .. } = req;
+    let CallRequest { name, request, context, any_status, .. } = req;
     let (cx, name) = (&cx, normal(&name));
     let invocation = retriable(cx, &name, &context).with_request(&request)?;
     invocation.announce().await?;
@@ -58,9 +50,9 @@ pub async fn call_v2(cx: Cx, req: CallV2Request) -> Result<CallV2Response> {
 }
 
 /// Turns the function's response into the reply of `Call`.
-pub fn reply(response: HttpResponse, any_status: bool) -> Result<CallV2Response> {
+pub fn reply(response: HttpResponse, any_status: bool) -> Result<CallResponse> {
     let response = if any_status { response } else { succeeded(response)? };
-    let reply = CallV2Response::default().status(response.status.into());
+    let reply = CallResponse::default().status(any_status.then_some(response.status.into()));
     let is_json = response.headers.iter().any(|header| header.name == "content-type" && is_json(&header.value));
     let value = match serde_json::from_slice(&response.body.0) {
         Ok(Value::Object(object)) => return Ok(reply.response(JsonObject(object))),

@@ -58,7 +58,7 @@ fn end_users_can_call_only_a_version_that_was_deployed_as_open_to_them() {
 
     let service = service();
     let open = endpoints().into_iter().map(|endpoint| endpoint.name).filter(|name| service.user_entry(name).is_some());
-    assert_eq!(open.collect::<Vec<_>>(), ["Call", "CallV2"]);
+    assert_eq!(open.collect::<Vec<_>>(), ["Call"]);
 }
 
 #[test]
@@ -113,13 +113,13 @@ fn a_user_sees_no_exception_and_no_body_of_a_server_error() {
 fn any_status_gives_a_user_the_status_and_body_of_a_refusal_but_not_of_a_server_error() {
     let sandbox = echoing_the_user();
     let request = |status: u16| {
-        CallV2Request::default().name("hello".into()).request(object(json!({ "status": status }))).any_status(true)
+        CallRequest::default().name("hello".into()).request(object(json!({ "status": status }))).any_status(true)
     };
     for status in [201, 409] {
         let reply = sandbox.call_as_user(&user("ann"), request(status)).unwrap();
-        assert!(reply.status == i32::from(status) && reply.response.0.contains_key("users"), "{reply:?}");
+        assert!(reply.status == Some(status.into()) && reply.response.0.contains_key("users"), "{reply:?}");
     }
     assert_eq!(sandbox.call_as_user(&user("ann"), request(503)).unwrap_err().detail, "function failed: status 503");
-    assert_eq!(sandbox.call(request(503)).unwrap().status, 503);
-    assert!(sandbox.call(request(409).any_status(false)).unwrap_err().is(&FAILED));
+    assert_eq!(sandbox.call(request(503)).unwrap().status, Some(503));
+    assert_eq!(json!(sandbox.call(request(201).any_status(false)).unwrap()), json!({"response": {"users": []}}));
 }
