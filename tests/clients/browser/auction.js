@@ -3,11 +3,11 @@
 
 const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
-const { join } = require("node:path");
+const { dirname, join } = require("node:path");
 const { address, token, more, withPage, inspect } = require("./chromium.js");
 
 const [binary, rpcAddress, victim, ...nodes] = more;
-const env = { ...process.env, COMMONS_NODE: rpcAddress, COMMONS_TOKEN: token };
+const env = { ...process.env, COMMONS_NODE: rpcAddress, COMMONS_TOKEN: token, COMMONS_WASM_CACHE: join(dirname(binary), "wasm-cache") };
 const commons = (...args) => execFileSync(binary, args, { env, encoding: "utf8" });
 const schedule = (options) => commons("actor", "call", "Auction", "vase", "schedule", JSON.stringify(options));
 const shows = (page, selector, text) => page.locator(selector).getByText(text, { exact: true }).waitFor();

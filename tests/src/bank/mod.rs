@@ -126,7 +126,11 @@ pub async fn deploy_script(node: &Http, code: usize, version: u32) -> Result<()>
     wait::until("a deployment", SOON, || async {
         let reply = node.call_compiled("/v1/actor/Deploy", json!({"source": source})).await?;
         // A node that has just restarted may not be able to deploy yet.
-        if reply.code >= 503 { Ok(None) } else { reply.done().map(|_| Some(())) }
+        if reply.code >= 503 {
+            println!("deployment {code} is repeated after {}", reply.text());
+            return Ok(None);
+        }
+        reply.done().map(|_| Some(()))
     })
     .await
 }
