@@ -74,7 +74,8 @@ async fn exported(cx: &Cx, req: &DeployRequest, runtime: &str) -> Result<Vec<(St
         return Err(BAD_SOURCE.because("open is for workers: write `static open = [...]` in the class"));
     }
     let old = if req.class.is_empty() { None } else { classes::find(cx, &req.class).await? };
-    let mut shapes = script::describe(cx, &settings(cx, req, runtime, old.as_ref())?, &req.source).await?;
+    let mut shapes =
+        script::describe(cx, &req.context, &settings(cx, req, runtime, old.as_ref())?, &req.source).await?;
     shapes.retain(|(name, _)| req.class.is_empty() || *name == req.class);
     shapes.sort_by(|a, b| a.0.cmp(&b.0));
     if shapes.is_empty() || shapes.len() > CLASSES_MAX {

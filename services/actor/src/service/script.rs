@@ -10,6 +10,7 @@ use sdk::prelude::*;
 use serde::de::DeserializeOwned;
 use service_support_guest::code::digest;
 use service_support_guest::engine::{Failure, Host, HostCall, HostReply, Report};
+use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpRequest, HttpResponse};
 use service_support_guest::run::{Guest, ReadCode};
 use service_support_guest::settings::Settings;
@@ -33,7 +34,7 @@ pub struct Ran {
 }
 
 /// Returns the classes that a script exports.
-pub async fn describe(cx: &Cx, settings: &Settings, source: &str) -> Result<Vec<(String, Shape)>> {
+pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &str) -> Result<Vec<(String, Shape)>> {
     #[derive(Deserialize)]
     struct Exported {
         name: String,
@@ -43,7 +44,7 @@ pub async fn describe(cx: &Cx, settings: &Settings, source: &str) -> Result<Vec<
     }
     let read = || async { Ok(source.as_bytes().to_vec()) }.boxed();
     let guest = Guest { label: label(""), settings, digest: &digest(source.as_bytes()), code: &read };
-    let response = match execute(cx, &guest, None).await?.result {
+    let response = match execute(cx, caller, &guest, None).await?.result {
         Ok(response) => response,
         Err(Failure::Threw(why) | Failure::Limit(why) | Failure::Time(why)) => return Err(BAD_CODE.because(why)),
         Err(failure) => return Err(failure.into()),
@@ -59,7 +60,8 @@ pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
     let piece_at = |at| ReadCodeRequest { entity: entity.clone(), digest: digest.clone(), at };
     let read = || loaded.code.read(cx, piece_at).boxed();
     let guest = Guest { label: label(&turn.class), settings: &loaded.settings, digest, code: &read };
-    let Report { result, logs } = execute(cx, &guest, Some(turn)).await?;
+    // A turn gets its whole time limit whoever waits for it, because running out of time counts as a crash.
+    let Report { result, logs } = execute(cx, &Context::default(), &guest, Some(turn)).await?;
     let output = match result {
         Ok(response) => parse(&response).map_err(|why| problem(LIMIT_EXCEEDED, why)),
         Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_))) => return Err(failure.into()),
@@ -69,10 +71,11 @@ pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
     Ok(Ran { output, logs })
 }
 
-async fn execute(cx: &Cx, guest: &Guest<'_>, turn: Option<&Turn>) -> Result<Report> {
+async fn execute(cx: &Cx, caller: &Context, guest: &Guest<'_>, turn: Option<&Turn>) -> Result<Report> {
     let body = turn.map(|turn| wire::exact::print(serde_json::json!(turn).to_string())).unwrap_or_default();
     let host = TurnHost { cx, code: guest.code, turn, interrupted: OnceLock::new() };
-    let report = guest.run_confined(cx, HttpRequest::post_json("http://localhost/".into(), body), &host).await?;
+    let report =
+        guest.run_confined(cx, caller, HttpRequest::post_json("http://localhost/".into(), body), &host).await?;
     host.interrupted.into_inner().map_or(Ok(report), Err)
 }
 

@@ -108,8 +108,14 @@ impl Guest<'_> {
     }
 
     /// Passes a request to a guest that can reach nothing but `host`.
-    pub async fn run_confined(&self, cx: &Cx, request: HttpRequest, host: &dyn Host) -> Result<Report> {
-        self.invoke(cx, &Context::default(), Some(request), &Effects::default(), None, Some(host)).await
+    pub async fn run_confined(
+        &self,
+        cx: &Cx,
+        context: &Context,
+        request: HttpRequest,
+        host: &dyn Host,
+    ) -> Result<Report> {
+        self.invoke(cx, context, Some(request), &Effects::default(), None, Some(host)).await
     }
 
     async fn invoke(
