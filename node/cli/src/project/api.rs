@@ -12,6 +12,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::runtime::Runtime;
 
+/// The seconds by which a rehearsal is advanced until a deployment ends. They cover the retries of its job.
+const DEPLOYMENT_WAITS: [u64; 6] = [0, 30, 30, 30, 30, 0];
+
 pub enum Backend {
     Cluster(Client),
     /// One sandbox for each service, by name.
@@ -46,7 +49,7 @@ impl Api {
             Backend::Rehearsal(sandboxes) => {
                 let missing = || wire::error::reasons::NO_SUCH_ENDPOINT.refuse(format!("no service {service}"));
                 let sandbox = sandboxes.get(service).ok_or_else(missing);
-                sandbox.and_then(|sandbox| sandbox.call_json(endpoint, request)).map_err(Error::Answered)
+                sandbox.and_then(|sandbox| rehearse(sandbox, endpoint, request)).map_err(Error::Answered)
             }
         }
     }
@@ -83,6 +86,20 @@ impl Api {
         let name = |item: &Value| item.as_str().map_or_else(|| text(item, "name"), String::from);
         Ok(self.list(endpoint, request, field)?.iter().map(name).collect())
     }
+}
+
+/// Calls a sandbox. It runs its jobs only when it is advanced, so a reply that shows a deployment in progress would
+/// otherwise never change.
+fn rehearse(sandbox: &Sandbox, endpoint: &str, request: Value) -> Result<Value, wire::Error> {
+    for wait in DEPLOYMENT_WAITS {
+        let reply = sandbox.call_json(endpoint, request.clone())?;
+        let is_deploying = |field: &str| reply[field]["status"] == "Deploying" || reply[field]["status"] == "Updating";
+        if !["Status", "Describe"].contains(&endpoint) || !(is_deploying("service") || is_deploying("function")) {
+            return Ok(reply);
+        }
+        sandbox.advance(std::time::Duration::from_secs(wait));
+    }
+    Err(wire::Reason::bad_request("unchecked").refuse("the deployment could not be checked, because it did not end"))
 }
 
 /// Iterates over an array. Any other value has no items.
