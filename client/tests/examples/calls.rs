@@ -3,6 +3,145 @@
 
 use super::*;
 
+example!(actor_deploy_1, "actor", "Deploy", r#"{"source":"export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }","runtime":"","class":"","open":[],"env_vars":{},"scopes":["none"],"timeout":0,"memory":0}"#, |client| {
+    let reply = client.call(actor::DeployRequest::default()
+        .source("export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }".into())
+        .scopes(vec!["none".into()])).await?;
+});
+
+example!(actor_deploy_2, "actor", "Deploy", r#"{"source":"export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }","runtime":"","class":"","open":[],"env_vars":{},"scopes":["none"],"timeout":20,"memory":0}"#, |client| {
+    let reply = client.call(actor::DeployRequest::default()
+        .source("export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }".into())
+        .scopes(vec!["none".into()])
+        .timeout(20)).await?;
+});
+
+example!(actor_deploy_3, "actor", "Deploy", r#"{"source":"","runtime":"worker","class":"Mailer","open":[],"env_vars":{},"scopes":[],"timeout":0,"memory":0}"#, |client| {
+    let reply = client.call(actor::DeployRequest::default()
+        .runtime("worker".into())
+        .class("Mailer".into())).await?;
+});
+
+example!(actor_call_1, "actor", "Call", r#"{"class":"Counter","key":"visits","method":"add","args":{"n":2}}"#, |client| {
+    let reply = client.call(actor::CallRequest::default()
+        .class("Counter".into())
+        .key("visits".into())
+        .method("add".into())
+        .args(wire::Json(serde_json::json!({"n":2})))).await?;
+});
+
+example!(actor_send_1, "actor", "Send", r#"{"class":"Counter","key":"visits","method":"add","args":{"n":1}}"#, |client| {
+    let reply = client.call(actor::SendRequest::default()
+        .class("Counter".into())
+        .key("visits".into())
+        .method("add".into())
+        .args(wire::Json(serde_json::json!({"n":1})))).await?;
+});
+
+example!(actor_watch_1, "actor", "Watch", r#"{"class":"Counter","key":"visits","after":0,"presence":false,"data":null}"#, |client| {
+    let mut items = client.stream(actor::WatchRequest::default()
+        .class("Counter".into())
+        .key("visits".into())
+        .after(Some(0))).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(actor_signal_1, "actor", "Signal", r#"{"class":"Counter","key":"visits","connection":"","name":"typing","data":null}"#, |client| {
+    let reply = client.call(actor::SignalRequest::default()
+        .class("Counter".into())
+        .key("visits".into())
+        .name("typing".into())).await?;
+});
+
+example!(actor_list_1, "actor", "List", r#"{"class":"Counter","dead_letters":false,"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(actor::ListRequest::default()
+        .class("Counter".into())).await?;
+});
+
+example!(actor_inspect_1, "actor", "Inspect", r#"{"class":"Counter","key":"visits"}"#, |client| {
+    let reply = client.call(actor::InspectRequest::default()
+        .class("Counter".into())
+        .key("visits".into())).await?;
+});
+
+example!(actor_rows_1, "actor", "Rows", r#"{"class":"Counter","key":"visits","prefix":"","after":"","exact":false,"reverse":false,"limit":0}"#, |client| {
+    let reply = client.call(actor::RowsRequest::default()
+        .class("Counter".into())
+        .key("visits".into())).await?;
+});
+
+example!(actor_delete_1, "actor", "Delete", r#"{"class":"Counter","key":"visits","force":true}"#, |client| {
+    let reply = client.call(actor::DeleteRequest::default()
+        .class("Counter".into())
+        .key("visits".into())
+        .force(true)).await?;
+});
+
+example!(actor_deadletters_1, "actor", "DeadLetters", r#"{"class":"Counter","key":"visits","limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(actor::DeadLettersRequest::default()
+        .class("Counter".into())
+        .key("visits".into())).await?;
+});
+
+example!(actor_replaydeadletters_1, "actor", "ReplayDeadLetters", r#"{"class":"Counter","key":"visits","id":0}"#, |client| {
+    let reply = client.call(actor::ReplayDeadLettersRequest::default()
+        .class("Counter".into())
+        .key("visits".into())).await?;
+});
+
+example!(actor_deletedeadletters_1, "actor", "DeleteDeadLetters", r#"{"class":"Counter","key":"visits","id":0}"#, |client| {
+    let reply = client.call(actor::DeleteDeadLettersRequest::default()
+        .class("Counter".into())
+        .key("visits".into())).await?;
+});
+
+example!(actor_classes_1, "actor", "Classes", r#"{"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(actor::ClassesRequest::default()).await?;
+});
+
+example!(actor_describe_1, "actor", "Describe", r#"{"class":"Counter"}"#, |client| {
+    let reply = client.call(actor::DescribeRequest::default()
+        .class("Counter".into())).await?;
+});
+
+example!(actor_rollback_1, "actor", "Rollback", r#"{"class":"Counter","version":0}"#, |client| {
+    let reply = client.call(actor::RollbackRequest::default()
+        .class("Counter".into())).await?;
+});
+
+example!(actor_deleteclass_1, "actor", "DeleteClass", r#"{"class":"Counter"}"#, |client| {
+    let reply = client.call(actor::DeleteClassRequest::default()
+        .class("Counter".into())).await?;
+});
+
+example!(actor_logs_1, "actor", "Logs", r#"{"class":"Counter","logs_type":""}"#, |client| {
+    let reply = client.call(actor::LogsRequest::default()
+        .class("Counter".into())).await?;
+});
+
+example!(actor_tail_1, "actor", "Tail", r#"{"class":"Counter","after":0}"#, |client| {
+    let mut items = client.stream(actor::TailRequest::default()
+        .class("Counter".into())).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(actor_take_1, "actor", "Take", r#"{"class":"Mailer","limit":0,"wait":0,"state_version":0}"#, |client| {
+    let reply = client.call(actor::TakeRequest::default()
+        .class("Mailer".into())).await?;
+});
+
+example!(actor_commit_1, "actor", "Commit", r#"{"class":"Mailer","key":"ann","revision":"4f1c","state":{"sent":1},"state_version":0,"outcomes":[],"crash":""}"#, |client| {
+    let reply = client.call(actor::CommitRequest::default()
+        .class("Mailer".into())
+        .key("ann".into())
+        .revision("4f1c".into())
+        .state(wire::Json(serde_json::json!({"sent":1})))).await?;
+});
+
 example!(address_lookuppostcode_1, "address", "LookupPostcode", r#"{"postcode":"SW1A 2AA"}"#, |client| {
     let reply = client.call(address::LookupPostcodeRequest::default()
         .postcode("SW1A 2AA".into())).await?;
@@ -178,6 +317,23 @@ example!(app_rollback_1, "app", "Rollback", r#"{"name":"blog","version":1}"#, |c
     let reply = client.call(app::RollbackRequest::default()
         .name("blog".into())
         .version(1)).await?;
+});
+
+example!(app_adddomain_1, "app", "AddDomain", r#"{"name":"blog","domain":"example.com"}"#, |client| {
+    let reply = client.call(app::AddDomainRequest::default()
+        .name("blog".into())
+        .domain("example.com".into())).await?;
+});
+
+example!(app_domains_1, "app", "Domains", r#"{"name":"blog"}"#, |client| {
+    let reply = client.call(app::DomainsRequest::default()
+        .name("blog".into())).await?;
+});
+
+example!(app_removedomain_1, "app", "RemoveDomain", r#"{"name":"blog","domain":"example.com"}"#, |client| {
+    let reply = client.call(app::RemoveDomainRequest::default()
+        .name("blog".into())
+        .domain("example.com".into())).await?;
 });
 
 example!(avatar_generate_1, "avatar", "Generate", r##"{"gender":"","username":"lovelace","format":"svg","upload":false,"size":0,"style":"initials","background":"#264653"}"##, |client| {
@@ -904,6 +1060,17 @@ example!(db_validaterecords_1, "db", "ValidateRecords", r#"{"table":"shop/orders
         .table("shop/orders".into())).await?;
 });
 
+example!(db_tryrule_1, "db", "TryRule", r#"{"table":"shop/orders","rule":"buyer == $user","user":"ann","email":"","records":[{"buyer":"ann"},{"buyer":"bob"}],"is_new":false}"#, |client| {
+    let reply = client.call(db::TryRuleRequest::default()
+        .table("shop/orders".into())
+        .rule("buyer == $user".into())
+        .user("ann".into())
+        .records(vec![
+            [("buyer".into(), wire::Json(serde_json::json!("ann")))].into(),
+            [("buyer".into(), wire::Json(serde_json::json!("bob")))].into(),
+        ])).await?;
+});
+
 example!(db_deletewhere_1, "db", "DeleteWhere", r#"{"table":"shop/orders","query":"item == $item","params":{"item":"jam"}}"#, |client| {
     let reply = client.call(db::DeleteWhereRequest::default()
         .table("shop/orders".into())
@@ -1315,7 +1482,7 @@ example!(forex_history_1, "forex", "History", r#"{"symbol":"EURUSD"}"#, |client|
         .symbol("EURUSD".into())).await?;
 });
 
-example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false}"#, |client| {
+example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false,"respond_early":false}"#, |client| {
     let reply = client.call(function::DeployRequest::default()
         .name("hello".into())
         .source("exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }".into())
@@ -1323,14 +1490,14 @@ example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"e
         .scopes(vec!["none".into()])).await?;
 });
 
-example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0,"end_users":null}"#, |client| {
+example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0,"end_users":null,"respond_early":null}"#, |client| {
     let reply = client.call(function::UpdateRequest::default()
         .name("hello".into())
         .env_vars([("LANGUAGE".into(), "en".into())].into())
         .schedule(Some("0 9 * * *".into()))).await?;
 });
 
-example!(function_call_1, "function", "Call", r#"{"name":"hello","request":{"name":"Ann"}}"#, |client| {
+example!(function_call_1, "function", "Call", r#"{"name":"hello","request":{"name":"Ann"},"any_status":false}"#, |client| {
     let reply = client.call(function::CallRequest::default()
         .name("hello".into())
         .request([("name".into(), wire::Json(serde_json::json!("Ann")))].into())).await?;
@@ -2959,10 +3126,10 @@ example!(user_enrolltotp_1, "user", "EnrollTotp", r#"{"user_id":"user-1","issuer
     }).await?;
 });
 
-example!(user_verifytotp_1, "user", "VerifyTotp", r#"{"user_id":"user-1","code":"387690"}"#, |client| {
+example!(user_verifytotp_1, "user", "VerifyTotp", r#"{"user_id":"user-1","code":"334132"}"#, |client| {
     let reply = client.call(user::VerifyTotpRequest {
         user_id: "user-1".into(),
-        code: "387690".into(),
+        code: "334132".into(),
     }).await?;
 });
 
@@ -2988,9 +3155,9 @@ example!(user_sendverificationemail_2, "user", "SendVerificationEmail", r#"{"ema
         .email("ada@example.com".into())).await?;
 });
 
-example!(user_verifyemail_1, "user", "VerifyEmail", r#"{"token":"633NsWcNS3IVoWGCdsDUPJqu8j2HsxuxpJXvl24e1WnvcHrPzL29GOkQYB6zy9F8iMTBfYc2U4fPDYf0hMzb7zOeaRsWRWJdoLyrfuMQtaNduLpLT5551W1T9yEXmuUicZDmKnljUKLKxY6IBDw4udbQlPZEnhTZTdoyBEYwo2r1t9Jgn6vGmVEJyTH8LB5waVz9RtJtYyAMBqNQik85BFuoUzPn4dFeKTrXzMLl2aP1LRMT1BxR7njgdxhVVen2"}"#, |client| {
+example!(user_verifyemail_1, "user", "VerifyEmail", r#"{"token":"633NsWcNS3IVoWGCdsDUPJLpmvgcGMWtuDR4zxMoqHm0iLVOk5MWh3xrngT4R9FzVUpiAHwpRl29ogRqTaIuN7lznyzf2zu3BzlmBMt49JzXUQsfAr2BolwyjACBboQ5Upfbu9Y9fXzCv2Y8JjwgTLgWZFtSJsoCbAhVPhGpNpvlbUqvDIbmeiMOSLOb2nwGtze5sSp0fHd3SPWLf838EjhVRZehWxyyj4dAIDOvQTBGhLyDZvV6AuDhZhPP10La"}"#, |client| {
     let reply = client.call(user::VerifyEmailRequest {
-        token: "633NsWcNS3IVoWGCdsDUPJqu8j2HsxuxpJXvl24e1WnvcHrPzL29GOkQYB6zy9F8iMTBfYc2U4fPDYf0hMzb7zOeaRsWRWJdoLyrfuMQtaNduLpLT5551W1T9yEXmuUicZDmKnljUKLKxY6IBDw4udbQlPZEnhTZTdoyBEYwo2r1t9Jgn6vGmVEJyTH8LB5waVz9RtJtYyAMBqNQik85BFuoUzPn4dFeKTrXzMLl2aP1LRMT1BxR7njgdxhVVen2".into(),
+        token: "633NsWcNS3IVoWGCdsDUPJLpmvgcGMWtuDR4zxMoqHm0iLVOk5MWh3xrngT4R9FzVUpiAHwpRl29ogRqTaIuN7lznyzf2zu3BzlmBMt49JzXUQsfAr2BolwyjACBboQ5Upfbu9Y9fXzCv2Y8JjwgTLgWZFtSJsoCbAhVPhGpNpvlbUqvDIbmeiMOSLOb2nwGtze5sSp0fHd3SPWLf838EjhVRZehWxyyj4dAIDOvQTBGhLyDZvV6AuDhZhPP10La".into(),
     }).await?;
 });
 
@@ -3009,10 +3176,10 @@ example!(user_sendpasswordresetemail_2, "user", "SendPasswordResetEmail", r#"{"e
         .email("ada@example.com".into())).await?;
 });
 
-example!(user_resetpassword_1, "user", "ResetPassword", r#"{"email":"joe@example.com","code":"Jy1Fg7UQ","new_password":"Password3","confirm_password":"Password3"}"#, |client| {
+example!(user_resetpassword_1, "user", "ResetPassword", r#"{"email":"joe@example.com","code":"6i95bGr7","new_password":"Password3","confirm_password":"Password3"}"#, |client| {
     let reply = client.call(user::ResetPasswordRequest {
         email: "joe@example.com".into(),
-        code: "Jy1Fg7UQ".into(),
+        code: "6i95bGr7".into(),
         new_password: "Password3".into(),
         confirm_password: "Password3".into(),
     }).await?;
@@ -3029,9 +3196,9 @@ example!(user_sendmagiclink_1, "user", "SendMagicLink", r#"{"email":"joe@example
     }).await?;
 });
 
-example!(user_verifytoken_1, "user", "VerifyToken", r#"{"token":"633NsWcNS3IVoWGCdsDUPJlIO54Q8glDRRkBybRp40AlFBtwmvfeKGakLM72SVyQULkJYGizzdFwvKZ5XujTr0p5oskgeOlkf5yPxWBhidWCJCs4nZi4JFyIafDSAGii","code":""}"#, |client| {
+example!(user_verifytoken_1, "user", "VerifyToken", r#"{"token":"633NsWcNS3IVoWGCdsDUPJiaPZ6l3rpZGMQDB1AN6IN8EqKY2B34fdS8gud3zd3PCTHIQ3qMWvcdLdRbbSHrXJ3UOzaUuGgI1v0sJg3cYp8Tn2xoiWQ7MZzrJW82ZYPi","code":""}"#, |client| {
     let reply = client.call(user::VerifyTokenRequest {
-        token: "633NsWcNS3IVoWGCdsDUPJlIO54Q8glDRRkBybRp40AlFBtwmvfeKGakLM72SVyQULkJYGizzdFwvKZ5XujTr0p5oskgeOlkf5yPxWBhidWCJCs4nZi4JFyIafDSAGii".into(),
+        token: "633NsWcNS3IVoWGCdsDUPJiaPZ6l3rpZGMQDB1AN6IN8EqKY2B34fdS8gud3zd3PCTHIQ3qMWvcdLdRbbSHrXJ3UOzaUuGgI1v0sJg3cYp8Tn2xoiWQ7MZzrJW82ZYPi".into(),
         ..Default::default()
     }).await?;
 });
@@ -3040,7 +3207,7 @@ example!(user_outbox_1, "user", "Outbox", r#"{"to":""}"#, |client| {
     let reply = client.call(user::OutboxRequest::default()).await?;
 });
 
-example!(user_signup_1, "user", "SignUp", r#"{"email":"ada@example.com","password":"Password1","username":"","profile":{}}"#, |client| {
+example!(user_signup_1, "user", "SignUp", r#"{"email":"ada@example.com","password":"Password1","username":"","profile":{},"guest_session":""}"#, |client| {
     let reply = client.call(user::SignUpRequest::default()
         .email("ada@example.com".into())
         .password("Password1".into())).await?;
@@ -3052,9 +3219,9 @@ example!(user_signin_1, "user", "SignIn", r#"{"email":"ada@example.com","passwor
         .password("Password1".into())).await?;
 });
 
-example!(user_refresh_1, "user", "Refresh", r#"{"session_id":"066F4Eol9LMnxLZQYsqo4PMAYuY68BoSQcPzkP6LV7cBdEygmgMwyKEiTDqBaHs1OhTXObTu7GSZzGUNjL373kYAzvz2eqfQ6YOFs1J18gcw5zEjhuYVI2RiHZXKe2ql"}"#, |client| {
+example!(user_refresh_1, "user", "Refresh", r#"{"session_id":"2CGiE4P10dRmJDUNDNqhwNw1Xbn65w4YnEJBlIrZWiuRvzzpoO4JG09qScqMXzViW8cQrVsd4OLUNAJ0O3ykDFnapvxrI4mZkbvY66Jpt0BoXrYgL9HJLVSix0uheWYf"}"#, |client| {
     let reply = client.call(user::RefreshRequest::default()
-        .session_id("066F4Eol9LMnxLZQYsqo4PMAYuY68BoSQcPzkP6LV7cBdEygmgMwyKEiTDqBaHs1OhTXObTu7GSZzGUNjL373kYAzvz2eqfQ6YOFs1J18gcw5zEjhuYVI2RiHZXKe2ql".into())).await?;
+        .session_id("2CGiE4P10dRmJDUNDNqhwNw1Xbn65w4YnEJBlIrZWiuRvzzpoO4JG09qScqMXzViW8cQrVsd4OLUNAJ0O3ykDFnapvxrI4mZkbvY66Jpt0BoXrYgL9HJLVSix0uheWYf".into())).await?;
 });
 
 example!(user_setmailtemplate_1, "user", "SetMailTemplate", r#"{"kind":"verification","subject":"Welcome","text_content":"Verify your address: $micro_verification_link","from_name":"","redirect_url":"","failure_redirect_url":""}"#, |client| {
@@ -3075,7 +3242,7 @@ example!(user_listmailtemplates_1, "user", "ListMailTemplates", r#"{}"#, |client
     let reply = client.call(user::ListMailTemplatesRequest::default()).await?;
 });
 
-example!(user_setoidcprovider_1, "user", "SetOidcProvider", r#"{"name":"example","issuer":"https://id.example.com","client_id":"photos","client_secret":"the-secret","redirect_urls":["https://photos.example.com/"],"profile":false}"#, |client| {
+example!(user_setoidcprovider_1, "user", "SetOidcProvider", r#"{"name":"example","issuer":"https://id.example.com","client_id":"photos","client_secret":"the-secret","redirect_urls":["https://photos.example.com/"],"profile":false,"preset":"","authorization_url":"","token_url":"","userinfo_url":"","scopes":[],"claims":{},"team_id":"","key_id":""}"#, |client| {
     let reply = client.call(user::SetOidcProviderRequest::default()
         .name("example".into())
         .issuer("https://id.example.com".into())
@@ -3105,6 +3272,67 @@ example!(user_finishoidc_1, "user", "FinishOidc", r#"{"state":"example.600.XNLCo
         .state("example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo".into())
         .code("the-code".into())
         .code_verifier("use-32-random-bytes-in-url-safe-base64-here".into())).await?;
+});
+
+example!(user_setsigninoptions_1, "user", "SetSignInOptions", r#"{"options":{"guests":true,"magic_link_urls":["https://photos.example.com/"],"linking":true,"self_deletion":false,"deletion_topic":"","session_seconds":0,"sliding_sessions":false}}"#, |client| {
+    let reply = client.call(user::SetSignInOptionsRequest::default()
+        .options(user::SignInOptions::default()
+            .guests(true)
+            .magic_link_urls(vec!["https://photos.example.com/".into()])
+            .linking(true))).await?;
+});
+
+example!(user_getsigninoptions_1, "user", "GetSignInOptions", r#"{}"#, |client| {
+    let reply = client.call(user::GetSignInOptionsRequest::default()).await?;
+});
+
+example!(user_signinasguest_1, "user", "SignInAsGuest", r#"{"device":""}"#, |client| {
+    let reply = client.call(user::SignInAsGuestRequest::default()).await?;
+});
+
+example!(user_sendsigninlink_1, "user", "SendSignInLink", r#"{"email":"lin@example.com","redirect_url":"","session_id":"4N6yUEilJFngOtEmNZn9bjUl5Ao7r9lXYP9PXhXzj51UZsuDCXsTRp66sPdlo3vMrzp6yKpRmRUBxvCLV05CA4adfpT1DsCTDOvD5MSS60asLfuXlLubm660RJHQbNe7"}"#, |client| {
+    let reply = client.call(user::SendSignInLinkRequest::default()
+        .email("lin@example.com".into())
+        .session_id("4N6yUEilJFngOtEmNZn9bjUl5Ao7r9lXYP9PXhXzj51UZsuDCXsTRp66sPdlo3vMrzp6yKpRmRUBxvCLV05CA4adfpT1DsCTDOvD5MSS60asLfuXlLubm660RJHQbNe7".into())).await?;
+});
+
+example!(user_signinwithlink_1, "user", "SignInWithLink", r#"{"token":"bGluQGV4YW1wbGUuY29t.NQW5vUv84YdYCMFcHdEzGRU7il0TXTFq2l0JOB7AUJ2","totp_code":"","device":"","session_id":"4N6yUEilJFngOtEmNZn9bjUl5Ao7r9lXYP9PXhXzj51UZsuDCXsTRp66sPdlo3vMrzp6yKpRmRUBxvCLV05CA4adfpT1DsCTDOvD5MSS60asLfuXlLubm660RJHQbNe7"}"#, |client| {
+    let reply = client.call(user::SignInWithLinkRequest::default()
+        .token("bGluQGV4YW1wbGUuY29t.NQW5vUv84YdYCMFcHdEzGRU7il0TXTFq2l0JOB7AUJ2".into())
+        .session_id("4N6yUEilJFngOtEmNZn9bjUl5Ao7r9lXYP9PXhXzj51UZsuDCXsTRp66sPdlo3vMrzp6yKpRmRUBxvCLV05CA4adfpT1DsCTDOvD5MSS60asLfuXlLubm660RJHQbNe7".into())).await?;
+});
+
+example!(user_linkprovider_1, "user", "LinkProvider", r#"{"state":"example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo","code":"another-code","code_verifier":"use-32-random-bytes-in-url-safe-base64-here","session_id":"1ft7097f81EHwTbRJR1cpMJ8qN0ZUWzDIdeSzjnw3PBrQNwKRYLJ7MjCnrVQRfXXVoT6DuUUZ8kJbXa1wZlb8jYnZQ3MjoWc5u0cu1uuWfrPvnnsn6toOAcGY5Uhp54B"}"#, |client| {
+    let reply = client.call(user::LinkProviderRequest::default()
+        .state("example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo".into())
+        .code("another-code".into())
+        .code_verifier("use-32-random-bytes-in-url-safe-base64-here".into())
+        .session_id("1ft7097f81EHwTbRJR1cpMJ8qN0ZUWzDIdeSzjnw3PBrQNwKRYLJ7MjCnrVQRfXXVoT6DuUUZ8kJbXa1wZlb8jYnZQ3MjoWc5u0cu1uuWfrPvnnsn6toOAcGY5Uhp54B".into())).await?;
+});
+
+example!(user_listlinkedproviders_1, "user", "ListLinkedProviders", r#"{"user_id":"18c0efae-7aea-4e7d-8c53-4389697ad767"}"#, |client| {
+    let reply = client.call(user::ListLinkedProvidersRequest::default()
+        .user_id("18c0efae-7aea-4e7d-8c53-4389697ad767".into())).await?;
+});
+
+example!(user_unlinkprovider_1, "user", "UnlinkProvider", r#"{"user_id":"18c0efae-7aea-4e7d-8c53-4389697ad767","id":"af0e4a2543d4bac866ed80fd589cb28f907aae9a513195688bcc35495e7de45a"}"#, |client| {
+    let reply = client.call(user::UnlinkProviderRequest::default()
+        .user_id("18c0efae-7aea-4e7d-8c53-4389697ad767".into())
+        .id("af0e4a2543d4bac866ed80fd589cb28f907aae9a513195688bcc35495e7de45a".into())).await?;
+});
+
+example!(user_import_1, "user", "Import", r#"{"users":[{"id":"kim","email":"kim@example.com","username":"","password_hash":"$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW","verified":true,"created":0,"suspended":false,"profile":{}},{"id":"lin","email":"lin@example.com","username":"","password_hash":"","verified":false,"created":0,"suspended":false,"profile":{}}]}"#, |client| {
+    let reply = client.call(user::ImportRequest::default()
+        .users(vec![
+            user::ImportedUser::default()
+                .id("kim".into())
+                .email("kim@example.com".into())
+                .password_hash("$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW".into())
+                .verified(true),
+            user::ImportedUser::default()
+                .id("lin".into())
+                .email("lin@example.com".into()),
+        ])).await?;
 });
 
 example!(vehicle_lookup_1, "vehicle", "Lookup", r#"{"registration":"lc60 ota"}"#, |client| {
