@@ -44,7 +44,7 @@ groups:
           description: "`commons trace --slow` lists them with their reasons."
 
       - alert: CommonsCallsSlow
-        expr: histogram_quantile(0.99, sum by (job, service, le) (rate(commons_call_duration_seconds_bucket{service!="_"}[5m]))) > 1
+        expr: histogram_quantile(0.99, sum by (job, service, le) (rate(commons_call_duration_seconds_bucket{service!="_", endpoint!="Take"}[5m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -34,6 +34,8 @@ const ASKED_PER_SECOND: u32 = 1000;
 /// The most calls that are logged per second, so that logging does not add to the load when all calls are slow.
 const LOGGED_PER_SECOND: u32 = 10;
 const SLOW_CALLS_KEPT: usize = 1000;
+/// An idle worker waits in this call, so it is not logged as slow.
+const LONG_POLL: Name = ("actor", "Take");
 /// The status that is counted for a caller that disconnected. nginx uses the same one.
 const ABANDONED_CODE: u16 = 499;
 
@@ -283,8 +285,8 @@ impl Drop for Observed {
             refusal: self.refusal.take(),
         };
         calls.remember(&self.account, finished);
-        let is_logged =
-            (took >= calls.slow_from || self.has_failed(code)) && !is_own(self.name) && calls.logged.take(now);
+        let is_slow = took >= calls.slow_from && self.name != LONG_POLL;
+        let is_logged = (is_slow || self.has_failed(code)) && !is_own(self.name) && calls.logged.take(now);
         let mut span = match self.span.take() {
             Some(span) => *span,
             None if is_logged => calls.span(new_trace(), self.name, &self.account, self.began),
