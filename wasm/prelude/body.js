@@ -7,10 +7,10 @@ import { Blob, bytesOf, streamOf } from "./blob.js";
 import { structuredClone } from "./clone.js";
 import { bufferOf, decode, decodeWithBom, encode } from "./encoding.js";
 import { FormData, encodeMultipart, parseMultipart } from "./form.js";
-import { TOKEN } from "./headers.js";
+import { Headers, TOKEN } from "./headers.js";
 import { streams } from "./packages.js";
 import { URLSearchParams, parseQuery } from "./url.js";
-import { concat, isBytes, usv } from "./webidl.js";
+import { concat, isBytes, usv, wholeBodies } from "./webidl.js";
 
 /** The content of a stream is kept for another read only up to this size. */
 const KEPT_BYTES_MAX = 1 << 20;
@@ -74,7 +74,9 @@ export class Body {
 
   get stream() {
     if (!this.#stream) {
-      this.#stream = streamOf(() => new Uint8Array(copyOf(this.#whole ?? "")));
+      const bytes = () => new Uint8Array(copyOf(this.#whole ?? ""));
+      this.#stream = streamOf(bytes);
+      wholeBodies.set(this.#stream, bytes);
       owners.set(this.#stream, this);
       if (this.#isTaken) this.#stream.getReader().cancel();
     }
@@ -172,6 +174,10 @@ export class Message {
 
   get headers() {
     return this.#fields.headers;
+  }
+
+  set headers(headers) {
+    this.#fields.headers = new Headers(headers);
   }
 
   get body() {

@@ -1,13 +1,14 @@
 // `Request` and `Response`.
 //
 // Released scripts may rely on what the standard refuses, so these are allowed: a body with GET or with a status such as
-// 204, a stream without `duplex`, a relative URL in `Response.redirect`, and changes to the headers that `fetch` returns.
+// 204, a stream without `duplex`, a relative URL in `Response.redirect`, changes to the headers that `fetch` returns, and
+// assignments to the URL, method, status and headers.
 
 import { Body, Message } from "./body.js";
 import { AbortController, AbortSignal } from "./events.js";
 import { Headers, TOKEN, freeze, pairsOfHeaders } from "./headers.js";
 import { URL } from "./url.js";
-import { INTERNAL, attributes, dictionary, expose, need, oneOf, usv } from "./webidl.js";
+import { INTERNAL, assignable, attributes, dictionary, expose, need, oneOf, usv } from "./webidl.js";
 
 export { Headers };
 
@@ -198,6 +199,8 @@ export class Response extends Message {
   }
 }
 
+assignable(Request, ["url", "method"], fieldsOf);
+assignable(Response, ["url", "status", "statusText"], fieldsOf);
 expose(Message, Request, Response);
 
 /**

@@ -64,7 +64,8 @@ function normalize(given, ...operations) {
 function usable(key, { name }, usage) {
   const state = stateOf(key);
   if (state.algorithm.name !== name) fail("InvalidAccessError", `the key is for ${state.algorithm.name}, not ${name}`);
-  if (!state.usages.includes(usage)) fail("InvalidAccessError", `the key's usages do not include ${usage}`);
+  // Released scripts may sign and verify with any HMAC key.
+  if (name !== "HMAC" && !state.usages.includes(usage)) fail("InvalidAccessError", `the key's usages do not include ${usage}`);
   return state;
 }
 
@@ -77,7 +78,8 @@ function checkUsages(usages, allowed) {
 
 /** @type {(key: import("./keys.js").Key, extractable: unknown, usages: string[]) => CryptoKey} */
 function finish(key, extractable, usages) {
-  if (key.type !== "public" && !usages.length) fail("SyntaxError", `a ${key.type} key needs a usage`);
+  const needsUsage = key.type !== "public" && key.algorithm.name !== "HMAC";
+  if (needsUsage && !usages.length) fail("SyntaxError", `a ${key.type} key needs a usage`);
   return new CryptoKey(INTERNAL, { ...key, extractable: Boolean(extractable), usages });
 }
 

@@ -60,10 +60,17 @@ export function pairsOf(init) {
 }
 
 /**
+ * The content of the streams that stand for a whole body. Released scripts may pass a `body` where bytes are expected.
+ * @type {WeakMap<object, () => Uint8Array>}
+ */
+export const wholeBodies = new WeakMap();
+
+/**
  * Returns a view of the bytes of a buffer or of another view, without copying them.
  * @type {(source: any) => Uint8Array}
  */
 export function viewOf(source) {
+  source = wholeBodies.get(source)?.() ?? source;
   if (!isBytes(source)) throw new TypeError("expected an ArrayBuffer, a typed array or a DataView");
   if ((source.buffer ?? source).detached) return new Uint8Array(0);
   return source.buffer ? new Uint8Array(source.buffer, source.byteOffset, source.byteLength) : new Uint8Array(source);
@@ -104,6 +111,20 @@ export function attributes(type, names, fieldsOf) {
       },
       enumerable: true,
       configurable: true,
+    });
+  }
+}
+
+/**
+ * Lets scripts assign these attributes, as released scripts may.
+ * @param {Function} type @param {string[]} names @param {(self: any) => any} fieldsOf
+ */
+export function assignable(type, names, fieldsOf) {
+  for (const name of names) {
+    Object.defineProperty(type.prototype, name, {
+      set(value) {
+        fieldsOf(this)[name] = value;
+      },
     });
   }
 }

@@ -94,7 +94,6 @@ pub const ACTOR_DELETED: Reason = Reason::conflict("actor_deleted");
 pub const HINTS: &[(Reason, &str)] = &[
     (CLASS_NOT_FOUND, "Deploy it with `commons actor deploy FILE`, or start its worker. Names are case-sensitive."),
     (ACTOR_BUSY, "Wait until it is idle, or set `force` to discard them."),
-    (CRASHED, "Correct the code, and then call actor.ReplayDeadLetters or actor.DeleteDeadLetters."),
 ];
 
 /// The most messages of one turn.

@@ -20,6 +20,17 @@ exports.attempt = () => Promise.all([
     () => crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "secp256k1" }, true, ["sign"]),
 ].map((work) => Promise.resolve().then(work).then(String, String))).then((errors) => ({ errors }))"#;
 
+/// The standards refuse each step of this script, but releases ran it.
+const RELEASED: &str = r#"export default { async fetch(request) {
+    const key = await crypto.subtle.importKey("raw", new Uint8Array(1), { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
+    const isValid = await crypto.subtle.verify("HMAC", key, await crypto.subtle.sign("HMAC", key, request.body), request.body);
+    request.method = "PUT";
+    const response = Response.json({ seen: [isValid, new TextDecoder().decode(request.body), request.method] }, { status: 500 });
+    response.status = 200;
+    response.headers = new Headers({ "content-type": "application/json" });
+    return response;
+} }"#;
+
 const ENDLESS_DERIVATION: &str = r#"exports.derive = async () => {
     const key = await crypto.subtle.importKey("raw", new Uint8Array(1), "PBKDF2", false, ["deriveBits"]);
     await crypto.subtle.deriveBits({ name: "PBKDF2", hash: "SHA-256", salt: new Uint8Array(1), iterations: 4e9 }, key, 256) }"#;
@@ -51,6 +62,9 @@ async fn scripts_get_the_answers_of_nodejs_or_an_error() -> Result<()> {
     http.deploy("attempt", UNSUPPORTED, json!({})).await?;
     let errors: Vec<String> = serde_json::from_value(http.invoke("attempt", json!({})).await?["errors"].clone())?;
     assert!(errors.len() == 10 && errors.iter().all(|error| error.contains("is not supported")), "{errors:?}");
+
+    http.deploy("released", RELEASED, json!({})).await?;
+    assert_eq!(http.invoke("released", json!({})).await?, json!({"seen": [true, "{}", "PUT"]}));
 
     http.deploy("derive", ENDLESS_DERIVATION, json!({"timeout": 1})).await?;
     assert_eq!(http.invoke("derive", json!({})).await?["reason"], "time_limit");
