@@ -164,7 +164,7 @@ withPage(async (ada, refusals) => {
   await shows(ada, adasPhotos);
 
   const [adas, bobs] = await Promise.all([ada, bob].map(session));
-  const config = await ada.evaluate(async () => (await fetch("config.json")).json());
+  const config = await ada.evaluate(async () => (await fetch("commons.json")).json());
   await checkPrivacy(adas, bobs.access_token);
   await checkPrivacy(bobs, adas.access_token);
   await checkPrivacy(adas, config.token);
