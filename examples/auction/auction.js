@@ -79,6 +79,7 @@ export class Bidder extends Actor {
 
   watch() {
     if (this.key !== this.user.id) throw new Refusal("not_yours", "This is another user's actor.", { status: 403 });
+    return true;
   }
 
   join() {

@@ -2,6 +2,7 @@
 // response is the new state and the outcome of each message. Nothing here has an effect until the service commits it.
 
 import { describe } from "./console.js";
+import { host, setTimeout, unhandled } from "./host.js";
 
 /** The entrypoint with which the service runs a script. */
 export const ACTOR_ENTRYPOINT = "commons:actor";
@@ -24,6 +25,8 @@ const LIST_MAX = 1000;
 const scopes = new WeakMap();
 /** The scope of the instance that is being constructed. @type {Scope | undefined} */
 let constructing;
+/** The reads of rows that are in flight. @type {Set<Promise<unknown>>} */
+const reads = new Set();
 
 /** @param {object} actor */
 function scopeOf(actor) {
@@ -164,7 +167,20 @@ Object.assign(globalThis, { Actor, Refusal });
  * The only host call that the service allows. It adds the actor's class and key.
  * @param {object} request @returns {Promise<{ rows: { key: string, value: unknown }[], more: boolean }>}
  */
-const readRows = (request) => Reflect.get(globalThis, "commons").call("actor", "Rows", request);
+function readRows(request) {
+  const read = Reflect.get(globalThis, "commons").call("actor", "Rows", request);
+  reads.add(read);
+  return read.finally(() => reads.delete(read));
+}
+
+/** Waits for the work that a method has begun but not awaited, so that a message is never committed in part. */
+async function settle() {
+  do {
+    await Promise.allSettled(reads);
+    // A timer runs only after all promise callbacks.
+    await new Promise((resolve) => setTimeout(resolve));
+  } while (reads.size);
+}
 
 /**
  * Compares by code point, which is the order of the stored UTF-8 keys.
@@ -199,14 +215,17 @@ function toJson(value, what) {
     let problem = "";
     if (typeof part === "number" && !Number.isFinite(part)) problem = String(part);
     else if (typeof part === "bigint") problem = "a BigInt";
-    else if (part instanceof Map || part instanceof Set) problem = `a ${part.constructor.name}`;
     else if (part instanceof Promise) problem = "a promise that was not awaited";
+    else if (isRecord(part) && kindOf(part) !== "Object") problem = `of the type ${kindOf(part)}`;
     else if (typeof part === "string" && /\p{Surrogate}/u.test(part)) problem = "text with half of a character";
     if (problem) throw new TypeError(`${what} must be JSON, but ${name ? `its field ${name}` : "it"} is ${problem}`);
     return part;
   };
   return JSON.stringify(value, check) ?? "null";
 }
+
+/** @param {object} value @returns {string} The name of a built-in type, such as `Map`, or else `Object`. */
+const kindOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
 
 /** @param {object} prototype @returns {object[]} The prototypes that the script has defined, from the class upwards. */
 function ownPrototypes(prototype) {
@@ -243,6 +262,9 @@ function describeClass([name, Class]) {
     throw new TypeError(`${name} has an upgrade method, so it needs a version, such as "static version = 2"`);
   }
   if (!Array.isArray(open)) throw new TypeError(`${name}.open must be a list of method names`);
+  if (methods.includes("watch") && !open.includes("watch")) {
+    throw new TypeError(`${name}.watch only decides which users may watch: add "watch" to open, or rename the method`);
+  }
   for (const method of open) {
     if (![...methods, "watch"].includes(method)) throw new TypeError(`${name}.open: there is no method ${method}`);
   }
@@ -267,12 +289,23 @@ async function handle(Class, scope, stored, from) {
     constructing = undefined;
   }
   scopes.set(actor, scope);
+  unhandled.clear();
   try {
+    // The initial state may share objects with the script, in which a refused message would leave its changes.
+    if (actor.state !== undefined) actor.state = JSON.parse(toJson(actor.state, "the state"));
     let state = JSON.parse(stored);
     if (from > 0 && from < version && actor.upgrade) state = (await actor.upgrade(state, from)) ?? state;
     if (state !== null) actor.state = isRecord(state) && isRecord(actor.state) ? { ...actor.state, ...state } : state;
     const { method, args } = scope.message;
-    const result = await Class.prototype[method].call(actor, args ?? {});
+    let result;
+    try {
+      result = await Class.prototype[method].call(actor, args ?? undefined);
+    } finally {
+      await settle();
+    }
+    if (unhandled.size) throw [...unhandled.values()][0];
+    // A predicate that yields `undefined` for a stranger must refuse them.
+    if (method === "watch") result = Boolean(result);
     return { result: toJson(result, "the result"), state: toJson(actor.state, "the state") };
   } finally {
     scopes.delete(actor);
@@ -285,7 +318,7 @@ function problemOf(error) {
   const cut = (detail) => detail.slice(0, DETAIL_CHARS_MAX).replace(/\p{Surrogate}/gu, "\ufffd");
   if (error instanceof Refusal) return { code: error.status, reason: error.reason, detail: cut(error.message) };
   if (error instanceof LimitError) return { code: 500, reason: "limit_exceeded", detail: error.message };
-  return { code: 500, reason: "actor_failed", detail: cut(describe(error)) };
+  return { code: 500, reason: "actor_failed", detail: cut(host("map_trace", "", cut(describe(error)))) };
 }
 
 /** @param {any} Class @param {Turn} turn @param {object} env */

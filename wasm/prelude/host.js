@@ -52,6 +52,8 @@ const inFlight = new Permits(IN_FLIGHT_MAX);
 let calls = 0;
 /** @type {Map<number, { due: number, run: () => void }>} */
 const timers = new Map();
+/** The rejected promises that have no handler, with their reasons. @type {Map<unknown, unknown>} */
+export const unhandled = new Map();
 let lastId = 0;
 let wasTimerLast = false;
 

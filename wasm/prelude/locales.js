@@ -72,7 +72,8 @@ export const supportedLocalesOf = (locales) => getCanonicalLocales(locales).filt
  */
 export function choose(locales) {
   const tags = locales === undefined ? [] : getCanonicalLocales(locales);
-  if (!tags.length) return { locale: "en-US", data: "en", keywords: {} };
+  // "default" is a common way to name no locale, which works in browsers because they fall back.
+  if (tags.every((tag) => tag === "default")) return { locale: "en-US", data: "en", keywords: {} };
   return tags.map(lookUp).find(Boolean) ?? refuse(`the locale ${tags.join(", ")}`);
 }
 

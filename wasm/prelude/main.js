@@ -14,7 +14,7 @@ import { decode, wellFormed } from "./encoding.js";
 import { ServerResponse, makeRequest } from "./express.js";
 import { Response, abortRequest, receivedRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
-import { advance, clearTimeout, hasCalls, hasRequests, hasTimers, host, setInterval, setTimeout } from "./host.js";
+import { advance, clearTimeout, hasCalls, hasRequests, hasTimers, host, setInterval, setTimeout, unhandled } from "./host.js";
 import { CommonsError, call, fetch, stream } from "./network.js";
 import { Delivery, requestBody } from "./visitor.js";
 
@@ -42,8 +42,6 @@ let delivery;
 let isHandling = true;
 /** How many promises of `waitUntil` have not settled. */
 let extensions = 0;
-/** @type {Map<unknown, unknown>} */
-const unhandled = new Map();
 
 const commons = {
   call,

@@ -78,6 +78,8 @@ async fn bad_rows_are_reported_and_an_export_imports_as_the_same_records() -> Re
     // A broken file imports nothing, and a failed export leaves the earlier one.
     let broken = site.import("app/copy", "broken.csv", "id,name\nx,X\ny,\"Y\n", &[])?;
     assert!(broken.code == Some(2) && broken.err.contains("line 3: a quote is never closed"), "{broken:?}");
+    let misspelt = site.import("app/copy", "map.csv", "id,name,secret\nx,X,1\n", &["--map", "secert="])?;
+    assert!(misspelt.code == Some(2) && misspelt.err.contains("no such column"), "{misspelt:?}");
     assert_eq!(site.records("app/copy")?, json!([]));
     assert_eq!(
         operate(&site.node, &["db", "export", "app/people", &site.path("out.json"), "--query", "=="])?.code,

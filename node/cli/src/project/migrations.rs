@@ -146,6 +146,12 @@ fn resumed(
         is_own(old) && (old.name == new.name || (old.digest == new.digest && number(&old.name) == number(&new.name)))
     };
     let Some((old, version)) = notes.iter().find(|(old, _)| is_same(old)) else {
+        if let Some((old, _)) = notes.iter().find(|(old, _)| is_own(old) && old.digest == new.digest) {
+            return refuse(format!(
+                "it has already run as {}. To run it again, change it, as with a comment",
+                old.name
+            ));
+        }
         return match notes.iter().find(|(old, _)| is_own(old) && number(&old.name) >= number(&new.name)) {
             Some((later, _)) => refuse(format!("{} has already run, so this one needs a higher number", later.name)),
             None => Ok(Some((new, Value::Null))),

@@ -184,7 +184,11 @@ impl Pusher<'_> {
         let path = migration.path.clone();
         if !self.is_dry {
             let _spinner = Spinner::start("migrating");
-            migration.run(self.api).map_err(|why| self.stopped(&path, &why))?;
+            migration.run(self.api).map_err(|why| {
+                let failure = self.stopped(&path, &why);
+                self.remark("the next push gets the same replies to the calls that have run, unless you pass --rerun");
+                failure
+            })?;
         }
         self.changes += 1;
         self.show("run", &path, &[], "")

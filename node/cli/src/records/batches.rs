@@ -104,7 +104,7 @@ pub fn read(args: FileArgs, fields: Fields) -> Result<(Batches, Progress), Failu
         item.iter().for_each(|record| repeats.add(key(&name, record)));
         Ok(())
     });
-    checked.map_err(&refuse)?;
+    checked.and_then(|()| source.check_map()).map_err(&refuse)?;
     bar.suspend(|| source.remarks().iter().for_each(|remark| output::remark(&output::one_line(remark))));
     bar.set_message("importing");
 

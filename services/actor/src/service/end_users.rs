@@ -22,8 +22,8 @@ pub async fn check_watch(cx: &Cx, user: &EndUser, class: &str, key: &str) -> Res
     }
     let request = CallRequest::default().class(class.into()).key(key.into()).method(WATCH.into());
     match runner::call_as(&fresh(cx), loaded, request, Some(shown(user))).await.map_err(without_details)?.result.0 {
-        // A method that is written as a predicate must not let everybody in.
-        serde_json::Value::Bool(false) => Err(NOT_ALLOWED.because("this user may not watch the actor")),
+        // A script answers with a boolean, and a worker that agrees with null.
+        serde_json::Value::Bool(false) => Err(NOT_ALLOWED.because("the actor's method watch did not return true")),
         _ => Ok(()),
     }
 }

@@ -53,7 +53,7 @@ pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<
         return Ok(Some(plain(302, "Found", vec![Header::new("location", location)])));
     }
     let is_own = own.contains(&file.path);
-    let mut headers = rules::headers(layout, &absolute, prefix.is_some());
+    let mut headers = rules::headers(layout, &absolute, &file.path, prefix.is_some());
     if !is_own {
         // A page that stands in for a missing file must not be cached as that file, or take its type.
         headers.retain(|header| !["cache-control", "content-type", "content-disposition"].contains(&&*header.name));

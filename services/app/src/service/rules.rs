@@ -26,10 +26,14 @@ pub fn is_route(layout: &Layout, path: &str) -> bool {
     layout.routes.iter().any(|pattern| matched(pattern, path).is_some())
 }
 
-/// Returns the declared headers of a path. For each name, the most specific pattern decides.
-pub fn headers(layout: &Layout, path: &str, is_shared_origin: bool) -> Vec<Header> {
+/// Returns the declared headers of a path and of the file that answers it, under any of that file's addresses. For each
+/// name, the most specific pattern decides.
+pub fn headers(layout: &Layout, path: &str, file: &str, is_shared_origin: bool) -> Vec<Header> {
+    let file = format!("/{file}");
+    let folder = file.strip_suffix("index.html").filter(|folder| folder.ends_with('/'));
+    let paths = [path, &file, folder.or(file.strip_suffix(".html")).unwrap_or(&file)];
     let mut headers: Vec<Header> = vec![];
-    for rule in layout.headers.iter().filter(|rule| matched(&rule.pattern, path).is_some()) {
+    for rule in layout.headers.iter().filter(|rule| paths.iter().any(|path| matched(&rule.pattern, path).is_some())) {
         let is_allowed = !is_shared_origin || ON_SHARED_ORIGIN.contains(&rule.name.as_str());
         if is_allowed && headers.iter().all(|header| header.name != rule.name) {
             headers.push(Header::new(&rule.name, &rule.value));

@@ -40,7 +40,7 @@ const TEAM_FILE: &str = "teams/victim/a.png";
 /// A class whose open methods serve only the user who is named by the key.
 const DIARY: &str = "export class Diary {
   static open = ['read', 'watch'];
-  watch() { if (this.user.id !== this.key) throw new Refusal('not_yours'); }
+  watch() { if (this.user.id !== this.key) throw new Refusal('not_yours'); return true; }
   read() { this.watch(); return this.state; }
   write(text) { this.state = text; this.emit('written', text); }
   dump() { return this.state; }

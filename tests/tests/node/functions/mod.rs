@@ -1,5 +1,6 @@
 //! Tests functions in the real engine: the forms of scripts, their APIs, and their calls of the catalogue.
 
+mod actor_scripts;
 mod end_users;
 mod isolation;
 mod platform;

@@ -161,6 +161,10 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
             let mapped = session.source_map.as_ref().map(|map| map.apply(&String::from_utf8_lossy(&data)));
             state.call.log.entry(from_slice(json)?, &mapped.map_or(data, String::into_bytes))?;
         }
+        "map_trace" => {
+            let trace = text(data);
+            return Ok(Returned::Text(session.source_map.as_ref().map(|map| map.apply(&trace)).unwrap_or(trace)));
+        }
         "respond" => {
             let (status, pairs) = from_slice(json)?;
             session.response = Some(requests::response(status, pairs, data));

@@ -39,7 +39,7 @@ pub fn date(text: &str, order: Option<Order>) -> Result<Date, String> {
         (Some(one), Some(other), None) => {
             Err(format!("could be {one} or {other}: pass --dates day-first or --dates month-first"))
         }
-        (None, None, _) if text.parse::<f64>().is_ok() => {
+        (None, None, _) if text.parse().is_ok_and(f64::is_finite) => {
             Err("is a number, not a date: format the column as dates before you save it".into())
         }
         (None, None, _) => Err("is not a date with a four-digit year, such as 2024-01-31".into()),

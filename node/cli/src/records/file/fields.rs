@@ -1,6 +1,7 @@
 //! The fields of a table, as far as an import needs to know them: their names and types.
 
 use serde_json::Value;
+use std::cell::Cell;
 
 /// `$ref` and `anyOf` are followed this deep.
 const DEPTH_MAX: usize = 8;
@@ -53,8 +54,9 @@ pub struct Fields {
     all: Vec<Field>,
     /// Whether a record can have no other fields.
     pub is_closed: bool,
-    /// The columns that go to a field of another name. An empty name leaves the column out.
-    renamed: Vec<(String, String)>,
+    /// The columns that go to a field of another name. An empty name leaves the column out. The flag says whether the
+    /// file has the column.
+    renamed: Vec<(String, String, Cell<bool>)>,
 }
 
 impl Fields {
@@ -88,6 +90,7 @@ impl Fields {
         );
         all.iter_mut().for_each(|field| field.is_required = required.contains(&field.name.as_str()));
         let is_closed = schema["additionalProperties"] == false && schema["patternProperties"].is_null();
+        let renamed = renamed.into_iter().map(|(from, to)| (from, to, Cell::new(false))).collect();
         Fields { all, is_closed, renamed }
     }
 
@@ -98,7 +101,14 @@ impl Fields {
 
     /// Returns the name that `column` was given, which is empty if it is left out.
     pub fn renamed(&self, column: &str) -> Option<&str> {
-        self.renamed.iter().find(|(from, _)| is_alike(from, column)).map(|(_, to)| to.as_str())
+        let (_, to, is_seen) = self.renamed.iter().find(|(from, ..)| is_alike(from, column))?;
+        is_seen.set(true);
+        Some(to)
+    }
+
+    /// Returns a column that was given a name, but has not been asked about.
+    pub fn unseen(&self) -> Option<&str> {
+        self.renamed.iter().find(|(.., is_seen)| !is_seen.get()).map(|(from, ..)| from.as_str())
     }
 
     /// Returns the field of this name, or else one whose name differs only in case, spaces, `_` and `-`.

@@ -124,6 +124,13 @@ impl Source {
         self.sheet.as_ref().map(Sheet::remarks).unwrap_or_default()
     }
 
+    /// Fails if `--map` names a column that a pass over the file has not met.
+    pub fn check_map(&self) -> Result<(), String> {
+        self.fields
+            .unseen()
+            .map_or(Ok(()), |column| Err(format!("--map names {column:?}, but there is no such column")))
+    }
+
     /// Calls `visit` with the line of each row, and with its record or the reason why it has none.
     pub fn each(&self, mut visit: impl FnMut(u64, Item) -> Result<(), String>) -> Result<(), String> {
         self.bar.set_position(0);

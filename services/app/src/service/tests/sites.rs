@@ -52,6 +52,7 @@ fn the_most_specific_pattern_decides_and_the_shared_origin_gets_only_harmless_he
     for (path, cached, frames) in [
         ("/", "no-cache", "DENY"),
         ("/embed.html", "no-cache", ""),
+        ("/embed", "no-cache", ""),
         ("/%69mg/a.png", "public, max-age=604800", "DENY"),
         ("/img/live.png", "no-store", "DENY"),
         ("/img/missing.png", "no-cache", "DENY"),
