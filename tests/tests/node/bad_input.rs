@@ -52,7 +52,11 @@ fn endpoints() -> Result<Vec<Endpoint>> {
                 .unwrap_or("other")
                 .to_string(),
             };
-            let fields = fields.iter().map(|(name, schema)| (name.clone(), word(schema))).collect();
+            // A field that takes any JSON has no wrong type.
+            let is_typed =
+                |schema: &Value| ["type", "$ref", "anyOf", "oneOf", "enum"].iter().any(|key| !schema[key].is_null());
+            let typed = fields.iter().filter(|(_, schema)| is_typed(schema));
+            let fields = typed.map(|(name, schema)| (name.clone(), word(schema))).collect();
             let name = endpoint["name"].as_str().context("a name")?.to_string();
             let binary = endpoint["body_bytes_max"].as_u64().context("a limit")? as usize;
             all.push(Endpoint { service: service.clone(), name, fields, text_bytes_max: (8 << 20).max(2 * binary) });
@@ -283,7 +287,8 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
                 // These endpoints act on something that every account has by default.
                 let sets = ["db.configuretable", "github.unlink", "spam.forget", "spam.setlists", "wordle.delete"]
                     .contains(&endpoint.id().as_str())
-                    || ["db.setrules", "image.setrules", "space.setrules"].contains(&endpoint.id().as_str());
+                    || ["db.setrules", "image.setrules", "space.setrules", "user.setsigninoptions"]
+                        .contains(&endpoint.id().as_str());
                 ensure!(
                     makes || sets || !wrote(&node, &mut before, send).await?,
                     "{path} {body:?} wrote: {}",

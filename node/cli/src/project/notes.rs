@@ -29,6 +29,8 @@ pub struct Note {
     pub seen: String,
     /// Whether a push has set the entry up, rather than found it as the file describes it.
     pub is_applied: bool,
+    /// Whether no push has ever created or changed the entry. A pulled file also names what programs have set up.
+    pub is_only_found: bool,
     /// The keys that the account cannot return, and those that name a secret, as the file had them.
     pub declared: Object,
     /// Whatever else the entry's kind needs.

@@ -82,7 +82,8 @@ impl Planner<'_> {
                     Note { project: project.clone(), kind: kind.id.into(), name: name.clone(), ..Note::default() };
                 entry.note = stored.clone().unwrap_or(new);
                 // Projects share the rules for files, and each has its own prefixes.
-                let other = others.iter().find(is_about).filter(|_| !(kind.keys)().is_empty());
+                let mut owners = others.iter().filter(|note| !note.is_only_found);
+                let other = owners.find(is_about).filter(|_| !(kind.keys)().is_empty());
                 let live =
                     lives.as_mut().map_or_else(|| kind.read_one(self.context.api, &name), |all| Ok(all.remove(&name)));
                 let step = live.and_then(|live| {
@@ -125,6 +126,13 @@ impl Planner<'_> {
             step.action = Action::Forget;
             return Ok(());
         };
+        if step.entry.note.is_only_found {
+            step.action = Action::Forget;
+            step.entry
+                .warnings
+                .push("it is not in the file, but stays, because no push has created or changed it".into());
+            return Ok(());
+        }
         if let Some(why) = live.in_use.clone().or((!self.context.prune).then(|| "only --prune removes it".into())) {
             (step.action, step.details) = (Action::Keep, vec![format!("it is not in the file, but {why}")]);
             return Ok(());

@@ -103,10 +103,10 @@ pub fn pull(api: &Api) -> Result<(Files, Vec<String>)> {
         }
     }
     let mut text = String::from("# The set-up of a Commons account. `commons push` applies it.\n");
-    if let [project] = Vec::from_iter(notes.iter().map(|note| &note.project).collect::<BTreeSet<_>>())[..]
-        && !project.is_empty()
-    {
-        render::pair(&mut text, &["name".into()], &project.as_str().into());
+    match Vec::from_iter(notes.iter().map(|note| &note.project).collect::<BTreeSet<_>>())[..] {
+        [project] if !project.is_empty() => render::pair(&mut text, &["name".into()], &project.as_str().into()),
+        [] | [_] => {}
+        _ => warnings.push("the file holds several projects, so push it only to another account".into()),
     }
     for (kind, path, value) in sections {
         let is_section = |inner: &[String]| {

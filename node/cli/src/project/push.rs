@@ -149,8 +149,8 @@ impl Pusher<'_> {
             let line = |part| format!("{part} is not in the file, but only --prune removes it");
             self.show("keep", &path, &entry.kept.iter().map(line).collect::<Vec<_>>(), "")?;
         }
-        let mut shown = std::collections::BTreeSet::new();
-        for warning in entry.warnings.iter().filter(|warning| verb.is_some() && shown.insert(*warning)) {
+        let (mut shown, is_reported) = (std::collections::BTreeSet::new(), verb.is_some() || *action == Action::Forget);
+        for warning in entry.warnings.iter().filter(|warning| is_reported && shown.insert(*warning)) {
             self.remark(&format!("warning: {path}: {warning}"));
         }
         Ok(())
@@ -171,8 +171,9 @@ impl Pusher<'_> {
             Action::Create | Action::Update => {
                 (kind.apply)(api, entry)?;
                 (entry.live, entry.note.is_applied) = (kind.read_one(api, &entry.name)?, true);
+                entry.note.is_only_found = false;
             }
-            Action::Leave => {}
+            Action::Leave => entry.note.is_only_found |= step.stored.is_none(),
         }
         let seen = entry.live.as_ref().map(|live| live.digest()).unwrap_or_default();
         entry.note.is_applied &= step.action != Action::Leave || entry.note.seen == seen;

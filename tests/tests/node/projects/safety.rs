@@ -136,6 +136,14 @@ async fn only_prune_removes_and_only_what_the_project_pushed_and_never_data() ->
     let again = project.done("push --prune")?;
     assert!(again.starts_with("keep topics.jobs.groups.busy") && !again.contains("remove "), "{again}");
     assert_eq!(other.done("push --prune")?, "");
+
+    // A pulled file also names a program's database. Pushing it unchanged does not make it the project's.
+    project.call("db.SetSchema", json!({ "database": "tenant", "tables": { "t": {} } })).await?;
+    project.write("commons.toml", "name = \"third\"\n[databases.tenant.tables.t]")?;
+    assert_eq!(project.done("push")?, "");
+    project.write("commons.toml", "name = \"third\"")?;
+    assert_has(&project.run("push --prune")?.err, &["databases.tenant: it is not in the file, but stays"]);
+    project.call("db.Create", json!({ "table": "tenant/t", "record": { "a": 1 } })).await?;
     node.check_no_panic()
 }
 

@@ -122,7 +122,10 @@ fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
         entry.warnings.extend(strings(&reply["warnings"]));
         return Ok(());
     }
-    let described = until_ready(api, entry, "db.DescribeDatabase", "database", |reply| reply["ready"] == true)?;
+    // A database with a failed index never becomes ready.
+    let has_ended =
+        |reply: &Value| reply["ready"] == true || items(&reply["states"]).any(|table| failed_index(table).is_some());
+    let described = until_ready(api, entry, "db.DescribeDatabase", "database", has_ended)?;
     for table in items(&described["states"]).filter(|table| table["in_schema"] == true) {
         let (name, misfits) = (text(table, "name"), text(table, "misfit_count"));
         entry.warnings.extend(failed_index(table).map(|why| format!("tables.{name}: {why}")));
