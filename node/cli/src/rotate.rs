@@ -17,8 +17,8 @@ use std::time::{Duration, Instant};
 use wire::ids::NodeId;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
-/// The most redirects to the meta group's leader that are followed.
-const HOPS: usize = 5;
+/// The most attempts to reach the meta group's leader, which follow a redirect or a wait for an election.
+const HOPS: usize = 40;
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// An unchanged progress message is repeated after this long.
 const SAY_EVERY: Duration = Duration::from_secs(10);
@@ -156,9 +156,10 @@ impl Cluster {
                 MetaResponse::Meta(Some(meta)) => return Ok(meta),
                 MetaResponse::Elsewhere(Some((_, hint))) => address = hint,
                 MetaResponse::Refused(why) | MetaResponse::NotYet(why) => return Err(Failure::Run(why)),
-                _ => return Err(Failure::Run("the meta group has no leader at the moment; try again".into())),
+                // tidy: sleep because a node does not announce the end of an election.
+                _ => tokio::time::sleep(LOOK_EVERY).await,
             }
         }
-        Err(Failure::Run("the meta group's leader keeps changing; try again".into()))
+        Err(Failure::Run("the meta group has no steady leader; try again".into()))
     }
 }
