@@ -301,9 +301,9 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
             let known = matches!((reply.code, error["source"].as_str()), (400, Some("service" | "cluster")) | (501, _));
             let is_absent = reply.code == 404 && (error["reason"] == "no_table" || endpoint.service == "github");
             // A request with no required fields passes validation, and then fails because this node has no provider
-            // configured.
-            let lacks_provider =
-                ["not_configured", "no_data_set", "outbound_off"].iter().any(|reason| error["reason"] == *reason);
+            // configured, or because the account has not turned the feature on.
+            let absent = ["not_configured", "no_data_set", "outbound_off", "not_enabled"];
+            let lacks_provider = absent.iter().any(|reason| error["reason"] == *reason);
             ensure!(known || is_absent || lacks_provider, "{path} {body:?}: {error}");
             ensure!(error["reason"].as_str().is_some_and(|reason| !reason.is_empty()), "{path} {body:?}: {error}");
             // The original catalogue used other ids for these services' own errors, and clients may match on those ids.
