@@ -1,4 +1,4 @@
-"""The hooks of the Schemathesis run: the filters of `leniency`, and a check of what a 503 may mean."""
+"""The hooks of the Schemathesis run: the filters of `leniency`, and checks of what a 500 and a 503 may mean."""
 
 import leniency  # noqa: F401
 import schemathesis
@@ -11,3 +11,9 @@ UNCONFIGURED = {"not_configured", "no_data_set", "outbound_off"}
 def unavailable_only_for_lack_of_a_provider(ctx, response, case):
     if response.status_code == 503:
         assert response.json().get("reason") in UNCONFIGURED, response.text
+
+
+@schemathesis.check
+def internal_error_only_for_an_exception_of_an_actor(ctx, response, case):
+    if response.status_code == 500:
+        assert response.json().get("reason") == "actor_failed", response.text
