@@ -304,7 +304,7 @@ async function handle(Class, scope, stored, from) {
       await settle();
     }
     if (unhandled.size) throw [...unhandled.values()][0];
-    // A predicate that yields `undefined` for a stranger must refuse them.
+    // A predicate that returns `undefined` for an unknown user must refuse that user.
     if (method === "watch") result = Boolean(result);
     return { result: toJson(result, "the result"), state: toJson(actor.state, "the state") };
   } finally {

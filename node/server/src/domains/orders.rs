@@ -80,7 +80,7 @@ async fn attempt(node: &Node, begin: BeginAttemptRequest) -> Result<(), Error> {
             end.chain(chain).not_before(not_before).not_after(not_after)
         }
         Err(failure) => {
-            // The text may quote what a stranger's server has answered.
+            // The text may quote the reply of a server that we do not trust.
             let error: String = failure.why.chars().filter(|c| !c.is_control()).take(ERROR_CHARS_MAX).collect();
             tracing::warn!(name, error, "the order of a certificate failed");
             end.error(error).keeps_order(!failure.is_final)

@@ -25,7 +25,7 @@ fn has_hash(path: &str) -> bool {
     if !is_code && !MEDIA.contains(&extension) {
         return false;
     }
-    // webpack and Parcel write names such as `main.3f2a1b9c.chunk.js`. A date with one letter is not a hash.
+    // webpack and Parcel write names such as `main.3f2a1b9c.chunk.js`. In a picture's name, `20240131a` is a date.
     let is_hexadecimal = |part: &str| {
         let letters = part.bytes().filter(|c| (b'a'..=b'f').contains(c)).count();
         let digits = part.bytes().filter(u8::is_ascii_digit).count();

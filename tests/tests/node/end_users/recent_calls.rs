@@ -55,8 +55,8 @@ async fn recent_calls_name_the_rule_that_refused_and_keep_no_bodies() -> Result<
         assert_eq!(reply["calls"].as_array().map(Vec::len), Some(count));
     }
     assert_eq!(call(&readers[1], "account/RecentCalls", json!({})).await?["calls"], json!([]));
-    for stranger in &readers[1..] {
-        assert_eq!(reason(stranger, "account/RecentCalls", json!({"account": "shop"})).await?, "insufficient_scope");
+    for reader in &readers[1..] {
+        assert_eq!(reason(reader, "account/RecentCalls", json!({"account": "shop"})).await?, "insufficient_scope");
     }
     node.check_no_panic()
 }

@@ -1,4 +1,4 @@
-//! Tests mistakes in an actor's script that must neither lose data nor let a stranger in.
+//! Tests mistakes in an actor's script that must neither lose data nor admit an unauthorised user.
 
 use super::{SOON, assert_error, node};
 use anyhow::Result;

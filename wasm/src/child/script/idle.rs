@@ -1,5 +1,5 @@
 //! Instances that have finished a call and have been reset to their snapshot. Most of the cost of a new instance is its
-//! page faults, which these have behind them. An instance serves only one script, and so only one account.
+//! page faults, which a reused instance avoids. An instance serves only one script, and so only one account.
 
 use super::host::State;
 use super::snapshot::{STACK_END, Snapshot};
