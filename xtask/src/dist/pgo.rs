@@ -44,11 +44,12 @@ pub fn build() -> Result<PathBuf> {
 }
 
 /// Builds with these compiler flags. An explicit `--target` keeps them from applying to build scripts and macros, and
-/// leaves `release/commons` unchanged.
+/// leaves `release/commons` unchanged. Unlike that binary, this one has link-time optimisation.
 fn build_with(flags: &[&str]) -> Result<PathBuf> {
     let host = rustc_fact("host")?;
     let args = ["build", "--release", "--package", "node", "--bin", "commons", "--target", &host];
-    run(cargo::with_rocksdb(Profile::Release, &args)?.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")))?;
+    let mut cargo = cargo::with_rocksdb(Profile::Release, &args)?;
+    run(cargo.env("CARGO_PROFILE_RELEASE_LTO", "thin").env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")))?;
     Ok(paths::target().join(host).join("release/commons"))
 }
 
