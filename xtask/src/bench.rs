@@ -41,7 +41,7 @@ pub fn profile(args: &[String]) -> Result<()> {
 }
 
 /// `path` holds directories to search for the peers first.
-fn measure(mut args: Vec<String>, mut path: Vec<PathBuf>) -> Result<()> {
+pub fn measure(mut args: Vec<String>, mut path: Vec<PathBuf>) -> Result<()> {
     let node = match args.iter().position(|arg| arg == "--binary") {
         Some(at) => {
             let node = std::path::absolute(args.get(at + 1).context("--binary needs the path of a node's binary")?)?;

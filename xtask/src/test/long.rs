@@ -3,7 +3,7 @@
 use super::steps::{LIGHT, api_features, run_chaos};
 use super::{nextest, run_within};
 use crate::cargo::{self, Profile};
-use crate::{apt, drill, programs};
+use crate::{apt, bench, drill, programs};
 use anyhow::Result;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -59,6 +59,11 @@ pub fn forty_days() -> Result<()> {
 pub fn release_tests() -> Result<()> {
     let targets = ["node", "cluster", "docs", "full"].map(|target| ["--test", target]);
     nextest::run(&cargo::build(Profile::Release, "commons")?, targets.as_flattened(), &["--skip", FORTY_DAYS])
+}
+
+/// Loads a million records, checks the rows that a page examines, and moves the replica under load.
+pub fn large_database() -> Result<()> {
+    bench::measure(["dbsize", "--keys", "1000000", "--busy"].map(String::from).into(), Vec::new())
 }
 
 pub fn chaos() -> Result<()> {

@@ -64,6 +64,7 @@ const STEPS: &[Step] = &[
     ("upgrade", Level::Full, long::upgrade),
     ("forty-days", Level::Full, long::forty_days),
     ("release-tests", Level::Full, long::release_tests),
+    ("large-database", Level::Full, long::large_database),
     ("long-chaos", Level::Full, long::chaos),
     ("prune", Level::Fast, prune::stale),
 ];

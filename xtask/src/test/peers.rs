@@ -5,6 +5,8 @@ use crate::{apt, paths, process};
 use anyhow::{Result, ensure};
 use std::process::Command;
 
+const SCHEMA_SUITE: &str = "json-schema-org+JSON-Schema-Test-Suite";
+
 pub fn run(names: &[String]) -> Result<()> {
     let folder = paths::root().join("tests/peers");
     let files = std::fs::read_dir(&folder)?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
@@ -19,5 +21,17 @@ pub fn run(names: &[String]) -> Result<()> {
     let modules = if names.is_empty() { &known } else { names }.iter().map(|name| format!("test_{name}"));
     let mut python = Command::new("python3");
     python.args(["-B", "-m", "unittest", "--verbose"]).args(modules);
-    process::run(python.current_dir(folder).env("COMMONS_BIN", node))
+    let result = process::run(python.current_dir(folder).env("COMMONS_BIN", node));
+    if names.is_empty() || names.iter().any(|name| name == "db") { result.and(json_schema_suite()) } else { result }
+}
+
+/// The suite has values other than records, so it is a unit test of `db`'s validator.
+fn json_schema_suite() -> Result<()> {
+    let inputs = std::env::var_os("COMMONS_TEST_INPUTS").map(std::path::absolute).transpose()?;
+    let Some(inputs) = inputs.filter(|inputs| inputs.join(SCHEMA_SUITE).exists()) else {
+        eprintln!("SKIPPED the JSON Schema test suite: it needs {SCHEMA_SUITE} in COMMONS_TEST_INPUTS");
+        return Ok(());
+    };
+    let args = ["test", "--quiet", "--workspace", "--lib", "json_schema::the_official", "--", "--ignored"];
+    process::run(cargo::with_rocksdb(Profile::Dev, &args)?.env("COMMONS_TEST_INPUTS", inputs))
 }

@@ -30,24 +30,33 @@ fn schemas_that_could_take_unbounded_work_or_load_other_documents_are_refused() 
     }
 }
 
-/// To add the official test suite, set `JSON_SCHEMA_TEST_SUITE` to a copy of json-schema-org/JSON-Schema-Test-Suite.
-/// A group of its tests is skipped only if its schema has something that the manual lists as unsupported.
 #[test]
 fn values_are_validated_as_the_standard_says() {
     let schema = json!({"$defs": {"n": {"type": "integer"}}, "items": {"$ref": "#/$defs/n"}, "pattern": "^(a+)+$"});
     let tests = [(json!([1, 2.0]), true), (json!([1.5]), false), (json!("a".repeat(999) + "b"), false)];
     let tests = tests.map(|(data, valid)| json!({"data": data, "valid": valid}));
-    let mut groups = vec![json!({"schema": schema, "tests": tests})];
-    if let Some(suite) = std::env::var_os("JSON_SCHEMA_TEST_SUITE") {
-        for file in std::fs::read_dir(std::path::Path::new(&suite).join("tests/draft2020-12")).unwrap() {
-            let path = file.unwrap().path();
-            if path.is_file() {
-                groups.extend(serde_json::from_str::<Vec<Value>>(&std::fs::read_to_string(path).unwrap()).unwrap());
-            }
+    check(&[json!({"schema": schema, "tests": tests})]);
+}
+
+#[test]
+// tidy: unfinished because the suite is not in the repository, and `--peers` runs this test with it
+#[ignore = "needs COMMONS_TEST_INPUTS; `cargo xtask test --peers db` runs it"]
+fn the_official_test_suite_passes() {
+    let inputs = std::path::PathBuf::from(std::env::var_os("COMMONS_TEST_INPUTS").unwrap());
+    let mut groups = Vec::new();
+    for file in std::fs::read_dir(inputs.join("json-schema-org+JSON-Schema-Test-Suite/tests/draft2020-12")).unwrap() {
+        let path = file.unwrap().path();
+        if path.is_file() {
+            groups.extend(serde_json::from_str::<Vec<Value>>(&std::fs::read_to_string(path).unwrap()).unwrap());
         }
     }
+    check(&groups);
+}
+
+/// A group of tests is skipped only if its schema has something that the manual lists as unsupported.
+fn check(groups: &[Value]) {
     let (mut passed, mut skipped, mut failed) = (0, 0, vec![]);
-    for group in &groups {
+    for group in groups {
         let (schema, tests) = (&group["schema"], group["tests"].as_array().unwrap());
         if let Err(why) = Measure::of(schema) {
             println!("unsupported: {}: {why}", group["description"]);
