@@ -22,6 +22,9 @@ const FLAGS: &str = "-ffunction-sections -fdata-sections -fPIC -w \
     -DOS_LINUX -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT \
     -DROCKSDB_AUXV_GETAUXVAL_PRESENT -DROCKSDB_FALLOCATE_PRESENT -DROCKSDB_RANGESYNC_PRESENT";
 
+/// Replaces RocksDB's checksum source on x86-64, to use the processor's instruction where it exists.
+const CRC32C: &str = include_str!("crc32c.cc");
+
 pub struct Plan {
     version: String,
     /// The directory of the librocksdb-sys crate. Source paths are relative to it.
@@ -46,11 +49,11 @@ impl Plan {
         self.version.rsplit('+').next().unwrap_or_default()
     }
 
-    /// A directory name that changes with the version, the flags and the compiler.
+    /// A directory name that changes with the version, the flags, the compiler and our own source.
     pub fn key(&self) -> String {
         let version = Command::new(&self.compiler).arg("--version").output().map(|out| out.stdout).unwrap_or_default();
         let version = String::from_utf8_lossy(&version);
-        let inputs = format!("{UNITS} {} {FLAGS} {:?} {version}", self.optimisation, cpu_flags());
+        let inputs = format!("{UNITS} {} {FLAGS} {:?} {version} {CRC32C}", self.optimisation, cpu_flags());
         format!("{}-{:016x}", self.version, fnv1a(inputs.as_bytes()))
     }
 
@@ -63,7 +66,11 @@ impl Plan {
         // Use the crate's pregenerated build_version.cc, because RocksDB's own is only a template.
         let sources = list.lines().map(str::trim).filter(|line| !line.is_empty() && *line != "util/build_version.cc");
         for (at, source) in sources.enumerate() {
-            units[at % UNITS] += &format!("#include \"rocksdb/{source}\"\n");
+            if cfg!(target_arch = "x86_64") && source == "util/crc32c.cc" {
+                units[at % UNITS] += CRC32C;
+            } else {
+                units[at % UNITS] += &format!("#include \"rocksdb/{source}\"\n");
+            }
         }
         units[UNITS - 1] += "#include \"build_version.cc\"\n";
         Ok(units)
@@ -117,7 +124,7 @@ mod tests {
     fn each_source_is_in_exactly_one_unity_file_and_the_version_template_is_left_out() {
         let temporary = tempfile::tempdir().unwrap();
         let dir = temporary.path();
-        let names: Vec<String> = (0..30).map(|n| format!("db/f{n}.cc")).collect();
+        let names: Vec<String> = (0..30).map(|n| format!("db/f{n}.cc")).chain(["util/crc32c.cc".into()]).collect();
         fs::write(dir.join("rocksdb_lib_sources.txt"), names.join("\n") + "\nutil/build_version.cc\n").unwrap();
         let manifest = dir.join("Cargo.toml");
         let package = |name: &str| json!({ "name": name, "version": "1", "manifest_path": manifest });
@@ -126,5 +133,6 @@ mod tests {
         let all = plan.units().unwrap().concat();
         assert!(names.iter().all(|name| all.matches(&format!("\"rocksdb/{name}\"")).count() == 1));
         assert_eq!(all.matches("build_version.cc").count(), 1);
+        assert_eq!(all.contains(CRC32C), cfg!(target_arch = "x86_64"));
     }
 }
