@@ -7,7 +7,7 @@ import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
 const SOURCES = ["actor.js", "auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js"];
-const COPIED = [...SOURCES, "tables.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
+const COPIED = [...SOURCES, "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
 const METHODS = { command: "write", handler: "write", query: "read", gather: "read", local: "read", stream: "stream" };
 
@@ -119,6 +119,10 @@ function declarations(document) {
     comment("`db` for any table. Cast `commons.db` to this to reach a table that the project does not declare."),
     `export interface UntypedDb ${methods(db, signature)}\n`,
     `export interface TypedDb ${methods(db, typedSignature)}\n`,
+    'import type { TestOf } from "./test.js";',
+    'export type { Duration, Outcome, TestUser } from "./test.js";',
+    comment("What a test of `commons test` receives."),
+    'export type Test = TestOf<Omit<Commons, "auth" | "node" | "work">>;\n',
     comment("A client of one cluster."),
     `export class Commons ${block(["constructor(options?: Options);", members, services(document).map(service)])}`,
     Object.entries(schemas).filter(([name]) => name !== "Error").map(named),

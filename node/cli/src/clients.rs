@@ -40,6 +40,7 @@ const SOURCES: &[(&str, &str)] = embedded![
     "client/typescript/socket.js",
     "client/typescript/streams.js",
     "client/typescript/tables.d.ts",
+    "client/typescript/test.d.ts",
     "client/typescript/transaction.js",
     "client/typescript/transport.d.ts",
     "client/typescript/transport.js",

@@ -1,0 +1,393 @@
+// Builds the object `t` that a test receives, and runs the test. `client/typescript/test.d.ts` documents its members.
+//
+// This file is added to the test's script, so it imports nothing. The host owns the services, the clock and the faults.
+
+/** @typedef {Record<string, any>} Fields */
+/**
+ * @typedef {object} Host
+ * @property {(operation: string, args: object) => Promise<any>} request
+ * @property {(error: unknown) => string} describe Returns an error's message and stack.
+ * @property {typeof import("../../../../client/typescript/actor.js").actorProxy} actorProxy
+ * @property {typeof import("../../../../client/typescript/transaction.js").runTransaction} runTransaction
+ */
+/** @typedef {{ test: string | null, streams?: string[] }} Input */
+/** @typedef {(request: Request) => Response | Promise<Response>} FetchHandler */
+
+/** @type {Record<string, number>} */
+const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+/** These errors mean that the test itself has a mistake, so `together` and `rejects` do not catch them. */
+const MISTAKES = ["no_such_endpoint", "no_such_service", "unknown_field", "class_not_found", "method_not_found"];
+const DIFFERENCES_MAX = 10;
+const VALUE_CHARS_MAX = 300;
+
+class AssertionError extends Error {
+  name = "AssertionError";
+}
+
+/** One run of one test. */
+class Run {
+  assertions = 0;
+  /** How many calls have not been answered. */
+  calls = 0;
+  /** The handlers of `onFetch` by the start of their URLs. @type {Map<string, FetchHandler>} */
+  handlers = new Map();
+  /** Which call each error came from. @type {WeakMap<object, string>} */
+  origins = new WeakMap();
+
+  /** @param {Host} host @param {string[]} streams The endpoints that are streams, such as `db.Watch`. */
+  constructor(host, streams) {
+    this.host = host;
+    this.streams = streams;
+  }
+
+  /** @param {Fields | undefined} as @param {string} service @param {string} endpoint @param {Fields} body @param {Fields} options */
+  async call(as, service, endpoint, body = {}, { idempotencyKey, ...others } = {}) {
+    // The stack is taken now, while it has the line of the test.
+    const { stack } = new Error();
+    const [option] = Object.keys(others);
+    if (option) throw new TypeError(`${option}: a call in a test has no such option`);
+    const isStream = this.streams.includes(`${service}.${endpoint}`);
+    this.calls++;
+    try {
+      const request = { service, endpoint, body: await toJson(body), as, id: idempotencyKey };
+      const reply = await this.host.request(isStream ? "open" : "call", request);
+      return isStream ? this.#items(reply.stream) : reply;
+    } catch (error) {
+      this.origins.set(Object.assign(/** @type {Error} */ (error), { stack }), `${service}.${endpoint}`);
+      throw error;
+    } finally {
+      this.calls--;
+    }
+  }
+
+  /** @param {unknown} stream @returns {AsyncIterableIterator<Fields>} */
+  #items(stream) {
+    /** @type {IteratorReturnResult<undefined>} */
+    const end = { done: true, value: undefined };
+    let isClosed = false;
+    const items = {
+      [Symbol.asyncIterator]: () => items,
+      next: async () => {
+        const { done, item } = isClosed ? { done: true, item: null } : await this.host.request("read", { stream });
+        isClosed ||= Boolean(done);
+        return done ? end : { done: /** @type {const} */ (false), value: item };
+      },
+      return: async () => {
+        const wasOpen = !isClosed;
+        isClosed = true;
+        if (wasOpen) await this.host.request("close", { stream });
+        return end;
+      },
+    };
+    return items;
+  }
+
+  /**
+   * Hands each request that the application sends to its handler. It rejects when one is missing or throws.
+   * @returns {Promise<never>}
+   */
+  answerFetches() {
+    return new Promise((_, reject) => {
+      const next = () => void this.host.request("fetched", {}).then((one) => (next(), this.#answer(one))).catch(reject);
+      next();
+    });
+  }
+
+  /** @param {{ id: number, method: string, url: string, headers: [string, string][], body: string }} fetched */
+  async #answer({ id, method, url, headers, body }) {
+    const [prefix] = [...this.handlers.keys()].filter((one) => url.startsWith(one)).sort((a, b) => b.length - a.length);
+    const handler = this.handlers.get(prefix);
+    if (!handler) throw new Error(`nothing answers ${method} ${url}: add a handler with t.onFetch`);
+    const content = body ? Uint8Array.from(atob(body), (letter) => letter.charCodeAt(0)) : null;
+    const response = await handler(new Request(url, { method, headers, body: content }));
+    if (!(response instanceof Response)) throw new TypeError(`the handler of ${prefix} must return a Response`);
+    if (response.type === "error") return this.host.request("answer", { id, error: "the connection was closed" });
+    const answer = { id, status: response.status, headers: [...response.headers], body: base64(await response.arrayBuffer()) };
+    return this.host.request("answer", answer);
+  }
+
+  /** @param {any} error */
+  describe(error) {
+    const origin = this.origins.get(error);
+    const text = this.host.describe(error).replace(/^(AssertionError|CommonsError): /, "");
+    return origin && error.reason ? `the call of ${origin} failed with ${error.code} ${error.reason}: ${text}` : text;
+  }
+}
+
+/**
+ * Returns an object with the shape of the JavaScript client.
+ * @param {Run} run @param {Fields | undefined} as The caller, or nothing for the account's owner.
+ */
+function clientOf(run, as) {
+  /** @type {(service: string) => (endpoint: string, body?: Fields, options?: Fields) => Promise<any>} */
+  const caller = (service) => (endpoint, body, options) => run.call(as, service, endpoint, body ?? {}, options);
+  /** @type {(name: string, key: string) => object} */
+  const actor = (name, key) =>
+    run.host.actorProxy(caller("actor"), name, key, { watch: watchActor.bind(null, caller("actor"), { class: name, key }) });
+  /** @type {(database: string, callback: (tx: object) => unknown) => Promise<unknown>} */
+  const transaction = (database, callback) => run.host.runTransaction(caller("db"), database, callback);
+  /** @param {string} service */
+  const methodsOf = (service) => {
+    /** @param {string} name */
+    const method = (name) => withPaging(caller(service).bind(null, name[0].toUpperCase() + name.slice(1)));
+    return withAnyMember(service === "actor" ? actor : {}, method);
+  };
+  /** @param {string} name */
+  const member = (name) => {
+    if (name === "transaction") return transaction;
+    if (name === "auth") throw new TypeError("a test has no auth: make users with t.createUser, and call as them with t.as");
+    return methodsOf(name);
+  };
+  return withAnyMember({}, member);
+}
+
+/**
+ * Returns `target` with a member for every name, except those that JavaScript itself asks for.
+ * @param {object} target @param {(name: string) => unknown} make
+ */
+function withAnyMember(target, make) {
+  /** @param {string | symbol} name */
+  const isOwn = (name) => typeof name === "symbol" || name === "then" || name === "toJSON" || name in Object.prototype;
+  return new Proxy(target, { get: (_, name) => (isOwn(name) ? Reflect.get(target, name) : make(String(name))) });
+}
+
+/** @param {(request?: Fields, options?: Fields) => Promise<Fields>} call */
+function withPaging(call) {
+  /** @param {Fields} [request] */
+  async function* pages(request) {
+    for (let more = true; more; ) {
+      const page = await call(request);
+      [more, request] = [Boolean(page.cursor), { ...request, offset: undefined, cursor: page.cursor }];
+      yield page;
+    }
+  }
+  /** @param {Fields} [request] */
+  async function* items(request) {
+    for await (const page of pages(request)) yield* Object.values(page).find(Array.isArray) ?? [];
+  }
+  return Object.assign(call, { pages, items });
+}
+
+/** @param {(endpoint: string, body: Fields) => Promise<any>} call @param {Fields} actor @param {Fields} [options] */
+function watchActor(call, actor, options) {
+  const opening = call("Watch", { ...actor, ...options }).then(async (items) => {
+    // The first item is always `open`.
+    await items.next();
+    return Object.assign(items, { close: () => void items.return() });
+  });
+  return Object.assign(opening, {
+    async *[Symbol.asyncIterator]() {
+      yield* await opening;
+    },
+  });
+}
+
+/**
+ * Returns a copy of a request with base64 in place of bytes, and text in place of big integers.
+ * @param {Fields} request
+ */
+async function toJson(request) {
+  const copy = JSON.parse(JSON.stringify(request, (_, value) => (typeof value === "bigint" ? String(value) : value)));
+  for (const [name, value] of Object.entries(request)) {
+    const isBinary = value instanceof Blob || value instanceof ArrayBuffer || ArrayBuffer.isView(value);
+    if (isBinary) copy[name] = base64(await new Blob([/** @type {BlobPart} */ (value)]).arrayBuffer());
+  }
+  return copy;
+}
+
+/** @type {(bytes: ArrayBuffer) => string} */
+const base64 = (bytes) => Reflect.get(globalThis, "Buffer").from(bytes).toString("base64");
+
+/** @param {unknown} duration */
+function milliseconds(duration) {
+  const part = /(\d+(?:\.\d+)?) ?(ms|s|m|h|d) ?/g;
+  if (typeof duration !== "string" || !duration || duration.replace(part, "")) {
+    throw new TypeError(`a duration is text such as "500ms", "30s", "15m", "1h30m" or "3d", but this is ${show(duration)}`);
+  }
+  return Math.round([...duration.matchAll(part)].reduce((sum, [, count, unit]) => sum + Number(count) * UNIT_MS[unit], 0));
+}
+
+/** @type {(value: unknown) => string} */
+const kindOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
+
+/**
+ * Returns the data by which a value is compared. It throws for those whose content cannot be seen, which would all be equal.
+ * @param {any} value
+ */
+function contentOf(value) {
+  if (value instanceof Promise) throw new TypeError("the value is a promise: add await");
+  if (value instanceof Set) return [...value].sort((a, b) => order(text(a), text(b)));
+  if (value instanceof Map) return [...value].sort((a, b) => order(text(a[0]), text(b[0])));
+  if (value instanceof Error) return { ...value, message: value.message };
+  if (value instanceof ArrayBuffer) return [...new Uint8Array(value)];
+  if (value instanceof Uint8Array) return [...value];
+  if (typeof value !== "object" || value === null || ["Object", "Array"].includes(kindOf(value))) return value;
+  if (typeof value.toJSON === "function") return value.toJSON();
+  throw new TypeError(`values of the type ${kindOf(value)} cannot be compared`);
+}
+
+/** @type {(a: string, b: string) => number} */
+const order = (a, b) => Number(a > b) - Number(a < b);
+
+/** @param {unknown} value @returns {string} */
+function text(value) {
+  if (typeof value === "bigint") return `${value}n`;
+  const content = contentOf(value);
+  if (typeof content !== "object" || content === null) return typeof content === "string" ? JSON.stringify(content) : String(content);
+  if (Array.isArray(content)) return `[${content.map(text).join(", ")}]`;
+  return `{${Object.entries(content).map(([name, part]) => `${name}: ${text(part)}`).join(", ")}}`;
+}
+
+/** @param {unknown} value */
+function show(value) {
+  const whole = text(value);
+  return whole.length > VALUE_CHARS_MAX ? `${whole.slice(0, VALUE_CHARS_MAX)}…` : whole;
+}
+
+/**
+ * Yields a line for each place at which two values differ. A field that is `undefined` equals a missing one.
+ * @param {unknown} actual @param {unknown} expected @param {string} path
+ * @returns {Generator<string>}
+ */
+function* differences(actual, expected, path = "") {
+  const [found, wanted] = [contentOf(actual), contentOf(expected)];
+  const isSameKind = kindOf(actual) === kindOf(expected);
+  const hasParts = typeof found === "object" && found !== null;
+  if (isSameKind && hasParts && (!Array.isArray(found) || found.length === wanted.length)) {
+    for (const name of new Set([...Object.keys(wanted), ...Object.keys(found)])) {
+      yield* differences(found[name], wanted[name], Array.isArray(found) ? `${path}[${name}]` : path ? `${path}.${name}` : name);
+    }
+  } else if (!isSameKind || !(found === wanted || Object.is(found, wanted))) {
+    const [is, should] = [show(actual), show(expected)];
+    const kinds = is === should ? ` (the types are ${kindOf(expected)} and ${kindOf(actual)})` : "";
+    yield `${path && `${path}: `}expected ${should}, but got ${is}${kinds}`;
+  }
+}
+
+/** @param {any} error Whether the application refused or failed a call, as opposed to a mistake of the test. */
+const isRefusal = (error) => error?.name === "CommonsError" && !MISTAKES.includes(error.reason);
+
+/** @param {unknown} work A promise, or a function that returns one. */
+async function outcomeOf(work) {
+  try {
+    return { ok: true, value: await (typeof work === "function" ? work() : work) };
+  } catch (error) {
+    if (isRefusal(error)) return { ok: false, error: /** @type {Fields} */ (error) };
+    throw error;
+  }
+}
+
+/** @type {(message: string | undefined, text: string) => string} */
+const labelled = (message, text) => (message ? `${message}:${text.includes("\n") ? "\n" : " "}${text}` : text);
+
+/** @param {Run} run */
+function assertionsOf(run) {
+  return {
+    /** @param {unknown} actual @param {unknown} expected @param {string} [message] */
+    equal(actual, expected, message) {
+      run.assertions++;
+      const lines = [...differences(actual, expected)];
+      const more = lines.splice(DIFFERENCES_MAX).length;
+      if (more) lines.push(`and ${more} more`);
+      if (lines.length) throw new AssertionError(labelled(message, lines.join("\n")));
+    },
+
+    /** @param {unknown} condition @param {string} [message] */
+    ok(condition, message) {
+      run.assertions++;
+      if (condition instanceof Promise) throw new TypeError("the condition is a promise: add await");
+      if (typeof condition === "function") throw new TypeError("the condition is a function: call it");
+      if (!condition) throw new AssertionError(message ?? `expected a true value, but got ${show(condition)}`);
+    },
+
+    /** @param {unknown} work @param {string} reason @param {string} [message] */
+    async rejects(work, reason, message) {
+      const failure = new AssertionError();
+      if (typeof reason !== "string") throw new TypeError('t.rejects needs the reason of the error, such as "not_allowed"');
+      run.assertions++;
+      /** @type {Fields} */
+      const { ok, value, error } = await outcomeOf(work).catch((error) => (error?.reason === reason ? { error } : Promise.reject(error)));
+      if (error?.reason === reason) return error;
+      const found = ok ? `the call succeeded with ${show(value)}` : `got ${error.code} ${error.reason}: ${error.message}`;
+      throw Object.assign(failure, { message: labelled(message, `expected the error ${reason}, but ${found}`) });
+    },
+  };
+}
+
+/** @param {Run} run */
+function testOf(run) {
+  const { host } = run;
+  /** @type {(isOn: boolean) => Promise<unknown>} */
+  const switchFaults = (isOn) => host.request("faults", { repeats: isOn, interruptions: isOn, fetches: isOn });
+  let withoutFaults = 0;
+  return {
+    ...assertionsOf(run),
+    owner: clientOf(run, undefined),
+
+    /** @param {{ id: string } | null} user */
+    as(user) {
+      if (user === null) return clientOf(run, { anonymous: true });
+      if (typeof user?.id !== "string") throw new TypeError("t.as needs null, or a user from await t.createUser(name)");
+      return clientOf(run, { user: user.id });
+    },
+
+    /** @param {string} name @param {{ email?: string, verified?: boolean }} [options] */
+    createUser: (name, options) => host.request("user", { ...options, name }),
+
+    /** @param {unknown[]} works */
+    async together(works) {
+      if (!Array.isArray(works)) throw new TypeError("t.together needs an array of promises or functions");
+      return Promise.all(works.map(outcomeOf));
+    },
+
+    /** @param {string} duration */
+    advance: async (duration) => void (await host.request("advance", { ms: milliseconds(duration) })),
+
+    /** @param {string} duration */
+    sleep(duration) {
+      const ms = milliseconds(duration);
+      return new Promise((resolve) => setTimeout(resolve, ms));
+    },
+
+    settle: async () => void (await host.request("settle", {})),
+
+    /** @param {string} prefix @param {FetchHandler} handler */
+    onFetch(prefix, handler) {
+      if (typeof prefix !== "string" || typeof handler !== "function") throw new TypeError("t.onFetch needs the start of a URL and a function");
+      run.handlers.set(prefix, handler);
+    },
+
+    /** @param {() => unknown} work */
+    async withoutFaults(work) {
+      if (typeof work !== "function") throw new TypeError("t.withoutFaults needs a function");
+      withoutFaults++;
+      await switchFaults(false);
+      try {
+        return await work();
+      } finally {
+        if (--withoutFaults === 0) await switchFaults(true);
+      }
+    },
+  };
+}
+
+/** @param {any} exports @param {Host} host @param {Input} input */
+export default async function run(exports, host, input) {
+  /** @type {Fields} */
+  const tests = typeof exports === "function" ? { default: exports } : exports;
+  if (input.test === null) {
+    return { tests: Object.keys(tests).filter((name) => typeof tests[name] === "function"), secrets: tests.secrets ?? {} };
+  }
+  const one = new Run(host, input.streams ?? []);
+  const finish = async (/** @type {string} */ name) => {
+    await tests[name](testOf(one));
+    // A call that the test did not await may still fail, or break an assertion.
+    if (one.calls) await host.request("settle", {});
+  };
+  try {
+    await Promise.race([one.answerFetches(), finish(input.test)]);
+    return { assertions: one.assertions };
+  } catch (error) {
+    return { failure: one.describe(error) };
+  }
+}
