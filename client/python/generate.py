@@ -21,7 +21,7 @@ Json = dict[str, Any]
 HERE = Path(__file__).resolve().parent
 PACKAGE = "commons_client"
 BANNER = "# Generated from the OpenAPI document by `cargo xtask clients`. Do not edit."
-EXPORTS = ["Actor", "Commons", "CommonsError", "IgnoredFieldsWarning", "Stream", "Transaction", "Watcher", "Worker"]
+EXPORTS = "Actor Commons CommonsError IgnoredFieldsWarning Run Stream Transaction Watcher Worker".split()
 # The method of the runtime's `Service` for each kind of endpoint.
 METHODS = dict(command="write", handler="write", query="read", gather="read", local="read", stream="stream")
 SCALARS = {"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"}
@@ -186,7 +186,7 @@ def service_module(tag: Json, paths: Json, schemas: Json) -> str:
             members += methods(path, operation, schemas)
     head = f"{BANNER}\n{docstring(tag['description'])}\n\n{IMPORTS}"
     types = [declaration(name, schema) for name, schema in own.items()]
-    base = "ActorService" if tag["name"] == "actor" else "Service"
+    base = {"actor": "ActorService", "workflow": "WorkflowService"}.get(tag["name"], "Service")
     return "\n\n\n".join([head, *types, block(f"class Endpoints(_client.{base})", members, "\n\n")]) + "\n"
 
 
@@ -210,6 +210,7 @@ def package_module(tags: list[Json]) -> str:
         "from ._runtime.stream import Stream",
         "from ._runtime.transaction import Transaction",
         "from ._runtime.worker import Worker",
+        "from ._runtime.workflow import Run",
         block("if _t.TYPE_CHECKING", [f"from . import {name} as _{name}" for name in names]),
         f"__all__ = {EXPORTS!r}\n",
         block("class Commons(_Client)", ['"""A client of one cluster. Threads can share it."""', *properties], "\n\n"),

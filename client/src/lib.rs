@@ -48,6 +48,7 @@ mod stream;
 mod tls;
 mod transaction;
 mod worker;
+pub mod workflow;
 
 pub use builder::Builder;
 pub use call::{Client, Reply};

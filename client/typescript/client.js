@@ -7,6 +7,7 @@ import { runTransaction } from "./transaction.js";
 import { Transport } from "./transport.js";
 import { watchActor } from "./watcher.js";
 import { runWorker } from "./worker.js";
+import { workflowRun } from "./workflow.js";
 
 /**
  * @import { CallOptions, Options } from "./transport.js"
@@ -45,7 +46,9 @@ export class Client {
         return [methodName(name), kind === "stream" ? call : withPaging(call)];
       });
       const object = Object.fromEntries(methods);
-      Object.assign(this, { [service]: service === "actor" ? callable(object) : object });
+      // These two services are also functions, which return one actor or one run.
+      const factory = service === "actor" ? actorFactory(object) : service === "workflow" ? workflowRun.bind(null, object) : {};
+      Object.assign(this, { [service]: Object.assign(factory, object) });
     }
   }
 
@@ -79,16 +82,13 @@ export class Client {
   }
 }
 
-/**
- * Makes the `actor` service also a function that returns one actor.
- * @param {import("./watcher.js").ActorService & Record<string, Call>} service
- */
-function callable(service) {
+/** @param {import("./watcher.js").ActorService & Record<string, Call>} service */
+function actorFactory(service) {
   /** @type {import("./actor.js").ActorCall} */
   const post = (endpoint, request, options) => service[methodName(endpoint)](request, options);
   /** @type {(name: string, key: string) => object} */
   const actor = (name, key) => actorProxy(post, name, key, { watch: watchActor.bind(null, service, { class: name, key }) });
-  return Object.assign(actor, service);
+  return actor;
 }
 
 /**

@@ -6,7 +6,7 @@ import { methodName } from "./client.js";
 import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
-const SOURCES = ["actor.js", "auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js"];
+const SOURCES = ["actor.js", "auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
 const COPIED = [...SOURCES, "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
 const METHODS = { command: "write", handler: "write", query: "read", gather: "read", local: "read", stream: "stream" };
@@ -16,6 +16,9 @@ const GENERIC = "<T extends object = { [key: string]: unknown }>";
 /** The endpoints of `db` whose requests are checked against a project's tables, and the type that does so. */
 const TYPED = { create: "ForNewRecord", transact: "ForDatabase" };
 for (const name of ["read", "update", "delete", "count", "batch", "aggregate", "watch", "search", "deleteWhere", "truncate"]) TYPED[name] = "ForTable";
+
+/** The services that are also functions. */
+const FACTORIES = { actor: " & ActorFactory<Actors>", workflow: " & WorkflowFactory<Workflows, WorkflowStatusResponse>" };
 
 const indent = (lines) => lines.flat(Infinity).join("\n").replace(/^(?=.)/gm, "  ");
 const block = (lines) => `{\n${indent(lines)}\n}`;
@@ -90,7 +93,7 @@ function typedSignature(endpoint, schemas) {
 function declarations(document) {
   const { schemas } = document.components;
   const methods = (endpoints, write) => block(endpoints.map((one) => write(one, schemas)));
-  const service = ([name, summary, endpoints]) => [comment(summary), `readonly ${name}: ${name === "db" ? "IfDeclared<TypedDb, UntypedDb>" : methods(endpoints, signature)}${name === "actor" ? " & ActorFactory<Actors>" : ""};`];
+  const service = ([name, summary, endpoints]) => [comment(summary), `readonly ${name}: ${name === "db" ? "IfDeclared<TypedDb, UntypedDb>" : methods(endpoints, signature)}${FACTORIES[name] ?? ""};`];
   const db = services(document).find(([name]) => name === "db")?.[2] ?? [];
   const named = ([name, schema]) => ["", comment(schema.description), `export type ${typeName(name)}${schema.generic ? GENERIC : ""} = ${type(schema)};`];
   const members = [
@@ -110,10 +113,12 @@ function declarations(document) {
     'export type { Row, TableName } from "./tables.js";',
     'export { CommonsError, type CallOptions, type Options } from "./transport.js";',
     'export type { Auth, StreamOptions, Transaction, User } from "./types.js";\n',
-    'import type { ActorFactory } from "./types.js";',
-    'export type { ActorRef, Update, Watcher, WatchOptions } from "./types.js";\n',
+    'import type { ActorFactory, WorkflowFactory } from "./types.js";',
+    'export type { ActorFactory, ActorRef, RunRef, Update, Watcher, WatchOptions, WorkflowOf } from "./types.js";\n',
     comment("The instance type of each class of actors, by its name. `commons types` fills it in."),
     "export interface Actors {}\n",
+    comment("The type of each workflow, by its name. `commons types` fills it in."),
+    "export interface Workflows {}\n",
     comment("The project's tables by name. The output of `commons types` fills this in."),
     "export interface Tables {}\n",
     comment("`db` for any table. Cast `commons.db` to this to reach a table that the project does not declare."),

@@ -102,6 +102,33 @@ export type ActorFactory<Classes> = [keyof Classes] extends [never]
   ? <Class = { [method: string]: (args?: unknown) => Json }>(name: string, key: string) => ActorRef<Class>
   : <Name extends keyof Classes>(name: Name, key: string) => ActorRef<Classes[Name]>;
 
+/** The type of an exported workflow. Its member exists only for the type checker. */
+export interface WorkflowOf<Input, Result> {
+  readonly types?: { input: Input; result: Result };
+}
+
+/** One run of a workflow. It does not have to exist yet. */
+export interface RunRef<Input = unknown, Result = Json, Status = Json> {
+  /** Starts the run. Returns `false`, and ignores the input, if a run with this id exists. */
+  start(...rest: undefined extends Input ? [input?: Input, options?: CallOptions] : [input: Input, options?: CallOptions]): Promise<boolean>;
+  /** Stores a signal for the run. It is kept until the code waits for it. */
+  signal(name: string, value?: unknown, options?: CallOptions): Promise<void>;
+  /** Ends the run. No further step starts, and nothing is undone. */
+  cancel(options?: CallOptions): Promise<void>;
+  status(options?: CallOptions): Promise<Status>;
+  /**
+   * Polls until the run has ended, and returns its result. `signal` stops the waiting, but not the run.
+   * @throws {CommonsError} `run_failed`, `run_cancelled`
+   */
+  result(options?: { signal?: AbortSignal }): Promise<Result>;
+}
+
+/** Returns the run of a workflow with this id. The names of workflows are checked once `All` lists any. */
+export type WorkflowFactory<All, Status> = [keyof All] extends [never]
+  ? <Input = unknown, Result = Json>(name: string, id: string) => RunRef<Input, Result, Status>
+  : <Name extends keyof All>(name: Name, id: string) =>
+    All[Name] extends WorkflowOf<infer Input, infer Result> ? RunRef<Input, Result, Status> : RunRef<unknown, Json, Status>;
+
 /** An end user, as of the last sign-in or renewal. */
 export interface User {
   id: string;

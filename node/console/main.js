@@ -12,6 +12,7 @@ import { tables } from "./data/tables.js";
 import { topics } from "./data/topics.js";
 import { users } from "./data/users.js";
 import { wallets } from "./data/wallets.js";
+import { workflows } from "./data/workflows.js";
 import { chosenAccount, switchDialog } from "./lib/account.js";
 import { call, get, session } from "./lib/api.js";
 import { fill, h, href } from "./lib/dom.js";
@@ -38,7 +39,7 @@ import { usage } from "./pages/usage.js";
 const AREAS = {
   Application: {
     "": { home, tables, users, files, pictures, search, wallets, topics, cron },
-    Develop: { services, streams, functions, actors, apps, calls, outbox, tokens, usage },
+    Develop: { services, streams, functions, actors, workflows, apps, calls, outbox, tokens, usage },
   },
   Cluster: {
     "": { overview, nodes, settings },

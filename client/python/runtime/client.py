@@ -11,6 +11,7 @@ from .stream import Stream
 from .transaction import T, Transaction, run
 from .transport import Exchange, Transport
 from .worker import Worker
+from .workflow import Run
 
 
 class Client:
@@ -87,3 +88,9 @@ class ActorService(Service):
     def __call__(self, class_: str, key: str) -> Actor:
         """Returns the actor of a class with this key. Its first message creates it."""
         return Actor(self._transport, class_, key)
+
+
+class WorkflowService(Service):
+    def __call__(self, name: str, id: str) -> Run:
+        """Returns the run of a workflow with this id. The run does not have to exist yet."""
+        return Run(self._transport, name, id)

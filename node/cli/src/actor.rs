@@ -11,7 +11,7 @@ use clap::{Args, Subcommand};
 use client::Client;
 use node_server::deadline::DEADLINE_MAX;
 use serde_json::{Value, json};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 #[derive(Subcommand)]
 pub enum Verb {
@@ -222,19 +222,12 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
 }
 
 impl Deploy {
-    /// Reads and bundles the script as a function's is.
     fn request(self) -> Result<Value, Failure> {
-        let refuse = |why: &str| Failure::Usage(format!("{}: {why}", self.file.display()));
-        let extension = self.file.extension().unwrap_or_default().to_string_lossy().to_lowercase();
-        if !["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx"].contains(&extension.as_str()) {
-            return Err(refuse("expected a .js or .ts file. An actor in Rust deploys itself when its worker starts"));
-        }
-        let Prepared { request, upload: None } = deploy::Deploy::of_file(self.file.clone()).prepare()? else {
-            return Err(refuse("the limit for the script of an actor is 2 MiB"));
-        };
+        let advice = ". An actor in Rust deploys itself when its worker starts";
+        let (source, runtime) = script(&self.file, "an actor", advice)?;
         Ok(json!({
-            "source": request["source"],
-            "runtime": request["runtime"],
+            "source": source,
+            "runtime": runtime,
             "class": self.class,
             "env_vars": Value::from_iter(self.env),
             "scopes": self.scope,
@@ -261,7 +254,21 @@ impl Message {
     }
 }
 
-fn argument(text: &str) -> Result<Value, String> {
+/// Reads and bundles the script of `what` as a function's is, and returns its source and its runtime. `advice` ends the
+/// error for a file of another language.
+pub fn script(file: &Path, what: &str, advice: &str) -> Result<(Value, Value), Failure> {
+    let refuse = |why: String| Failure::Usage(format!("{}: {why}", file.display()));
+    let extension = file.extension().unwrap_or_default().to_string_lossy().to_lowercase();
+    if !["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx"].contains(&extension.as_str()) {
+        return Err(refuse(format!("expected a .js or .ts file{advice}")));
+    }
+    let Prepared { request, upload: None } = deploy::Deploy::of_file(file.into()).prepare()? else {
+        return Err(refuse(format!("the limit for the script of {what} is 2 MiB")));
+    };
+    Ok((request["source"].clone(), request["runtime"].clone()))
+}
+
+pub fn argument(text: &str) -> Result<Value, String> {
     wire::exact::parse(text).map_err(|why| format!("{why}. Text needs quotes of its own, as in '\"tea\"'"))
 }
 
@@ -276,15 +283,18 @@ async fn pages(client: &Client, endpoint: &str, mut request: Value, field: &str)
     Ok(json!({ field: all }))
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
+pub fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }
 
+/// Joins a list of texts with commas.
+pub fn words(list: &Value) -> String {
+    let words: Vec<_> = items(list).filter_map(Value::as_str).collect();
+    if words.is_empty() { "none".into() } else { words.join(", ") }
+}
+
 fn summary(class: &Value) -> String {
-    let line = |field: &str| {
-        let words: Vec<_> = items(&class[field]).filter_map(Value::as_str).collect();
-        format!("\n  {field:7}  {}", if words.is_empty() { "none".into() } else { words.join(", ") })
-    };
+    let line = |field: &str| format!("\n  {field:7}  {}", words(&class[field]));
     let details = ["methods", "open", "scopes"].map(line).concat();
     printable(&format!("deployed {}, version {}{details}", text(class, "name"), text(class, "version")))
 }

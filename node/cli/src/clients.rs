@@ -29,6 +29,7 @@ const SOURCES: &[(&str, &str)] = embedded![
     "client/python/runtime/transaction.py",
     "client/python/runtime/transport.py",
     "client/python/runtime/worker.py",
+    "client/python/runtime/workflow.py",
     "client/typescript/README.md",
     "client/typescript/actor.js",
     "client/typescript/auth.js",
@@ -47,6 +48,7 @@ const SOURCES: &[(&str, &str)] = embedded![
     "client/typescript/types.d.ts",
     "client/typescript/watcher.js",
     "client/typescript/worker.js",
+    "client/typescript/workflow.js",
 ];
 
 #[derive(Clone, Copy, ValueEnum)]

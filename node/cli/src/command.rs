@@ -55,6 +55,9 @@ pub enum Command {
     /// Deploy classes of actors, and call, watch and inspect actors
     #[command(subcommand)]
     Actor(super::actor::Verb),
+    /// Deploy workflows, and start, signal and inspect their runs
+    #[command(subcommand)]
+    Workflow(super::workflow::Verb),
     /// Deploy static sites and web apps
     #[command(subcommand)]
     App(super::app::Verb),

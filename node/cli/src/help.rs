@@ -6,7 +6,10 @@ use clap::{Command, CommandFactory};
 
 /// Each heading with the names of its commands. A test checks that every command is listed once.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("For application developers", &["dev", "services", "describe", "call", "outcome", "function", "actor", "app"]),
+    (
+        "For application developers",
+        &["dev", "services", "describe", "call", "outcome", "function", "actor", "workflow", "app"],
+    ),
     ("For application developers, to work on a project", &["init", "push", "pull", "types", "client"]),
     ("For account administrators", &["account", "token", "db", "user", "export", "import"]),
     (

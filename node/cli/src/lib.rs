@@ -51,6 +51,7 @@ mod table;
 mod testing;
 mod vcard_photos;
 mod watch;
+mod workflow;
 
 pub use linked::Linked;
 pub use mail::Mail;
@@ -95,6 +96,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Client(asked) => clients::run(&asked),
         Command::Function(verb) => on_runtime(function::run(&target, verb, format)),
         Command::Actor(verb) => on_runtime(actor::run(&target, verb, format)),
+        Command::Workflow(verb) => on_runtime(workflow::run(&target, verb, format)),
         Command::App(verb) => on_runtime(app::run(&target, verb, format)),
         Command::Db(verb) => on_runtime(records::db(&target, verb, format)),
         Command::User(verb) => on_runtime(records::user(&target, verb, format)),

@@ -29,6 +29,7 @@ const PATHS = {
   nodes: "M4 4h16v6H4zM4 14h16v6H4zM7 7h1M7 17h1",
   settings: `M4 7h8M18 7h2M4 17h2M12 17h8${ring(15, 7, 3)}${ring(9, 17, 3)}`,
   actors: `${ring(6, 17, 3)}${ring(18, 17, 3)}${ring(12, 6, 3)}M10 17h4M8 13l2-3M16 13l-2-3`,
+  workflows: "M3 4h7v6H3zM14 14h7v6h-7zM10 7h7v7M6 10v7h8",
   runtime: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4",
   jobs: `${ring(12, 12, 9)}M12 7v5l3 2`,
   parked: "M3 13l3-8h12l3 8v6H3zM3 13h5l1 2h6l1-2h5",

@@ -43,7 +43,7 @@ pub enum Verb {
     Push(push::Push),
     /// Write commons.toml from the account's set-up
     Pull(pull::Pull),
-    /// Print TypeScript types for the project's tables and actors
+    /// Print TypeScript types for the project's tables, actors and workflows
     Types(types::Types),
 }
 

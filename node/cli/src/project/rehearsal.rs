@@ -45,6 +45,10 @@ pub fn start(runtime: &Arc<Runtime>, scopes: &[String], secrets: &Secrets) -> Ap
         sandbox.provide(Arc::new(gateway.clone()));
         *sandbox = neighbours.iter().fold(sandbox.clone(), Sandbox::beside);
     }
+    // The code of a workflow is stored as a class of `actor`.
+    if let (Some(actor), Some(workflow)) = (sandboxes.get("actor").cloned(), sandboxes.get_mut("workflow")) {
+        *workflow = workflow.clone().beside(&actor);
+    }
     Api { runtime: runtime.clone(), backend: Backend::Rehearsal(sandboxes) }
 }
 

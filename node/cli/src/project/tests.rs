@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 /// The writing endpoints, of the services that have set-up, that act on data or are one-off operations.
-const NOT_SET_UP: [(&str, &str); 11] = [
+const NOT_SET_UP: [(&str, &str); 12] = [
     ("actor", "Call Send Signal Delete ReplayDeadLetters DeleteDeadLetters Rollback Take Commit"),
     ("app", "Reserve Rollback"),
     ("cron", "Trigger Pause Resume RotateSecret"),
@@ -27,6 +27,7 @@ const NOT_SET_UP: [(&str, &str); 11] = [
          SignUp SignIn Refresh StartOidc FinishOidc SignInAsGuest SendSignInLink SignInWithLink LinkProvider \
          UnlinkProvider Outbox",
     ),
+    ("workflow", "Start Signal Cancel Retry Delete"),
 ];
 /// In any other service, an endpoint whose name starts like this is taken for set-up, unless it is one of `DATA`.
 const SET_UP_VERBS: [&str; 7] = ["Set", "Configure", "Deploy", "Define", "Enable", "Install", "Register"];

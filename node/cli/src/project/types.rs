@@ -55,6 +55,8 @@ pub struct Project {
     tables: Vec<Table>,
     /// The name of each class of actors, and its file.
     actors: Vec<(String, String)>,
+    /// The name of each workflow, and its file.
+    workflows: Vec<(String, String)>,
 }
 
 impl Project {
@@ -63,8 +65,9 @@ impl Project {
         if let Some(mistake) = mistakes.into_iter().next() {
             return Err(Failure::Usage(mistake));
         }
-        let mut project = Project { tables: vec![], actors: vec![] };
+        let mut project = Project { tables: vec![], actors: vec![], workflows: vec![] };
         for Entry { kind, name, path, mut value, .. } in all {
+            let code = name.first().cloned().zip(value.get("file").and_then(Value::as_str).map(String::from));
             match kind.path[0] {
                 "databases" => {
                     parse_schemas(&mut value).map_err(|why| Failure::Usage(file.mistake(&path, &detail(&why))))?;
@@ -73,9 +76,8 @@ impl Project {
                     }
                 }
                 "tables" => project.add("", &path[1], &Value::Null),
-                "actors" => project
-                    .actors
-                    .extend(value.get("file").and_then(Value::as_str).map(|file| (name[0].clone(), file.into()))),
+                "actors" => project.actors.extend(code),
+                "workflows" => project.workflows.extend(code),
                 _ => {}
             }
         }
@@ -90,7 +92,8 @@ impl Project {
             type_name.insert_str(0, "Table");
         }
         let is_reserved = |name: &str| {
-            ["Array", "Commons", "Tables", "Actors", "Actor", "Promise", "Error", "Refusal"].contains(&name)
+            ["Array", "Commons", "Tables", "Actors", "Actor", "Workflows", "Promise", "Error", "Refusal"]
+                .contains(&name)
                 || name.starts_with("New")
         };
         if is_reserved(&type_name) {
@@ -165,19 +168,16 @@ impl Project {
             tables += &format!("    {}: {{ record: {type_name}; create: New{type_name} }};\n", json!(name));
         }
         out += &format!("\ndeclare module \"commons-client\" {{\n  interface Tables {{\n{tables}  }}\n");
-        if !self.actors.is_empty() {
-            out += "  interface Actors {\n";
-            for (class, file) in &self.actors {
-                let module = [(".ts", ".js"), (".mts", ".mjs")]
-                    .iter()
-                    .find_map(|(from, to)| Some(format!("{}{to}", file.strip_suffix(from)?)));
-                let module = format!("./{}", module.as_ref().unwrap_or(file).trim_start_matches("./"));
-                out += &format!("    {class}: import({}).{class};\n", json!(module));
-            }
-            out += "  }\n";
-        }
+        out += &exports("Actors", "", &self.actors);
+        out += &exports("Workflows", "typeof ", &self.workflows);
         out += "}\n";
-        out += if self.actors.is_empty() { "" } else { include_str!("actor.d.ts.txt") };
+        let globals = [
+            if self.actors.is_empty() { "" } else { include_str!("actor.d.ts.txt") },
+            if self.workflows.is_empty() { "" } else { include_str!("workflow.d.ts.txt") },
+        ];
+        if globals != ["", ""] {
+            out += &format!("\ndeclare global {{\n{}{}}}\n", globals.concat(), include_str!("refusal.d.ts.txt"));
+        }
         out + "\n/** The client that `commons push` adds to a site as `commons.js`. */\nexport declare const commons: Commons;"
     }
 
@@ -196,6 +196,20 @@ impl Project {
         let all: Vec<String> = parents.chain(children).collect();
         (!all.is_empty()).then(|| format!("_expand?: {{ {} }}", all.join("; ")))
     }
+}
+
+/// Returns an interface with a member for each export of a file, or nothing if there is none. `operator` precedes the
+/// members' types.
+fn exports(interface: &str, operator: &str, all: &[(String, String)]) -> String {
+    let member = |(name, file): &(String, String)| {
+        let module = [(".ts", ".js"), (".mts", ".mjs")]
+            .iter()
+            .find_map(|(from, to)| Some(format!("{}{to}", file.strip_suffix(from)?)));
+        let module = format!("./{}", module.as_ref().unwrap_or(file).trim_start_matches("./"));
+        format!("    {name}: {operator}import({}).{name};\n", json!(module))
+    };
+    let members: String = all.iter().map(member).collect();
+    if all.is_empty() { members } else { format!("  interface {interface} {{\n{members}  }}\n") }
 }
 
 /// Returns the schema with each `$ref` replaced by what it points to.

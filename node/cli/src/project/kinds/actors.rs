@@ -1,8 +1,8 @@
 //! `[actors.CLASS]`. Removing a class keeps the state of its actors. A class of Rust workers deploys itself, so it is
 //! not part of a project.
 
-use super::functions::{add_code, deployment, live, pull_code, read_code};
-use super::{BASE, Kind, Live, each, fields_of, mistake};
+use super::functions::{add_code, deployment, live, pull_code, read_script};
+use super::{BASE, Kind, Live, each, fields_of};
 use crate::function::text;
 use crate::project::Result;
 use crate::project::api::Api;
@@ -23,10 +23,7 @@ pub static ACTORS: Kind = Kind {
         Ok(classes.iter().filter(|class| class["runtime"] != WORKER).map(|class| vec![text(class, "name")]).collect())
     },
     read: |api, names| each(names, |name| read(api, &name[0])),
-    prepare: |entry, context| {
-        read_code(entry, context)?;
-        if entry.upload.is_some() { mistake("file: an actor is a script of at most 2 MiB") } else { Ok(()) }
-    },
+    prepare: |entry, context| read_script(entry, context, "an actor"),
     apply: |api, entry| api.call("actor.Deploy", deployment(entry, "class")).map(drop),
     remove: Some(|api, entry| api.call("actor.DeleteClass", json!({ "class": entry.name[0] })).map(drop)),
     pull: pull_code,

@@ -1,4 +1,4 @@
-//! `[functions.NAME]`, and what functions, actors and apps have in common: a file of code, an environment and scopes.
+//! `[functions.NAME]`, and what the kinds with code have in common: a file of code, an environment and scopes.
 
 use super::{BASE, Context, Entry, Files, Kind, Live, each, fields_of, mistake, simple};
 use crate::function::deploy::{Deploy, Prepared};
@@ -73,6 +73,12 @@ pub fn read_code(entry: &mut Entry, context: &Context) -> Result<()> {
     entry.value.extend(["runtime", "source"].iter().filter_map(|key| request.shift_remove_entry(*key)));
     entry.upload = upload;
     Ok(())
+}
+
+/// Works like [`read_code`] for `what`, whose code cannot be uploaded in pieces.
+pub fn read_script(entry: &mut Entry, context: &Context, what: &str) -> Result<()> {
+    read_code(entry, context)?;
+    if entry.upload.is_some() { mistake(format!("file: {what} is a script of at most 2 MiB")) } else { Ok(()) }
 }
 
 /// Returns the request that makes a deployment equal to the entry, whether or not it exists.

@@ -11,6 +11,7 @@ mod rules;
 mod schedules;
 mod tables;
 mod users;
+mod workflows;
 
 use super::api::Api;
 use super::notes::{Note, digest};
@@ -21,7 +22,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// The kinds in the order in which a push applies them. Migrations run before the first kind that has code.
-pub static ALL: [&Kind; 15] = [
+pub static ALL: [&Kind; 16] = [
     &databases::DATABASES,
     &tables::TABLES,
     &tables::SEARCH,
@@ -34,6 +35,7 @@ pub static ALL: [&Kind; 15] = [
     &rules::SPAM,
     &functions::FUNCTIONS,
     &actors::ACTORS,
+    &workflows::WORKFLOWS,
     &apps::APPS,
     &apps::DOMAINS,
     &schedules::SCHEDULES,

@@ -18,7 +18,7 @@ use wire::Kind;
 
 /// The source files, each listed after the files that it imports. Every import must be on one line, and no two files
 /// may declare the same name.
-const SOURCES: [&str; 10] = [
+const SOURCES: [&str; 11] = [
     include_str!("../../../../../client/typescript/transport.js"),
     include_str!("../../../../../client/typescript/auth.js"),
     include_str!("../../../../../client/typescript/socket.js"),
@@ -28,6 +28,7 @@ const SOURCES: [&str; 10] = [
     include_str!("../../../../../client/typescript/worker.js"),
     include_str!("../../../../../client/typescript/actor.js"),
     include_str!("../../../../../client/typescript/watcher.js"),
+    include_str!("../../../../../client/typescript/workflow.js"),
     include_str!("../../../../../client/typescript/client.js"),
 ];
 

@@ -1,0 +1,233 @@
+//! `commons workflow …` deploys workflows, and starts, signals and inspects their runs.
+
+use crate::actor::{argument, items, script, words};
+use crate::connect::ConnectArgs;
+use crate::failure::Failure;
+use crate::function::deploy::variable;
+use crate::function::{printable, rows, text};
+use crate::output::{self, Format};
+use crate::spinner::Spinner;
+use crate::table;
+use clap::{Args, Subcommand};
+use node_server::deadline::DEADLINE_MAX;
+use serde_json::{Value, json};
+use std::path::PathBuf;
+
+#[derive(Subcommand)]
+pub enum Verb {
+    /// Deploy the workflows that a .js or .ts file exports
+    Deploy(Deploy),
+    /// Start a run, unless one with this id exists
+    Start {
+        #[command(flatten)]
+        run: Run,
+        /// The run's input, as JSON
+        #[arg(default_value = "null", value_parser = argument, allow_negative_numbers = true)]
+        json: Value,
+    },
+    /// Send a signal to a run
+    Signal {
+        #[command(flatten)]
+        run: Run,
+        /// The signal's name
+        signal: String,
+        /// The signal's value, as JSON
+        #[arg(default_value = "null", value_parser = argument, allow_negative_numbers = true)]
+        json: Value,
+        /// The id under which the signal is sent once
+        #[arg(long, value_name = "ID")]
+        request_id: Option<String>,
+    },
+    /// Show a run with its steps, attempts and errors
+    Status(Run),
+    /// Wait until a run has ended, and print its result
+    Result(Run),
+    /// End a run; no further step starts, and nothing is undone
+    Cancel(Run),
+    /// Run the failed steps of a failed run again
+    Retry {
+        #[command(flatten)]
+        run: Run,
+        /// Retry even if a step may then take effect twice
+        #[arg(long)]
+        force: bool,
+    },
+    /// List the runs, newest first within each workflow
+    List {
+        /// Only those of this workflow
+        name: Option<String>,
+        /// Only those with this status
+        #[arg(long, value_parser = ["running", "completed", "failed", "cancelled"])]
+        status: Option<String>,
+        /// Continue from this cursor, which the previous page printed
+        #[arg(long)]
+        cursor: Option<String>,
+    },
+    /// Print a workflow's log
+    Logs {
+        /// The workflow's name
+        name: String,
+    },
+}
+
+/// Options that are left out keep their value when the workflow exists.
+#[derive(Args)]
+pub struct Deploy {
+    /// The script
+    file: PathBuf,
+    /// Deploy only this export
+    #[arg(long)]
+    name: Option<String>,
+    /// Set an environment variable; NAME=secret:KEY refers to a secret, and NAME= removes it; may be repeated
+    #[arg(long, value_name = "NAME=VALUE", value_parser = variable)]
+    env: Vec<(String, String)>,
+    /// What the steps may call, such as db or wallet:Debit, or none; may be repeated [default: your token's scopes]
+    #[arg(long, value_name = "SCOPE", value_delimiter = ',')]
+    scope: Vec<String>,
+    /// Start a run on a schedule, such as "0 9 * * MON" or "@every 5m"; "" removes the schedule
+    #[arg(long)]
+    schedule: Option<String>,
+    /// Start a run for each event of this topic; "" removes the topic
+    #[arg(long)]
+    topic: Option<String>,
+    /// The time limit of one attempt of a step, up to 30 [default: 30]
+    #[arg(long, value_name = "SECONDS")]
+    timeout: Option<u32>,
+    /// The memory limit, up to 256 [default: 128]
+    #[arg(long, value_name = "MIB")]
+    memory: Option<u32>,
+}
+
+#[derive(Args)]
+pub struct Run {
+    /// The workflow's name
+    name: String,
+    /// The run's id
+    id: String,
+}
+
+pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(), Failure> {
+    // The first script on a node waits for the engine to be compiled.
+    let connect = async || Ok::<_, Failure>(target.connect().await?.with_deadline(DEADLINE_MAX));
+    let ask = async |endpoint: &str, request: Value| {
+        Ok::<_, Failure>(connect().await?.call_json("workflow", endpoint, &request).await?)
+    };
+    match verb {
+        Verb::Deploy(asked) => {
+            let (request, spinner) = (asked.request()?, Spinner::start("deploying"));
+            let reply = ask("Deploy", request).await?;
+            drop(spinner);
+            output::show(format, &reply, |all| items(&all["workflows"]).map(summary).collect::<Vec<_>>().join("\n"))
+        }
+        Verb::Start { run, json } => {
+            let reply = ask("Start", run.with(json!({ "input": json }))).await?;
+            output::show(format, &reply, |reply| {
+                let which = output::one_line(&format!("{} {}", run.name, text(reply, "id")));
+                match reply["started"] == true {
+                    true => format!("started {which}"),
+                    false => format!("{which} was started before, and is {}", text(reply, "status")),
+                }
+            })
+        }
+        Verb::Signal { run, signal, json, request_id } => {
+            let (client, request) = (connect().await?, run.with(json!({ "signal": signal, "value": json })));
+            let client = request_id.map_or(client.clone(), |id| client.with_request_id(id));
+            let reply = client.call_json("workflow", "Signal", &request).await?;
+            output::show(format, &reply, |_| output::one_line(&format!("sent {signal}")))
+        }
+        Verb::Status(run) => output::show(format, &ask("Status", run.with(json!({}))).await?, report),
+        Verb::Result(run) => {
+            let (client, spinner) = (connect().await?, Spinner::start("waiting for the run"));
+            let result: Value = client.workflow(run.name, run.id).result().await?;
+            drop(spinner);
+            output::show(if format == Format::Table { Format::Json } else { format }, &result, table::show)
+        }
+        Verb::Cancel(run) => output::show(format, &ask("Cancel", run.with(json!({}))).await?, |reply| run.state(reply)),
+        Verb::Retry { run, force } => {
+            output::show(format, &ask("Retry", run.with(json!({ "force": force }))).await?, |reply| run.state(reply))
+        }
+        Verb::List { name, status, cursor } => {
+            let page = ask("List", json!({ "name": name, "status": status, "cursor": cursor })).await?;
+            output::show(format, &page, |page| {
+                brief_rows(&page["runs"], &["name", "id", "status", "updated", "error"])
+            })?;
+            if let Some(cursor) = page["cursor"].as_str().filter(|cursor| !cursor.is_empty()) {
+                output::remark(&format!("for more, add --cursor={cursor}"));
+            }
+            Ok(())
+        }
+        Verb::Logs { name } => {
+            output::show(format, &ask("Logs", json!({ "name": name })).await?, |reply| printable(&text(reply, "logs")))
+        }
+    }
+}
+
+impl Deploy {
+    fn request(self) -> Result<Value, Failure> {
+        let (source, runtime) = script(&self.file, "a workflow", "")?;
+        Ok(json!({
+            "source": source,
+            "runtime": runtime,
+            "name": self.name,
+            "env_vars": Value::from_iter(self.env),
+            "scopes": self.scope,
+            "schedule": self.schedule,
+            "topic": self.topic,
+            "timeout": self.timeout,
+            "memory": self.memory,
+        }))
+    }
+}
+
+impl Run {
+    fn with(&self, mut fields: Value) -> Value {
+        (fields["name"], fields["id"]) = (self.name.as_str().into(), self.id.as_str().into());
+        fields
+    }
+
+    fn state(&self, reply: &Value) -> String {
+        output::one_line(&format!("{} {} is {}", self.name, self.id, text(reply, "status")))
+    }
+}
+
+fn summary(workflow: &Value) -> String {
+    let [schedule, topic] = ["schedule", "topic"].map(|field| (field, text(workflow, field)));
+    let details = labelled([("scopes", words(&workflow["scopes"])), schedule, topic]);
+    printable(&format!("deployed {}, version {}{details}", text(workflow, "name"), text(workflow, "version")))
+}
+
+fn report(run: &Value) -> String {
+    let json =
+        |field: &str| if run[field].is_null() { String::new() } else { wire::exact::print(run[field].to_string()) };
+    let signals = items(&run["signals"]).next().map(|_| words(&run["signals"])).unwrap_or_default();
+    let details = labelled([
+        ("input", json("input")),
+        ("result", json("result")),
+        ("error", text(run, "error")),
+        ("signals", signals),
+    ]);
+    let head = printable(&format!("{} {} is {}{details}", text(run, "name"), text(run, "id"), text(run, "status")));
+    match items(&run["steps"]).next() {
+        Some(_) => {
+            format!("{head}\n\n{}", brief_rows(&run["steps"], &["name", "kind", "status", "attempts", "due", "error"]))
+        }
+        None => head,
+    }
+}
+
+/// Returns an indented line for each value that is not empty.
+fn labelled<const N: usize>(values: [(&str, String); N]) -> String {
+    let line = |(label, value): &(&str, String)| format!("\n  {label:8}  {value}");
+    values.iter().filter(|(_, value)| !value.is_empty()).map(line).collect()
+}
+
+/// Works like [`rows`], but shows only the first line of a text, and nothing for null.
+fn brief_rows(list: &Value, fields: &[&str]) -> String {
+    let brief = |value: &Value| match value {
+        Value::Null => "".into(),
+        Value::String(text) => text.lines().next().unwrap_or_default().into(),
+        other => other.clone(),
+    };
+    let row = |item: &Value| Value::from_iter(fields.iter().map(|field| (*field, brief(&item[field]))));
+    rows(&items(list).map(row).collect(), fields)
+}

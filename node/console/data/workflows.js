@@ -1,0 +1,173 @@
+// The account's workflows, and the steps, attempts and errors of each run.
+
+import { call } from "../lib/api.js";
+import { actionForm, editor } from "../lib/deployments.js";
+import { h, href } from "../lib/dom.js";
+import { capital, count, moment } from "../lib/format.js";
+import { live } from "../lib/live.js";
+import { badge, button, card, codeBlock, dialog, empty, field, heading, input, json, select, table } from "../lib/widgets.js";
+import { ask, askToDelete, attempt, showJson, tell } from "./dialogs.js";
+import { callExact, parseAs } from "./exact.js";
+import { cell, filterField, grid, itemHeading, link, tabs } from "./grid.js";
+
+/** @import { Column, Context, Row, Values } from "./grid.js" */
+/** @typedef {{ name: string, id: string }} Address */
+
+const EVERY_MS = 3000;
+/** @type {[string, ...string[]][]} The name of a workflow cannot begin with a hyphen. */
+const PARTS = [["Workflows", "workflows"], ["All runs", "workflows", "-"]];
+const STATUSES = [["", "All runs"], ...["running", "completed", "failed", "cancelled"].map((status) => [status, capital(status)])];
+/** @type {Record<string, string>} */
+const TONES = { running: "info", waiting: "info", retrying: "warn", timed_out: "warn", completed: "good", failed: "bad", unknown: "bad" };
+
+/** @param {string} status */
+const statusBadge = (status) => badge(capital(status.replace("_", " ")), TONES[status]);
+/** @param {string} error */
+const firstLine = (error) => h("small", error.split("\n")[0]);
+/** @type {(label: string, text: string) => unknown} */
+const optionalJson = (label, text) => (text.trim() ? parseAs("json", label, text.trim()) : null);
+
+/** @param {Context} context */
+export function workflows({ signal, path: [name, id] }) {
+  if (id) return oneRun(signal, { name, id });
+  if (name && name !== "-") return oneWorkflow(signal, name);
+  const title = heading("Workflows", "Code whose steps survive failures. `commons workflow deploy FILE` deploys the workflows of a file.");
+  return [title, tabs(name ? "All runs" : "Workflows", PARTS), h("div.card", name ? runGrid(signal, "") : workflowGrid(signal))];
+}
+
+/** @param {AbortSignal} signal */
+const workflowGrid = (signal) => grid(signal, {
+  label: "Workflows",
+  load: (request, signal) => call("workflow/Workflows", request, signal).then(({ workflows: rows, cursor }) => ({ rows, cursor })),
+  columns: [
+    ["Workflow", (row) => link(row.name, "workflows", row.name)],
+    ["Version", (row) => row.version, "number"],
+    ["Schedule", (row) => cell(row.schedule || undefined)],
+    ["Topic", (row) => cell(row.topic || undefined)],
+    ["Updated", (row) => moment(row.updated)],
+  ],
+  key: (row) => row.name,
+  none: "There are no workflows yet. Deploy one with `commons workflow deploy FILE`.",
+});
+
+/**
+ * @param {AbortSignal} signal
+ * @param {string} name The workflow, or empty for all.
+ */
+const runGrid = (signal, name) => grid(signal, {
+  label: "Runs",
+  everyMs: EVERY_MS,
+  filters: [field("Show", select(STATUSES, { name: "status" }), ""), name && filterField("Id", "id")],
+  async load({ id, ...page }, signal) {
+    if (id) return { rows: await findRun({ name, id }, signal).then((run) => (run ? [run] : [])) };
+    const { runs: rows, cursor } = await call("workflow/List", { ...page, name }, signal);
+    return { rows, cursor };
+  },
+  columns: [
+    ["Run", (row) => link(name ? row.id : `${row.name}/${row.id}`, "workflows", row.name, row.id)],
+    ["Status", (row) => [h("div", statusBadge(row.status)), row.error && firstLine(row.error)], "wrap"],
+    ["Started", (row) => moment(row.created)],
+    ["Updated", (row) => moment(row.updated)],
+  ],
+  key: (row) => `${row.name}/${row.id}`,
+  none: "There are no runs yet.",
+});
+
+/**
+ * @param {Address} address
+ * @param {AbortSignal} signal
+ */
+const findRun = (address, signal) => callExact("workflow/Status", address, signal).catch((error) => {
+  if (error.body?.reason !== "run_not_found") throw error;
+});
+
+/**
+ * @param {AbortSignal} signal
+ * @param {string} name
+ */
+function oneWorkflow(signal, name) {
+  const runs = runGrid(signal, name);
+  const log = live(signal, EVERY_MS, async (/** @type {AbortSignal} */ signal) => {
+    const { logs } = await call("workflow/Logs", { name }, signal);
+    return logs ? codeBlock(logs) : empty("The log is empty.");
+  });
+  const start = async (/** @type {Values} */ { id, input }) => {
+    const reply = await callExact("workflow/Start", { name, id: id.trim(), input: optionalJson("The input", input) }).finally(runs.refresh);
+    return h("p", reply.started ? "Started " : "This run exists already: ", h("a", { href: href("workflows", name, reply.id) }, reply.id));
+  };
+  const showSource = async () => tell(`The code of ${name}`, h("div.wide", codeBlock((await call("workflow/Describe", { name })).source)));
+  const remove = () => askToDelete(`the workflow ${name}`, "Its code, log, schedule and topic are deleted. Its runs stay, and those that are unfinished fail.", () =>
+    call("workflow/DeleteWorkflow", { name }).then(() => location.assign(href("workflows"))));
+  return [
+    itemHeading("workflows", "Workflows", name, button("Delete workflow", remove), button("Code", attempt(showSource))),
+    card("Runs", runs),
+    h("div.columns",
+      card("Log", log),
+      card("Start a run", actionForm("Start", start,
+        field("Run's id", input({ name: "id" }), "Leave it empty to generate one."),
+        field("Input", editor("input", 2, "{}"), "Any JSON value."),
+      )),
+    ),
+  ];
+}
+
+/** @type {Column[]} */
+const STEP_COLUMNS = [
+  ["Step", (step) => [h("div", cell(step.name)), step.kind !== "step" && h("small", step.kind)]],
+  ["Status", (step) => [h("div", statusBadge(step.status)), step.error && firstLine(step.error)], "wrap"],
+  ["Attempts", (step) => (step.kind === "step" ? count(step.attempts) : cell(undefined)), "number"],
+  ["Result", (step) => cell(step.result ?? undefined)],
+  ["Started", (step) => moment(step.started)],
+  ["Finished", (step) => (step.finished || !step.due ? moment(step.finished) : h("small", `Due ${moment(step.due)}`))],
+  ["Actions", (step) => h("button", { type: "button", onclick: () => showJson(step.name, step), "aria-label": `View ${step.name}` }, "View"), "actions"],
+];
+
+/**
+ * @param {AbortSignal} signal
+ * @param {Address} address
+ */
+function oneRun(signal, address) {
+  const title = `${address.name}/${address.id}`;
+  /** @type {(endpoint: string, more?: object) => Promise<unknown>} */
+  const change = (endpoint, more) => callExact(`workflow/${endpoint}`, { ...address, ...more }).finally(view.refresh);
+  const retry = () => ask(`Retry ${title}?`, "Retry", [
+    h("p", "The failed steps run again with the current code. Completed steps keep their results."),
+    field("Retry even if a step may then take effect twice", input({ name: "force", type: "checkbox" }), ""),
+  ], ({ force }) => change("Retry", { force: Boolean(force) }));
+  const cancel = () => dialog({
+    title: `Cancel ${title}?`, action: "Cancel run", danger: true,
+    content: h("p", "No further step starts, and completed steps are not undone. The run cannot be resumed."),
+    submit: () => change("Cancel"),
+  });
+  const sendSignal = () => ask(`Send a signal to ${title}`, "Send", [
+    field("Signal", input({ name: "name", required: true }), ""),
+    field("Value", editor("value", 2, "true"), "Any JSON value."),
+  ], ({ name, value }) => change("Signal", { signal: name.trim(), value: optionalJson("The value", value) }));
+  const remove = () => askToDelete(title, "Its steps and results are deleted, and its id can start a new run.", () =>
+    call("workflow/Delete", address).then(() => location.assign(href("workflows", address.name))));
+
+  const view = live(signal, EVERY_MS, async (/** @type {AbortSignal} */ signal) => {
+    const run = await findRun(address, signal);
+    if (!run) return h("div.card", empty("This run does not exist, or it has expired."));
+    /** @type {[string, () => unknown][]} */
+    const actions = run.status === "running" ? [["Send signal", sendSignal], ["Cancel run", cancel]] : [["Delete run", remove]];
+    if (run.status === "failed") actions.unshift(["Retry", retry]);
+    // The key keeps a focused button from turning into another when the status changes.
+    const buttons = actions.map(([label, onclick]) => h("button", { type: "button", onclick, "data-key": label }, label));
+    const times = [`Started ${moment(run.created)}`, `updated ${moment(run.updated)}`, run.expires && `kept until ${moment(run.expires)}`];
+    const steps = table({ label: "Steps", rows: run.steps, columns: STEP_COLUMNS, key: (/** @type {Row} */ step) => step.name, none: "No step has begun." });
+    return [
+      card("Status", h("div.stack",
+        h("div.row", statusBadge(run.status), h("small", times.filter(Boolean).join(", "))),
+        run.error && codeBlock(run.error),
+        run.signals.length > 0 && h("p", `Signals that have come early: ${run.signals.join(", ")}`),
+      ), buttons),
+      card("Steps", h("div.grid", steps)),
+      h("div.columns.even",
+        card("Input", codeBlock(json(run.input ?? null))),
+        card("Result", run.status === "completed" ? codeBlock(json(run.result ?? null)) : empty("The run has no result.")),
+      ),
+    ];
+  });
+  return [itemHeading("workflows", "Workflows", title, h("a.button", { href: href("workflows", address.name) }, "Runs and log")), view];
+}
