@@ -17,6 +17,8 @@
 const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 /** These errors mean that the test itself has a mistake, so `together` and `rejects` do not catch them. */
 const MISTAKES = ["no_such_endpoint", "no_such_service", "unknown_field", "class_not_found", "method_not_found"];
+/** For how long `result` waits for a workflow, and its longest pause. */
+const [RUN_MS_MAX, POLL_MS_MAX] = [366 * UNIT_MS.d, 7 * UNIT_MS.d];
 const DIFFERENCES_MAX = 10;
 const VALUE_CHARS_MAX = 300;
 
@@ -98,8 +100,7 @@ class Run {
     const [prefix] = [...this.handlers.keys()].filter((one) => url.startsWith(one)).sort((a, b) => b.length - a.length);
     const handler = this.handlers.get(prefix);
     if (!handler) throw new Error(`nothing answers ${method} ${url}: add a handler with t.onFetch`);
-    const content = body ? Uint8Array.from(atob(body), (letter) => letter.charCodeAt(0)) : null;
-    const response = await handler(new Request(url, { method, headers, body: content }));
+    const response = await handler(new Request(url, { method, headers, body: bytesOf(body) }));
     if (!(response instanceof Response)) throw new TypeError(`the handler of ${prefix} must return a Response`);
     if (response.type === "error") return this.host.request("answer", { id, error: "the connection was closed" });
     const answer = { id, status: response.status, headers: [...response.headers], body: base64(await response.arrayBuffer()) };
@@ -110,7 +111,7 @@ class Run {
   describe(error) {
     const origin = this.origins.get(error);
     const text = this.host.describe(error).replace(/^(AssertionError|CommonsError): /, "");
-    return origin && error.reason ? `the call of ${origin} failed with ${error.code} ${error.reason}: ${text}` : text;
+    return error?.name === "CommonsError" ? `${origin ?? "a call"} failed with ${error.code} ${error.reason}: ${text}` : text;
   }
 }
 
@@ -130,7 +131,8 @@ function clientOf(run, as) {
   const methodsOf = (service) => {
     /** @param {string} name */
     const method = (name) => withPaging(caller(service).bind(null, name[0].toUpperCase() + name.slice(1)));
-    return withAnyMember(service === "actor" ? actor : {}, method);
+    const workflow = workflowRun.bind(null, run.host, caller("workflow"));
+    return withAnyMember(service === "actor" ? actor : service === "workflow" ? workflow : {}, method);
   };
   /** @param {string} name */
   const member = (name) => {
@@ -182,6 +184,57 @@ function watchActor(call, actor, options) {
   });
 }
 
+/** @param {Host} host @param {(endpoint: string, body: Fields, options?: Fields) => Promise<Fields>} call @param {string} name @param {string} id */
+function workflowRun(host, call, name, id) {
+  if (!id) throw new TypeError("id: a run needs one. workflow.start({ name, input }) generates it");
+  return {
+    /** @type {(input?: unknown, options?: Fields) => Promise<boolean>} */
+    start: async (input, options) => (await call("Start", { name, id, input }, options)).started,
+    /** @type {(signal: string, value?: unknown, options?: Fields) => Promise<void>} */
+    signal: async (signal, value, options) => void (await call("Signal", { name, id, signal, value }, options)),
+    /** @type {(options?: Fields) => Promise<void>} */
+    cancel: async (options) => void (await call("Cancel", { name, id }, options)),
+    status: () => call("Status", { name, id }),
+
+    /** It asks far less often than the real client, because a run may wait for weeks. */
+    async result() {
+      const [failure, until] = [new Error(), Date.now() + RUN_MS_MAX];
+      for (let pause = UNIT_MS.s; Date.now() < until; pause = Math.min(4 * pause, POLL_MS_MAX)) {
+        await host.request("settle", {});
+        const { status, result, error, steps } = await call("Status", { name, id });
+        if (status === "completed") return result;
+        if (status !== "running") {
+          const detail = status === "failed" ? error : "the run was cancelled";
+          const fields = { code: 409, reason: `run_${status}`, outcome: "ran", source: "service", stack: failure.stack };
+          throw Object.assign(new (Reflect.get(globalThis, "CommonsError"))(detail), fields, { detail });
+        }
+        const waits = steps.map((/** @type {Fields} */ step) => Date.parse(step.due) - Date.now() + UNIT_MS.s);
+        await sleep(Math.min(pause, ...waits.filter((/** @type {number} */ ms) => ms > 0)));
+      }
+      throw Object.assign(failure, { message: `the run ${id} of ${name} is still running after a year` });
+    },
+  };
+}
+
+/** @type {(ms: number) => Promise<void>} */
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/**
+ * Sends a request to the public URL of a function or an app.
+ * @param {Host} host @param {string} address @param {RequestInit} [init]
+ */
+async function visit(host, address, init) {
+  const request = new Request(new URL(address, "http://localhost"), init);
+  const { hostname, pathname, search } = new URL(request.url);
+  const [, app] = /^([^.]+)\.localhost$/.exec(hostname) ?? [];
+  const [, name, path] = (hostname === "localhost" && /^\/fn\/([^/]+)(.*)$/.exec(pathname)) || [];
+  if (!app && !name) throw new TypeError(`t.fetch reaches /fn/NAME/… and http://NAME.localhost/…, but not ${address}`);
+  const target = app ? { service: "app", name: app, path: pathname + search } : { service: "function", name, path: path + search };
+  const content = { method: request.method, headers: [...request.headers], body: base64(await request.arrayBuffer()) };
+  const { status, headers, body } = await host.request("http", { ...target, ...content });
+  return new Response(bytesOf(body), { status, headers });
+}
+
 /**
  * Returns a copy of a request with base64 in place of bytes, and text in place of big integers.
  * @param {Fields} request
@@ -197,6 +250,8 @@ async function toJson(request) {
 
 /** @type {(bytes: ArrayBuffer) => string} */
 const base64 = (bytes) => Reflect.get(globalThis, "Buffer").from(bytes).toString("base64");
+/** @type {(base64: string) => BodyInit | null} */
+const bytesOf = (base64) => (base64 ? Reflect.get(globalThis, "Buffer").from(base64, "base64") : null);
 
 /** @param {unknown} duration */
 function milliseconds(duration) {
@@ -334,6 +389,8 @@ function testOf(run) {
     /** @param {string} name @param {{ email?: string, verified?: boolean }} [options] */
     createUser: (name, options) => host.request("user", { ...options, name }),
 
+    fetch: visit.bind(null, host),
+
     /** @param {unknown[]} works */
     async together(works) {
       if (!Array.isArray(works)) throw new TypeError("t.together needs an array of promises or functions");
@@ -344,10 +401,7 @@ function testOf(run) {
     advance: async (duration) => void (await host.request("advance", { ms: milliseconds(duration) })),
 
     /** @param {string} duration */
-    sleep(duration) {
-      const ms = milliseconds(duration);
-      return new Promise((resolve) => setTimeout(resolve, ms));
-    },
+    sleep: (duration) => sleep(milliseconds(duration)),
 
     settle: async () => void (await host.request("settle", {})),
 
