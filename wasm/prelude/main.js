@@ -16,13 +16,14 @@ import { Response, abortRequest, receivedRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
 import { advance, clearTimeout, hasCalls, hasRequests, hasTimers, host, setInterval, setTimeout, unhandled } from "./host.js";
 import { CommonsError, call, fetch, stream } from "./network.js";
+import { TEST_ENTRYPOINT, runTest } from "./test.js";
 import { Delivery, requestBody } from "./visitor.js";
 
 export { describe };
 
 /** @typedef {import("./express.js").Head} Head */
 /** @typedef {import("./visitor.js").Visitor} Visitor */
-/** @typedef {{ request: Head | null, entrypoint: string, visitor: Visitor | null }} Invocation */
+/** @typedef {{ request: Head | null, entrypoint: string, visitor: Visitor | null, isTested: boolean }} Invocation */
 
 /** @type {Record<string, string> | undefined} */
 let env;
@@ -104,13 +105,16 @@ export function load(evaluated) {
 }
 
 /** @param {Invocation} invocation */
-async function invoke({ request: head, entrypoint }) {
+async function invoke({ request: head, entrypoint, isTested }) {
   // The body is taken first, because the reply to a call of the top level would replace it.
   /** @type {ArrayBuffer} */
   let body = host("body");
   const module = await exported;
   if (entrypoint === ACTOR_ENTRYPOINT) {
     return void (response = new Response(await answerActorRequest(module.exports, decode(body), environment())));
+  }
+  if (isTested && entrypoint === TEST_ENTRYPOINT) {
+    return void (response = new Response(await runTest(module.exports, decode(body))));
   }
   const handler = findHandler(module.exports, entrypoint);
   if (!head) return void (response = new Response());

@@ -145,14 +145,14 @@ export class CommonsError extends Error {
  * Returns a function that completes an error. The error is made now, while the stack still has the script's frames.
  * @param {string} service @param {string} endpoint
  */
-function failureOf(service, endpoint) {
+export function failureOf(service, endpoint) {
   const error = new CommonsError();
   return (/** @type {import("./host.js").HostError} */ fields) =>
     Object.assign(error, fields, { message: `${service}.${endpoint}: ${fields.detail}` });
 }
 
 /** @param {unknown} body */
-const jsonOf = (body) => JSON.stringify(body, (_, value) => (typeof value === "bigint" ? String(value) : value));
+export const jsonOf = (body) => JSON.stringify(body, (_, value) => (typeof value === "bigint" ? String(value) : value));
 
 /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
 export async function call(service, endpoint, body = {}, options = {}) {

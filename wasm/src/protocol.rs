@@ -1,6 +1,7 @@
 //! The messages between the node and its worker. Each is sent as a little-endian `u32` length and a binary value.
 
 use serde::{Deserialize, Serialize};
+use service_support_guest::engine::lockstep::{Pause, Start};
 use service_support_guest::engine::{Delivery, HostCall, Invocation, Report, StreamCall, StreamReply};
 use std::path::PathBuf;
 
@@ -31,6 +32,7 @@ pub enum ToWorker {
         program: u64,
         invocation: Invocation,
         delivery: Option<Delivery>,
+        lockstep: Option<Start>,
     },
     Reply {
         id: u64,
@@ -61,6 +63,8 @@ pub enum FromWorker {
 pub enum Request {
     Call(HostCall),
     Stream(u32, StreamCall),
+    /// The body of the reply is the encoded `Resume`.
+    Pause(Pause),
 }
 
 /// The reply to a [`Request`]. That to a [`HostCall`] has only the response.

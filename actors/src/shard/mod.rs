@@ -158,7 +158,7 @@ impl Shard {
         }
     }
 
-    pub(crate) fn set_format(&mut self, format: Format) {
+    pub fn set_format(&mut self, format: Format) {
         self.format = format;
     }
 

@@ -47,6 +47,8 @@ pub enum Command {
     Outcome(Outcome),
     #[command(flatten)]
     Project(super::project::Verb),
+    /// Test a project in memory, under seeded faults
+    Test(super::fault_test::Test),
     /// Write the Python or the JavaScript client to a folder
     Client(super::clients::Write),
     /// Deploy and call functions, and read their logs

@@ -22,6 +22,7 @@ mod describe;
 pub mod dev;
 mod env;
 mod failure;
+mod fault_test;
 mod fields;
 mod file_values;
 mod function;
@@ -93,6 +94,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Describe(wanted) => on_runtime(describe::describe(&target, &wanted, format)),
         Command::Outcome(asked) => on_runtime(outcome::run(&target, &asked, format)),
         Command::Project(verb) => project::run(&target, verb, format),
+        Command::Test(asked) => fault_test::run(&asked, format),
         Command::Client(asked) => clients::run(&asked),
         Command::Function(verb) => on_runtime(function::run(&target, verb, format)),
         Command::Actor(verb) => on_runtime(actor::run(&target, verb, format)),

@@ -2,7 +2,9 @@
 
 use super::link::Link;
 use super::scheduler::Running;
+use super::simulated::Simulated;
 use crate::lock;
+use rand::RngCore;
 use rustix::time::{ClockId, clock_gettime};
 use service_support_guest::engine::{Failure, Limits};
 use service_support_guest::http::{HEADERS_MAX, Header};
@@ -26,6 +28,8 @@ pub struct Call {
     pub limits: Limits,
     pub log: Log,
     pub started: Instant,
+    /// What the guest sees in place of the real clock and randomness, if it is being tested.
+    pub simulated: Option<Simulated>,
     /// The memory of all guests together.
     pub shared_memory_bytes: u64,
     /// The memory that the engine needs for itself, which the guest gets on top of its limit.
@@ -45,11 +49,24 @@ impl Call {
             limits,
             log,
             started: Instant::now(),
+            simulated: None,
             shared_memory_bytes: u64::MAX,
             engine_bytes: 0,
             running: Some(running),
             cpu: (cpu, cpu),
             memory_bytes: 0,
+        }
+    }
+
+    /// Returns the time since the start, as the guest sees it.
+    pub fn elapsed(&self) -> Duration {
+        self.simulated.as_ref().map_or_else(|| self.started.elapsed(), Simulated::elapsed)
+    }
+
+    pub fn fill_random(&mut self, bytes: &mut [u8]) {
+        match &mut self.simulated {
+            Some(simulated) => simulated.fill(bytes),
+            None => rand::rng().fill_bytes(bytes),
         }
     }
 

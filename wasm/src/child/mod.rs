@@ -8,6 +8,7 @@ mod confine;
 mod link;
 mod scheduler;
 mod script;
+mod simulated;
 mod upload;
 mod wasi;
 pub mod worker;

@@ -2,7 +2,6 @@
 //! There are no files and no sockets, and every other function returns `ENOSYS`.
 
 use super::call::{Call, too_long};
-use rand::RngCore;
 use std::time::{Duration, UNIX_EPOCH};
 use wasmtime::{Caller, Extern, ExternType, Linker, Module, Result, Val, ValType, format_err};
 
@@ -50,10 +49,11 @@ impl<T> Core<T> {
     }
 
     fn now(&self, clock: u32) -> Duration {
-        match clock {
-            REALTIME_CLOCK => UNIX_EPOCH.elapsed().unwrap_or_default(),
+        match (clock, &self.call.simulated) {
+            (REALTIME_CLOCK, Some(simulated)) => simulated.now(),
+            (REALTIME_CLOCK, None) => UNIX_EPOCH.elapsed().unwrap_or_default(),
             // Go treats a monotonic time of 0 as a broken clock.
-            _ => self.call.started.elapsed() + Duration::from_secs(1),
+            _ => self.call.elapsed() + Duration::from_secs(1),
         }
     }
 }
@@ -136,8 +136,9 @@ pub fn linker<T: 'static>(module: &Module) -> Result<Linker<Core<T>>> {
         memory.put(out, &(core.now(clock).as_nanos() as u64).to_le_bytes())
     })?;
     linker.func_wrap(WASI, "random_get", |mut caller: Caller<'_, Core<T>>, at: u32, length: u32| -> Result<i32> {
-        caller.data_mut().is_repeatable = false;
-        rand::rng().fill_bytes(split(&mut caller)?.0.slice(at, length as usize)?);
+        let (mut memory, core) = split(&mut caller)?;
+        core.is_repeatable = false;
+        core.call.fill_random(memory.slice(at, length as usize)?);
         Ok(SUCCESS)
     })?;
     Ok(linker)

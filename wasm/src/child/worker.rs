@@ -6,6 +6,7 @@ use super::component::HttpComponent;
 use super::link::Link;
 use super::scheduler::Scheduler;
 use super::script::{QuickJs, Script};
+use super::simulated::Simulated;
 use super::{STACK_BYTES, confine, upload};
 use crate::lock;
 use crate::protocol::{FromWorker, Source, ToWorker};
@@ -96,11 +97,14 @@ impl Worker {
                 Ok(HttpResponse::default())
             }),
             ToWorker::Unload { program } => drop(lock(&self.programs).remove(&program)),
-            ToWorker::Run { id, account, program, invocation, delivery } => {
+            ToWorker::Run { id, account, program, invocation, delivery, lockstep } => {
                 let program = lock(&self.programs).get(&program).cloned();
                 let limits = Limits { wall: invocation.time, ..invocation.limits };
-                self.start(id, account, limits, move |_, call| match program {
-                    Some(program) => program.run(call, invocation, delivery).or_else(upload::refuse_too_large),
+                self.start(id, account, limits, move |_, mut call| match program {
+                    Some(program) => {
+                        call.simulated = lockstep.map(Simulated::new);
+                        program.run(call, invocation, delivery).or_else(upload::refuse_too_large)
+                    }
                     None => Err(Failure::Unavailable("the program is not loaded".into()).into()),
                 });
             }

@@ -69,14 +69,16 @@ impl Supervisor {
         let cell = session.cell(program);
         let loading = cell.get_or_try_init(|| self.load(&session, program, host, until));
         let loaded = timeout_at(until, loading).await.map_err(|_| Failure::Compiling)??;
-        let delivery = host.delivery();
+        let (delivery, lockstep) = (host.delivery(), host.lockstep().map(|lockstep| lockstep.start()));
         let slot = match delivery.is_some_and(|delivery| delivery.has_more) {
             true => self.slots.take_for_upload(&program.account, until).await?,
+            // A paused script keeps its slot, so waiting for one of its account's slots would never end.
+            false if lockstep.is_some() => self.slots.take(&session.worker.new_id().to_string(), until).await?,
             false => self.slots.take(&program.account, until).await?,
         };
         invocation.time = invocation.limits.wall.min(until.saturating_duration_since(Instant::now()));
         let (id, time, account) = (session.worker.new_id(), invocation.time, program.account.clone());
-        let message = ToWorker::Run { id, account, program: loaded.id, invocation, delivery };
+        let message = ToWorker::Run { id, account, program: loaded.id, invocation, delivery, lockstep };
         Ok(session.worker.request(id, message, slot, time, host).await)
     }
 

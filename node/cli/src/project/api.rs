@@ -19,6 +19,8 @@ pub enum Backend {
     Cluster(Client),
     /// One sandbox for each service, by name.
     Rehearsal(BTreeMap<&'static str, Sandbox>),
+    /// The cluster of `commons test`.
+    Simulation(super::simulated::Call),
 }
 
 pub struct Api {
@@ -43,9 +45,16 @@ impl Api {
         matches!(self.backend, Backend::Rehearsal(_))
     }
 
+    pub fn is_simulation(&self) -> bool {
+        matches!(self.backend, Backend::Simulation(_))
+    }
+
     pub async fn send(&self, service: &str, endpoint: &str, request: Value) -> Result<Value, Error> {
         match &self.backend {
             Backend::Cluster(client) => client.call_json(service, endpoint, &request).await,
+            Backend::Simulation(call) => {
+                super::simulated::send(call, service, endpoint, request).await.map_err(Error::Answered)
+            }
             Backend::Rehearsal(sandboxes) => {
                 let missing = || wire::error::reasons::NO_SUCH_ENDPOINT.refuse(format!("no service {service}"));
                 let sandbox = sandboxes.get(service).ok_or_else(missing);

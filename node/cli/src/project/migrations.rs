@@ -221,11 +221,16 @@ impl Migration {
     }
 
     fn run_steps(&mut self, api: &Api) -> Result<()> {
-        let Backend::Cluster(client) = &api.backend else { return Ok(()) };
         loop {
             let request = json!({ "name": self.request["name"], "request": { "resume": self.progress.resume } });
-            let client = client.with_request_id(&self.progress.request_id);
-            let mut reply = api.runtime.block_on(client.call_json("function", "Call", &request))?;
+            let mut reply = match &api.backend {
+                Backend::Cluster(client) => {
+                    let client = client.with_request_id(&self.progress.request_id);
+                    api.runtime.block_on(client.call_json("function", "Call", &request))?
+                }
+                // The ids of new records derive from the request id, which is random, and a test must be repeatable.
+                _ => api.call("function.Call", request)?,
+            };
             self.progress.resume = reply["response"]["resume"].take();
             self.progress.request_id.clear();
             if self.progress.resume.is_null() {

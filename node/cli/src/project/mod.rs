@@ -21,6 +21,7 @@ mod push;
 mod rehearsal;
 mod render;
 mod secrets;
+pub mod simulated;
 #[cfg(test)]
 mod tests;
 mod types;

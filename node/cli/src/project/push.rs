@@ -16,7 +16,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
-#[derive(Args)]
+#[derive(Args, Default)]
 pub struct Push {
     /// The project's folder
     #[arg(value_name = "DIR", default_value = ".")]
@@ -59,19 +59,30 @@ pub fn run(target: &ConnectArgs, asked: &Push, format: Format) -> Result<()> {
 
 fn push(api: &Api, file: &File, asked: &Push, format: Format) -> Result<()> {
     let me = api.call("account.Whoami", json!({}))?;
-    let (scopes, secrets, is_dry) = (strings(&me["scopes"]), Secrets::default(), asked.dry_run);
-    let mut pusher = Pusher { api, format, secrets, is_dry, is_second_pass: false, changes: 0 };
-    if !pusher.pass(file, asked, &scopes)? {
-        pusher.is_second_pass = true;
-        pusher.pass(file, asked, &scopes)?;
-    }
-    let (changes, account) = (count(pusher.changes, "change"), text(&me, "account"));
-    output::remark(&match (pusher.changes, is_dry) {
+    let made = passes(api, file, asked, format, &strings(&me["scopes"]))?;
+    let (changes, account) = (count(made, "change"), text(&me, "account"));
+    output::remark(&match (made, asked.dry_run) {
         (0, _) => format!("the account {account} is up to date"),
         (_, true) => format!("a push would make {changes} in the account {account}"),
         (_, false) => format!("made {changes} in the account {account}"),
     });
     Ok(())
+}
+
+/// Pushes to a simulation, where only mistakes are printed.
+pub fn silently(api: &Api, file: &File) -> Result<()> {
+    passes(api, file, &Push::default(), Format::Table, &["admin".into()]).map(drop)
+}
+
+/// Returns the number of changes.
+fn passes(api: &Api, file: &File, asked: &Push, format: Format, scopes: &[String]) -> Result<usize> {
+    let (secrets, is_dry) = (Secrets::default(), asked.dry_run);
+    let mut pusher = Pusher { api, format, secrets, is_dry, is_second_pass: false, changes: 0 };
+    if !pusher.pass(file, asked, scopes)? {
+        pusher.is_second_pass = true;
+        pusher.pass(file, asked, scopes)?;
+    }
+    Ok(pusher.changes)
 }
 
 fn count(number: usize, noun: &str) -> String {
@@ -104,6 +115,9 @@ impl Pusher<'_> {
         plan.mistakes.extend(pending.mistakes);
         if !plan.mistakes.is_empty() {
             plan.mistakes.iter().for_each(|mistake| self.remark(mistake));
+            if api.is_simulation() {
+                return Err(Failure::Usage(format!("it has {}", count(plan.mistakes.len(), "mistake"))));
+            }
             let changed = if self.changes == 0 { "nothing" } else { "nothing more" };
             return Err(Failure::Usage(format!("{}, so {changed} was changed", count(plan.mistakes.len(), "mistake"))));
         }
@@ -132,6 +146,9 @@ impl Pusher<'_> {
         if !self.is_dry {
             let _spinner = Spinner::start("pushing");
             self.apply(&mut step).map_err(|why| self.stopped(&path, &why))?;
+        }
+        if self.api.is_simulation() {
+            return Ok(());
         }
         let Step { action, entry, details, .. } = &mut step;
         let verb = match action {
@@ -187,16 +204,27 @@ impl Pusher<'_> {
             let _spinner = Spinner::start("migrating");
             migration.run(self.api).map_err(|why| {
                 let failure = self.stopped(&path, &why);
-                self.remark("the next push gets the same replies to the calls that have run, unless you pass --rerun");
+                if !self.api.is_simulation() {
+                    self.remark(
+                        "the next push gets the same replies to the calls that have run, unless you pass --rerun",
+                    );
+                }
                 failure
             })?;
+        }
+        if self.api.is_simulation() {
+            return Ok(());
         }
         self.changes += 1;
         self.show("run", &path, &[], "")
     }
 
     fn stopped(&self, path: &str, why: &Failure) -> Failure {
-        self.remark(&format!("{path}: {}", detail(why)));
+        let cause = format!("{path}: {}", detail(why));
+        if self.api.is_simulation() {
+            return Failure::Usage(cause);
+        }
+        self.remark(&cause);
         Failure::Run(format!(
             "the push stopped at {path}, after {}. Push again to continue",
             count(self.changes, "change")

@@ -53,7 +53,7 @@ pub fn start(runtime: &Arc<Runtime>, scopes: &[String], secrets: &Secrets) -> Ap
 }
 
 /// The engine keeps native code there, so it must not be a folder that other users can write to.
-fn cache_folder() -> Option<PathBuf> {
+pub fn cache_folder() -> Option<PathBuf> {
     let cache = env("XDG_CACHE_HOME").or_else(|| Some(format!("{}/.cache", env("HOME")?)));
     cache.map(|cache| PathBuf::from(cache).join("commons")).or_else(|| env("COMMONS_WASM_CACHE").map(PathBuf::from))
 }

@@ -5,7 +5,7 @@ use actors::call::Call;
 use actors::call_id::{self, CallId, Origin};
 use serde_json::json;
 use service_support_guest::gateway::{Context, Invoker, SERVICES};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, Kind};
 
@@ -19,7 +19,7 @@ pub(super) struct Guest {
 
 /// Returns whether a [`Context`] must be added to the endpoint's requests. `Serve` is excluded, because the public
 /// route builds its context.
-pub(super) fn takes_context(endpoint: &Endpoint) -> bool {
+pub(crate) fn takes_context(endpoint: &Endpoint) -> bool {
     endpoint.kind == Kind::Handler
         && endpoint.name != "Serve"
         && (endpoint.service == "actor" || SERVICES.iter().any(|(name, _)| *name == endpoint.service))
@@ -27,6 +27,18 @@ pub(super) fn takes_context(endpoint: &Endpoint) -> bool {
 
 /// Overwrites the request's `context`, whatever the client sent. A request without that field stays as it is.
 pub(super) fn with_context(caller: &Caller, call: Call, active: Format) -> Result<Call, Error> {
+    let time = call.deadline.saturating_duration_since(Instant::now());
+    add_context(call, caller.actor().scopes, caller.depth(), time, active)
+}
+
+/// Works like [`with_context`] for a caller with these scopes and this depth, who waits for `time`.
+pub(crate) fn add_context(
+    call: Call,
+    scopes: Vec<String>,
+    depth: u32,
+    time: Duration,
+    active: Format,
+) -> Result<Call, Error> {
     let invoker = match &call.request_id {
         // Older nodes would treat the invoker as part of the id, and so would a deployment that stores the id.
         _ if active < Format::V5 || call.endpoint.public_name() != "Call" => Invoker::Caller,
@@ -40,8 +52,8 @@ pub(super) fn with_context(caller: &Caller, call: Call, active: Format) -> Resul
     };
     let digest = call_id::describe(&call.request_id).map(|id| sdk::hex(&secret::digest(&id)));
     let request_id = digest.map(|digest| invoker.request_id(&digest)).unwrap_or_default();
-    let time_ms = (call.deadline.saturating_duration_since(Instant::now()).as_millis() as u64).max(1);
+    let time_ms = (time.as_millis() as u64).max(1);
     let mut request = (call.endpoint.request_to_json)(&call.body)?;
-    request["context"] = json!(Context { scopes: caller.actor().scopes, request_id, depth: caller.depth(), time_ms });
+    request["context"] = json!(Context { scopes, request_id, depth, time_ms });
     Ok(Call { body: (call.endpoint.request_from_json)(request)?.into(), ..call })
 }

@@ -12,7 +12,7 @@ mod caller;
 pub(crate) mod certificates;
 pub(crate) mod end_users;
 mod fairness;
-mod guest;
+pub(crate) mod guest;
 pub(crate) mod interceptor;
 pub(crate) mod meter;
 pub mod private;

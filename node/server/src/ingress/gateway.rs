@@ -137,7 +137,7 @@ fn as_json(resolved: Arc<ResolvedEndpoint>, items: Items) -> Pieces {
 }
 
 /// Returns the origin of a guest's calls, so that they are remembered for as long as the invocation may be retried.
-fn origin(invoker: Invoker, active: Format) -> Origin {
+pub(super) fn origin(invoker: Invoker, active: Format) -> Origin {
     match invoker {
         Invoker::Session if active >= Format::V5 => Origin::Session,
         Invoker::Trigger if active >= Format::V5 => Origin::Job,

@@ -10,6 +10,8 @@ pub mod json;
 mod operation;
 pub mod rpc;
 mod scopes;
+#[doc(hidden)]
+pub mod simulated;
 #[cfg(test)]
 mod tests;
 

@@ -15,6 +15,8 @@ use wasmtime::{AsContextMut, Caller, Instance, Linker, Memory, Result, bail, for
 /// The operations whose result depends only on their arguments or on the environment variables. A top level that uses any
 /// other runs again for each call.
 const REPEATABLE: [&str; 8] = ["env", "encode", "decode", "encoding", "url", "crypto", "zone", "locale"];
+/// The maximum number of random bytes in one call, as in the Web Crypto standard.
+const RANDOM_BYTES_MAX: usize = 65_536;
 
 pub type State = Core<Session>;
 
@@ -135,7 +137,7 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
             session.has_read_env = true;
             return Ok(Returned::Text(json!(session.invocation.as_ref().map(|one| &one.env)).to_string()));
         }
-        "invocation" => return Ok(Returned::Text(invocation(session)?.to_string())),
+        "invocation" => return Ok(Returned::Text(invocation(session, state.call.simulated.is_some())?.to_string())),
         "body" => return Ok(Returned::Buffer(std::mem::take(&mut session.body))),
         "read_rest" => {
             let request = session.invocation.as_ref().and_then(|invocation| invocation.request.as_ref());
@@ -143,7 +145,12 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
             upload::read_rest(&state.call, headers, &mut body)?;
             return Ok(Returned::Buffer(body));
         }
-        "elapsed" => return Ok(Returned::Text((state.call.started.elapsed().as_secs_f64() * 1e3).to_string())),
+        "elapsed" => return Ok(Returned::Text((state.call.elapsed().as_secs_f64() * 1e3).to_string())),
+        "random" => {
+            let mut bytes = vec![0; from_slice::<usize>(json)?.min(RANDOM_BYTES_MAX)];
+            state.call.fill_random(&mut bytes);
+            return Ok(Returned::Buffer(bytes));
+        }
         "request" => {
             if session.invocation.as_ref().is_none_or(|invocation| invocation.request.is_none()) {
                 bail!(Unchecked);
@@ -176,7 +183,7 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
     Ok(Returned::Nothing)
 }
 
-fn invocation(session: &mut Session) -> Result<Json> {
+fn invocation(session: &mut Session, is_tested: bool) -> Result<Json> {
     let invocation = session.invocation.as_mut().ok_or_else(|| format_err!("no invocation"))?;
     let request = invocation.request.as_mut().map(|request| {
         session.body = std::mem::take(&mut request.body.0);
@@ -184,5 +191,5 @@ fn invocation(session: &mut Session) -> Result<Json> {
     });
     let visitor =
         session.delivery.map(|delivery| json!({ "hasMore": delivery.has_more, "isEarly": delivery.is_early }));
-    Ok(json!({ "request": request, "entrypoint": invocation.entrypoint, "visitor": visitor }))
+    Ok(json!({ "request": request, "entrypoint": invocation.entrypoint, "visitor": visitor, "isTested": is_tested }))
 }

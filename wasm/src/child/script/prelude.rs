@@ -38,6 +38,7 @@ const MODULES: &[(&str, &str)] = modules![
     "rsa.js",
     "subtle.js",
     "symmetric.js",
+    "test.js",
     "transforms.js",
     "url.js",
     "visitor.js",

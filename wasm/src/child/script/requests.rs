@@ -1,9 +1,11 @@
 //! The requests that a script makes of the node: calls of the catalogue, and operations on streams.
 
 use crate::child::call::{CANCEL_CHECKED_EVERY, Call, check_size};
+use crate::child::simulated::Simulated;
 use crate::protocol::{REQUESTS_MAX, Reply, Request};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
+use service_support_guest::engine::lockstep::{self, Pause, Resume};
 use service_support_guest::engine::{Failure, HostCall, STREAM_BYTES_MAX, StreamCall};
 use service_support_guest::http::{Header, HttpRequest, HttpResponse};
 use std::sync::mpsc;
@@ -39,12 +41,14 @@ pub struct Requests {
     /// The number of requests whose replies the prelude has not yet taken.
     in_flight: usize,
     written_bytes: usize,
+    /// The requests of a script in lockstep that its next pause will carry.
+    unsent: Vec<(u32, lockstep::Request)>,
 }
 
 impl Default for Requests {
     fn default() -> Requests {
         let (sender, replies) = mpsc::channel();
-        Requests { sender, replies, in_flight: 0, written_bytes: 0 }
+        Requests { sender, replies, in_flight: 0, written_bytes: 0, unsent: vec![] }
     }
 }
 
@@ -87,6 +91,17 @@ impl Requests {
             Operation::End([stream]) => Request::Stream(stream, StreamCall::End),
             Operation::Close([stream]) => Request::Stream(stream, StreamCall::Close),
         };
+        match (request, call.simulated.is_some()) {
+            (Request::Call(call), true) => self.unsent.push((ticket, lockstep::Request::Call(call))),
+            (Request::Stream(stream, call), true) => {
+                self.unsent.push((ticket, lockstep::Request::Stream(stream, call)))
+            }
+            (request, _) => self.send(call, ticket, request)?,
+        }
+        Ok(())
+    }
+
+    fn send(&mut self, call: &Call, ticket: u32, request: Request) -> Result<()> {
         ensure!(self.in_flight < REQUESTS_MAX, "too many calls are in flight");
         self.in_flight += 1;
         let sender = self.sender.clone();
@@ -94,11 +109,9 @@ impl Requests {
         Ok(())
     }
 
-    /// Waits for a reply, for at most `ms` if that is given. Returns it as the prelude reads it, and its body.
-    pub fn wait(&mut self, call: &Call, ms: Option<f64>) -> Result<Option<(Json, Vec<u8>)>> {
-        let time = ms.map_or(Duration::MAX, |ms| Duration::try_from_secs_f64(ms / 1e3).unwrap_or_default());
-        let start = Instant::now();
-        let (ticket, reply) = loop {
+    fn receive(&mut self, call: &Call, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
+        let (time, start) = (timeout.unwrap_or(Duration::MAX), Instant::now());
+        let numbered = loop {
             let slice = time.saturating_sub(start.elapsed()).min(call.time_left()?).min(CANCEL_CHECKED_EVERY);
             match self.replies.recv_timeout(slice) {
                 Ok(numbered) => break numbered,
@@ -107,6 +120,27 @@ impl Requests {
             }
         };
         self.in_flight -= 1;
+        Ok(Some(numbered))
+    }
+
+    /// Works like [`Requests::receive`], but lets the host of a script in lockstep do the waiting.
+    fn pause(&mut self, call: &Call, clock: &Simulated, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
+        let pause = Pause { requests: std::mem::take(&mut self.unsent), timeout, logs: call.log.take() };
+        self.send(call, 0, Request::Pause(pause))?;
+        let Some((_, Ok(resumed))) = self.receive(call, None)? else { bail!("the host did not resume the script") };
+        let Resume { now, reply } = wire::endpoint::decode(&resumed.response.body.0)?;
+        clock.advance_to(now);
+        Ok(reply)
+    }
+
+    /// Waits for a reply, for at most `ms` if that is given. Returns it as the prelude reads it, and its body.
+    pub fn wait(&mut self, call: &Call, ms: Option<f64>) -> Result<Option<(Json, Vec<u8>)>> {
+        let timeout = ms.map(|ms| Duration::try_from_secs_f64(ms / 1e3).unwrap_or_default());
+        let received = match &call.simulated {
+            Some(clock) => self.pause(call, clock, timeout)?,
+            None => self.receive(call, timeout)?,
+        };
+        let Some((ticket, reply)) = received else { return Ok(None) };
         Ok(Some(match reply {
             Ok(reply) => {
                 let (status, headers) = (reply.response.status, pairs(&reply.response.headers));

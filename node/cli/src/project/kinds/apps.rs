@@ -223,7 +223,7 @@ fn prepare_domains(entry: &mut Entry, context: &Context) -> Result<()> {
 }
 
 fn apply_domains(api: &Api, entry: &mut Entry) -> Result<()> {
-    if api.is_rehearsal() {
+    if api.is_rehearsal() || api.is_simulation() {
         return Ok(());
     }
     let (old, new) = (strings(entry.old("domains")), strings(entry.get("domains")));

@@ -51,7 +51,7 @@ pub(super) fn separate_request_id(caller: &Caller, call: Call) -> Call {
 }
 
 /// Runs a call with the endpoint's end-user function.
-pub(super) async fn run(inside: &dyn Dispatch, entry: &UserEntry, user: EndUser, call: Call) -> Result<Answer, Error> {
+pub(crate) async fn run(inside: &dyn Dispatch, entry: &UserEntry, user: EndUser, call: Call) -> Result<Answer, Error> {
     // The function takes the newest version of the request, which has every field of the older ones.
     let (called, newest) = (call.endpoint.clone(), &entry.public);
     let is_older = called.name != newest.name;

@@ -11,13 +11,10 @@ mod rsa_keys;
 mod signatures;
 
 use super::host::Returned;
-use rand::RngCore;
 use serde_json::{from_slice, json};
 use url::{Url, quirks};
 use wasmtime::{Result, bail};
 
-/// The maximum number of random bytes in one call, as in the Web Crypto standard.
-const RANDOM_BYTES_MAX: usize = 65_536;
 /// Longer URLs are refused, because parsing them cannot be interrupted.
 const URL_BYTES_MAX: usize = 64 << 10;
 
@@ -28,11 +25,6 @@ pub fn operate(operation: &str, json: &[u8], data: Vec<u8>) -> Result<Returned> 
         "decode" => decode(from_slice(json)?, &data).map(Returned::Text),
         "url" if json.len() > URL_BYTES_MAX => None,
         "url" => from_slice(json).ok().and_then(url).map(Returned::Text),
-        "random" => {
-            let mut bytes = vec![0; from_slice::<usize>(json)?.min(RANDOM_BYTES_MAX)];
-            rand::rng().fill_bytes(&mut bytes);
-            Some(Returned::Buffer(bytes))
-        }
         "crypto" => crypto::compute(from_slice(json)?, &data).map(Returned::Buffer),
         "sign" => crypto::sign(from_slice(json)?, &data).map(Returned::Buffer),
         "zone" => from_slice(json).ok().and_then(intl::zone).map(Returned::Text),

@@ -1,7 +1,10 @@
 //! The interface of the sandbox that runs guests.
 
+pub mod lockstep;
+
 use crate::http::{HttpRequest, HttpResponse};
 use futures::future::BoxFuture;
+use lockstep::Lockstep;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -43,6 +46,10 @@ pub trait Host: Send + Sync {
     fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply>;
     /// Describes the visitor whose bodies the guest may stream. Without one, the request and the response are whole.
     fn delivery(&self) -> Option<Delivery> {
+        None
+    }
+    /// Returns the virtual clock of a script that is being tested. Its requests then arrive there, and not here.
+    fn lockstep(&self) -> Option<&dyn Lockstep> {
         None
     }
     /// Starts an operation on a stream, in the order of [`Host::call`]. By default only whole fetches are supported.

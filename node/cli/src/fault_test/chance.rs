@@ -1,0 +1,163 @@
+//! Everything that a seed decides: delays, random bytes and faults.
+//!
+//! A fault can strike at certain points, such as after each fetch. The first seed has no faults, and counts these
+//! points. Every other seed picks a few kinds of fault, and gives each a rate at which it strikes about once, so that
+//! the end of a long test gets as many faults as its start.
+
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
+use rand::{Rng, SeedableRng};
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The seed that has no faults.
+pub const CALM_SEED: u64 = 1;
+/// Triggers and steps are tried more often than this by default, so faults alone do not make them give up.
+const FAULTS_MAX: u32 = 3;
+/// The usual delays of one network hop in a run, in microseconds.
+const HOPS_MICROS: [u64; 3] = [200, 1000, 5000];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fault {
+    /// A client's call has run, and its reply does not arrive.
+    LostReply,
+    /// A client loses its connection and retries, while the first attempt still runs.
+    EarlyRetry,
+    /// A call, a message, a timer or a fetch is held up for seconds, as during an election.
+    Delay,
+    /// A node dies after a script's call has taken effect.
+    CrashAfterCall,
+    /// A node dies after a fetch has reached its server.
+    CrashAfterFetch,
+    /// A node dies between the commands of a service's handler or job.
+    CrashInService,
+    FetchNotSent,
+    FetchNotAnswered,
+}
+
+/// The kinds of fault, each with how often seeds pick it.
+const WEIGHTS: [(Fault, u32); 8] = [
+    (Fault::LostReply, 2),
+    (Fault::EarlyRetry, 2),
+    (Fault::Delay, 2),
+    (Fault::CrashAfterCall, 3),
+    (Fault::CrashAfterFetch, 2),
+    (Fault::CrashInService, 1),
+    (Fault::FetchNotSent, 1),
+    (Fault::FetchNotAnswered, 2),
+];
+
+/// How many points of each kind a run has passed.
+pub type Points = BTreeMap<Fault, u32>;
+
+/// The faults that a test has switched on or off. One that it has not named is on.
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Switches {
+    repeats: Option<bool>,
+    interruptions: Option<bool>,
+    fetches: Option<bool>,
+}
+
+pub struct Chance {
+    pub random: StdRng,
+    hop_micros: u64,
+    rates: BTreeMap<Fault, f64>,
+    switches: Switches,
+    pub points: Points,
+    /// How many faults have struck.
+    pub faults: u32,
+}
+
+impl Chance {
+    /// Returns the choices for loading a project, which has no faults and almost no delays.
+    pub fn for_loading() -> Chance {
+        let (rates, switches, points) = Default::default();
+        Chance { random: StdRng::seed_from_u64(0), hop_micros: 0, rates, switches, points, faults: 0 }
+    }
+
+    /// `calm` are the points of the [`CALM_SEED`].
+    pub fn new(seed: u64, calm: &Points) -> Chance {
+        // The project was loaded with other random bytes than those of any seed.
+        let mut key = [1; 32];
+        key[..8].copy_from_slice(&seed.to_le_bytes());
+        let (mut random, mut rates) = (StdRng::from_seed(key), BTreeMap::new());
+        let hop_micros = HOPS_MICROS[random.random_range(0..HOPS_MICROS.len())];
+        let possible: Vec<_> = WEIGHTS.into_iter().filter(|(fault, _)| calm.contains_key(fault)).collect();
+        let kinds = if seed == CALM_SEED { 0 } else { [0, 1, 1, 1, 2, 2, 3][random.random_range(0..7_usize)] };
+        for _ in 0..kinds {
+            if let Ok((fault, _)) = possible.choose_weighted(&mut random, |(_, weight)| *weight) {
+                rates.insert(*fault, (1.5 / f64::from(calm[fault])).min(0.6));
+            }
+        }
+        // Some points lie only on paths that another fault or order opens, such as the fetch of a refund.
+        if kinds > 0 {
+            rates.extend(WEIGHTS.iter().filter(|(fault, _)| !calm.contains_key(fault)).map(|(fault, _)| (*fault, 0.1)));
+        }
+        Chance { random, hop_micros, rates, ..Chance::for_loading() }
+    }
+
+    pub fn switch(&mut self, new: Switches) {
+        let old = &self.switches;
+        self.switches = Switches {
+            repeats: new.repeats.or(old.repeats),
+            interruptions: new.interruptions.or(old.interruptions),
+            fetches: new.fetches.or(old.fetches),
+        };
+    }
+
+    /// Passes a point at which `fault` is possible, and returns whether it strikes.
+    pub fn strikes(&mut self, fault: Fault) -> bool {
+        let Switches { repeats, interruptions, fetches } = self.switches;
+        let is_on = match fault {
+            Fault::LostReply | Fault::EarlyRetry => repeats,
+            Fault::Delay | Fault::CrashAfterCall | Fault::CrashAfterFetch | Fault::CrashInService => interruptions,
+            Fault::FetchNotSent | Fault::FetchNotAnswered => fetches,
+        };
+        if is_on == Some(false) {
+            return false;
+        }
+        *self.points.entry(fault).or_default() += 1;
+        let rate = self.rates.get(&fault).filter(|_| self.faults < FAULTS_MAX);
+        let strikes = rate.is_some_and(|rate| self.random.random_bool(*rate));
+        self.faults += u32::from(strikes);
+        strikes
+    }
+
+    /// Returns the delay of one hop. Some are long enough for a whole call to overtake them.
+    pub fn hop(&mut self) -> Duration {
+        let longest = self.hop_micros * if self.random.random_ratio(1, 10) { 10 } else { 1 };
+        Duration::from_micros(1 + self.random.random_range(0..=longest))
+    }
+
+    /// Returns a time of up to about the length of a call.
+    pub fn jitter(&mut self) -> Duration {
+        self.hop() * self.random.random_range(0..=10)
+    }
+
+    /// Returns the length of a [`Fault::Delay`].
+    pub fn delay(&mut self) -> Duration {
+        Duration::from_millis(self.random.random_range(1000..3000))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn faults_reach_every_point_and_respect_their_limit_and_switch() {
+        let calm = Points::from([(Fault::CrashAfterCall, 20)]);
+        let struck = |mut chance: Chance| (0..20).filter(|_| chance.strikes(Fault::CrashAfterCall)).collect::<Vec<_>>();
+        let runs: Vec<_> = (1..=200).map(|seed| struck(Chance::new(seed, &calm))).collect();
+        assert!(runs[0].is_empty() && runs.iter().all(|run| run.len() <= FAULTS_MAX as usize));
+        assert!((0..20).all(|point| runs.iter().any(|run| run.contains(&point))));
+        for seed in 1..=50 {
+            let mut chance = Chance::new(seed, &calm);
+            chance.switch(Switches { interruptions: Some(false), ..Switches::default() });
+            chance.switch(Switches { fetches: Some(true), ..Switches::default() });
+            assert!(struck(chance).is_empty());
+        }
+    }
+}

@@ -1,0 +1,285 @@
+//! The callers outside the cluster. They retry as the clients of Commons do, under one request id.
+
+use super::chance::Fault;
+use super::executor::Role;
+use super::shards::PUBLIC_URL;
+use super::timeline::{self, quote};
+use super::world::World;
+use actors::call::{Answer, Call};
+use futures::future::BoxFuture;
+use node_server::accounts::LOCAL;
+use node_server::ingress::{check_request_id, simulated};
+use rand::Rng;
+use sdk::end_user::{AuthenticateRequest, EndUser, parse_access_token};
+use sdk::{Endpoint, Error, Reason, Result};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use service_support_guest::gateway::{Context, Gateway, Pieces, SERVICES};
+use service_support_guest::http::{Header, HttpRequest, HttpResponse, Serve};
+use sha2::{Digest, Sha256};
+use std::sync::Arc;
+use std::time::Duration;
+use wire::endpoint::{decode, encode};
+use wire::error::{Source, reasons};
+use wire::rpc::RequestId;
+use wire::unknown::Strictness;
+use wire::{Bytes, Outcome};
+
+/// How long one attempt may take, and for how long a call is retried.
+const ATTEMPT_TIME: Duration = Duration::from_secs(30);
+const RETRY_TIME: Duration = Duration::from_secs(60);
+const FIRST_PAUSE: Duration = Duration::from_millis(50);
+const LONGEST_PAUSE: Duration = Duration::from_secs(2);
+/// The id of the publishable token, and of the session of a user who has not signed in with a password.
+const TOKEN: &str = "test";
+const NO_ANSWER: Reason = Reason::unavailable("no_answer");
+
+/// Who makes a call. Without a user, a token or `anonymous`, it is the account's owner.
+#[derive(Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Identity {
+    user: Option<String>,
+    token: Option<String>,
+    anonymous: bool,
+    name: Option<String>,
+}
+
+/// A call of an endpoint.
+#[derive(Clone, Default, Deserialize)]
+#[serde(default)]
+pub struct Request {
+    pub service: String,
+    pub endpoint: String,
+    pub body: Value,
+    #[serde(rename = "as")]
+    pub identity: Option<Identity>,
+    /// The request id, if the caller has chosen one.
+    pub id: Option<String>,
+}
+
+/// A request to the public URL of a function or an app.
+#[derive(Deserialize)]
+pub struct Visit {
+    service: String,
+    name: String,
+    method: String,
+    path: String,
+    headers: Vec<(String, String)>,
+    body: Bytes,
+}
+
+#[derive(Clone)]
+pub struct Client {
+    pub world: World,
+    /// The scopes of the end users' publishable token.
+    pub publishable: Arc<[String]>,
+}
+
+impl Client {
+    /// Makes a call as a task of its own, and returns the JSON of its reply.
+    pub fn call(&self, request: Request) -> impl Future<Output = Result<String>> + Send + use<> {
+        let (client, label) = (self.clone(), format!("#{}", self.world.next_task()));
+        let called = self.world.executor.spawn(Role::Work, &label, async move {
+            let world = client.world.clone();
+            let id = request.id.clone().unwrap_or_else(|| sdk::hex(&world.chance().random.random::<[u8; 16]>()));
+            check_request_id(&id)?;
+            let identity = request.identity.clone().unwrap_or_default();
+            let unnamed = if identity.anonymous || identity.token.is_some() { "a visitor" } else { "the owner" };
+            let who = identity.name.or(identity.user).unwrap_or(unnamed.into());
+            world.note(&format!("{who} calls {}.{} {}", request.service, request.endpoint, quote(&request.json())));
+            let writes = world.writes(&request.service, &request.endpoint);
+            let attempt = || -> BoxFuture<'static, Result<String>> {
+                let (client, request, id) = (client.clone(), request.clone(), RequestId::Caller(id.clone()));
+                Box::pin(async move { client.attempt(client.admit(request, id).await?).await })
+            };
+            let reply = retry(&world, writes, attempt).await;
+            world.note(&format!("{who} gets {}", timeline::result(&reply)));
+            world.hop().await;
+            reply
+        });
+        async { called.await.unwrap_or_else(|_| Err(no_answer())) }
+    }
+
+    pub async fn open(&self, request: Request) -> Result<Pieces> {
+        self.world.note(&format!("the test opens {}.{} {}", request.service, request.endpoint, quote(&request.json())));
+        simulated::stream(&self.world.program.catalogue, &self.world, self.admit(request, RequestId::None).await?).await
+    }
+
+    /// Calls an endpoint such as `user.Read` as the owner, without retries or a line in the timeline.
+    pub async fn ask(&self, endpoint: &str, body: Value) -> Result<Value> {
+        let (service, endpoint) = endpoint.split_once('.').unwrap_or_default();
+        let request = Request { service: service.into(), endpoint: endpoint.into(), body, ..Request::default() };
+        let request =
+            simulated::Request { strictness: Strictness::Lenient, ..self.entering(request, None, RequestId::None) };
+        node_server::ingress::json::parse(&self.attempt(request).await?)
+    }
+
+    async fn attempt(&self, request: simulated::Request) -> Result<String> {
+        simulated::call(&self.world.program.catalogue, &self.world, request).await
+    }
+
+    /// Authenticates a request.
+    async fn admit(&self, request: Request, id: RequestId) -> Result<simulated::Request> {
+        let user = match request.identity.clone().unwrap_or_default() {
+            Identity { user: Some(id), .. } => Some(self.user(&id).await?),
+            Identity { token: Some(token), .. } => {
+                let (_, credential) = parse_access_token(&token).ok_or_else(unauthorized)?;
+                let asked = encode(&AuthenticateRequest::default().credential(credential.into()))?;
+                Some(decode(&self.inside(Endpoint::of::<AuthenticateRequest>(), asked).await?)?)
+            }
+            Identity { anonymous, .. } => anonymous.then(|| EndUser::default().token(TOKEN.into())),
+        };
+        Ok(self.entering(request, user, id))
+    }
+
+    fn entering(&self, request: Request, user: Option<EndUser>, request_id: RequestId) -> simulated::Request {
+        simulated::Request {
+            scopes: if user.is_some() { self.publishable.to_vec() } else { vec!["admin".into()] },
+            user,
+            depth: 0,
+            // A misspelt field would make a test check something else than its author meant.
+            strictness: Strictness::Strict,
+            json: request.json(),
+            service: request.service,
+            endpoint: request.endpoint,
+            request_id,
+            now: self.world.instant(),
+            time: ATTEMPT_TIME,
+        }
+    }
+
+    /// Returns a user as a session shows them. A user who was deleted or suspended has no session.
+    async fn user(&self, id: &str) -> Result<EndUser> {
+        let account = match self.ask("user.Read", json!({ "id": id })).await {
+            Ok(mut found) if found["account"]["suspended"] != true => found["account"].take(),
+            Err(error) if error.code >= 500 => return Err(error),
+            _ => return Err(unauthorized()),
+        };
+        let (email, verified) = (crate::function::text(&account, "email"), account["verified"] == true);
+        let user = EndUser::default().id(id.into()).proved_email(if verified { email.clone() } else { String::new() });
+        Ok(user.email(email).verified(verified).session(TOKEN.into()).token(TOKEN.into()))
+    }
+
+    /// Calls an internal endpoint, as the node itself does.
+    async fn inside(&self, endpoint: Endpoint, body: Vec<u8>) -> Result<bytes::Bytes> {
+        let (account, request_id, deadline) = (LOCAL.into(), RequestId::None, self.world.instant() + ATTEMPT_TIME);
+        let (trace, body) = (Default::default(), body.into());
+        match self
+            .world
+            .dispatch(Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false })
+            .await?
+        {
+            Answer::Reply(reply) | Answer::Stale(reply) => Ok(reply),
+            Answer::Items(_) => Err(reasons::PANICKED.refuse("a stream answered a call")),
+        }
+    }
+
+    /// Sends a request to a public URL. It is repeated until it has an answer, as the sender of a webhook does.
+    pub fn visit(&self, visit: Visit) -> impl Future<Output = Result<HttpResponse>> + Send + use<> {
+        let (client, label) = (self.clone(), format!("#{}", self.world.next_task()));
+        let visited = self.world.executor.spawn(Role::Work, &label, async move {
+            let (world, body) = (client.world.clone(), quote(&String::from_utf8_lossy(&visit.body.0)));
+            world.note(&format!(
+                "a visitor sends {} {} to {} {} {body}",
+                visit.method, visit.path, visit.service, visit.name
+            ));
+            let (endpoint, serve) = client.serve_request(visit).await?;
+            let attempt = || -> BoxFuture<'static, Result<HttpResponse>> {
+                let (client, endpoint, body) = (client.clone(), endpoint.clone(), encode(&serve));
+                Box::pin(async move { decode(&client.inside(endpoint, body?).await?) })
+            };
+            let response = retry(&world, true, attempt)
+                .await
+                .unwrap_or_else(|error| HttpResponse::json(error.code, json!(error).to_string()));
+            world.note(&format!(
+                "the visitor gets {} {}",
+                response.status,
+                quote(&String::from_utf8_lossy(&response.body.0))
+            ));
+            Ok::<_, Error>(response)
+        });
+        async { visited.await.unwrap_or_else(|_| Err(no_answer())) }
+    }
+
+    async fn serve_request(&self, visit: Visit) -> Result<(Endpoint, Serve)> {
+        let Visit { service, name, method, path, headers, body } = visit;
+        let known = SERVICES.iter().find(|(known, _)| *known == service);
+        let endpoint = known.and_then(|(service, _)| self.world.program.services.get(service)?.run("Serve"));
+        let (endpoint, _) =
+            endpoint.ok_or_else(|| reasons::NO_SUCH_SERVICE.refuse("only functions and apps have URLs"))?;
+        let (describe, field) =
+            if service == "app" { ("app.Get", "service") } else { ("function.Describe", "function") };
+        let id = crate::function::text(&self.ask(describe, json!({ "name": name })).await?[field], "id");
+        // Only the node sets the headers that start with `commons-`.
+        let headers = headers.into_iter().map(|(name, value)| Header::new(name.to_lowercase(), value));
+        let headers = headers.filter(|header| !header.name.starts_with("commons-")).collect();
+        let url = format!("{PUBLIC_URL}/{}", path.trim_start_matches('/'));
+        let request = HttpRequest::default().method(method.to_uppercase()).url(url).headers(headers).body(body);
+        let has_key = request.headers.iter().any(|header| header.name == "idempotency-key");
+        let request_id = if has_key { sdk::hex(&Sha256::digest(encode(&request)?)) } else { String::new() };
+        let context = Context { request_id, time_ms: ATTEMPT_TIME.as_millis() as u64, ..Context::default() };
+        Ok((endpoint.clone(), Serve::default().id(id).name(name).request(request).context(context)))
+    }
+}
+
+impl Request {
+    fn json(&self) -> String {
+        if self.body.is_null() { "{}".into() } else { node_server::ingress::json::print(&self.body) }
+    }
+}
+
+/// Makes attempts until one has a final answer. Repeating a call that does not write would show nothing.
+async fn retry<T: Send + 'static>(
+    world: &World,
+    writes: bool,
+    attempt: impl Fn() -> BoxFuture<'static, Result<T>>,
+) -> Result<T> {
+    let (until, mut pause, mut known) = (world.executor.now().plus(RETRY_TIME), FIRST_PAUSE, Outcome::NotRun);
+    let jitter = || {
+        let time = world.chance().jitter();
+        world.executor.sleep(time)
+    };
+    jitter().await;
+    loop {
+        let (node, running) = (world.clone(), attempt());
+        let answer = world.executor.spawn(Role::OnNode, &world.executor.label(), async move {
+            node.travel(|| "the call".into()).await;
+            running.await
+        });
+        if writes && world.strikes(Fault::EarlyRetry) {
+            jitter().await;
+            world.note_fault("the connection breaks, and the client retries while the first attempt goes on");
+            known = Outcome::Unknown;
+            continue;
+        }
+        let error = match answer.await {
+            Err(_) => no_answer(),
+            Ok(_) if writes && world.strikes(Fault::LostReply) => {
+                world.note_fault("the call has ended, but its reply is lost");
+                no_answer()
+            }
+            Ok(Ok(reply)) => return Ok(reply),
+            Ok(Err(error)) => error,
+        };
+        // An attempt that did not run says nothing about the earlier ones.
+        if known != Outcome::Ran && error.outcome != Outcome::NotRun {
+            known = error.outcome;
+        }
+        let wait = pause.max(Duration::from_millis(error.retry_after_ms.into()));
+        let may_pass = error.source == Source::Cluster && [429, 503, 504].contains(&error.code);
+        if !may_pass || world.executor.now().plus(wait) >= until {
+            return Err(error.with_outcome(known));
+        }
+        world.executor.sleep(wait).await;
+        world.note(&format!("the client retries after {}", error.reason));
+        pause = LONGEST_PAUSE.min(pause * 2);
+    }
+}
+
+fn no_answer() -> Error {
+    NO_ANSWER.refuse("the connection to the node broke").with_outcome(Outcome::Unknown)
+}
+
+fn unauthorized() -> Error {
+    reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1")
+}

@@ -1,0 +1,87 @@
+//! The calls that functions, actors and steps make to services.
+//!
+//! They get no errors from faults, because a node retries a call until the guest's own time has run out.
+
+use super::chance::Fault;
+use super::executor::lock;
+use super::timeline::{self, quote};
+use super::world::World;
+use futures::TryStreamExt;
+use futures::future::BoxFuture;
+use node_server::deadline::time_for;
+use node_server::ingress::{check_for_code, simulated};
+use sdk::fetch::{FetchOptions, Streamed};
+use sdk::{Fetch, Result};
+use service_support_guest::engine::SharedEngine;
+use service_support_guest::gateway::{Gateway, GuestCall, Pieces, SharedGateway};
+use std::sync::Arc;
+use wire::unknown::Strictness;
+
+impl World {
+    /// Lets the services run guests.
+    pub fn with_guests(self) -> World {
+        let resources = lock(&self.resources).clone();
+        resources.insert(Arc::new(SharedEngine(Arc::new(self.clone()))));
+        resources.insert(Arc::new(SharedGateway(Arc::new(self.clone()))));
+        self
+    }
+
+    fn request_of(&self, call: GuestCall) -> simulated::Request {
+        let GuestCall { scopes, depth, service, endpoint, json, request_id, time, .. } = call;
+        let (request_id, now, time) = (simulated::guest_request_id(&request_id), self.instant(), time_for(Some(time)));
+        let (user, strictness) = (None, Strictness::Lenient);
+        simulated::Request { scopes, user, depth, strictness, service, endpoint, json, request_id, now, time }
+    }
+}
+
+impl Gateway for World {
+    fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String>> {
+        let (world, name) = (self.clone(), format!("{}.{}", call.service, call.endpoint));
+        let (line, writes) = (
+            format!("  {} calls {name} {}", call.guest, quote(&call.json)),
+            self.writes(&call.service, &call.endpoint),
+        );
+        let request = self.request_of(call);
+        Box::pin(async move {
+            // The node makes this call for each variable that names a secret.
+            if name == "secret.Get" {
+                return simulated::call(&world.program.catalogue, &world, request).await;
+            }
+            world.travel(|| format!("a call of {name}")).await;
+            let reply = simulated::call(&world.program.catalogue, &world, request).await;
+            world.note(&format!("{line} -> {}", timeline::result(&reply)));
+            // Dying after a read is no different from dying before it.
+            if writes {
+                world.survive(Fault::CrashAfterCall, || format!("after {name} has run")).await;
+            }
+            world.hop().await;
+            reply
+        })
+    }
+
+    fn stream(&self, call: GuestCall) -> BoxFuture<'static, Result<Pieces>> {
+        let (world, request) = (self.clone(), self.request_of(call));
+        Box::pin(async move { simulated::stream(&world.program.catalogue, &world, request).await })
+    }
+
+    fn upload(
+        &self,
+        fetch: Fetch,
+        options: FetchOptions,
+        body: Pieces,
+        _: Option<u64>,
+    ) -> BoxFuture<'static, Result<Streamed>> {
+        let world = self.clone();
+        Box::pin(async move {
+            super::outside::open(world, Fetch { body: body.try_concat().await?, ..fetch }, options).await
+        })
+    }
+
+    fn writes(&self, service: &str, endpoint: &str) -> bool {
+        self.program.catalogue.find(service, endpoint).is_ok_and(|found| !found.endpoint.reads)
+    }
+
+    fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<()> {
+        check_for_code(held, wanted, &self.program.catalogue)
+    }
+}

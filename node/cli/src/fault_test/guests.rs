@@ -1,0 +1,230 @@
+//! Runs scripts in the real engine, in [lockstep](service_support_guest::engine::lockstep) with the virtual clock.
+//!
+//! While a script runs, the executor's thread is blocked. Only one thing happens at a time, and no order depends on how
+//! long a script takes.
+
+use super::executor::lock;
+use super::timeline::quote;
+use super::world::World;
+use futures::channel::oneshot;
+use futures::future::{AbortHandle, BoxFuture, abortable};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt, TryFutureExt};
+use rand::Rng;
+use sdk::{Error, Time};
+use serde_json::Value;
+use service_support_guest::engine::lockstep::{Lockstep, Pause, Request, Resume, Start};
+use service_support_guest::engine::{
+    Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report,
+};
+use service_support_guest::engine::{StreamCall, StreamReply};
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, mpsc};
+use std::time::Duration;
+use wire::error::reasons::BAD_BODY;
+
+/// The most guests that run at once. The engine allows twice as many, which leaves room for those that are stopping.
+const GUESTS_MAX: usize = 128;
+/// The real time for which a guest may exist. It mostly waits for others, and its limit of CPU time still applies.
+const REAL_TIME: Duration = Duration::from_secs(86_400);
+/// The shortest wait, so that a script that polls lets the clock move.
+const WAIT_MIN: Duration = Duration::from_micros(100);
+
+impl Engine for World {
+    fn run<'a>(&'a self, program: &'a Program, invocation: Invocation, host: &'a dyn Host) -> BoxFuture<'a, Report> {
+        Box::pin(async move { self.invoke(program, invocation, host).await.unwrap_or_else(Report::from) })
+    }
+}
+
+/// A guest's task on the real runtime. Dropping it stops the guest.
+struct Running<'a>(&'a World, tokio::task::JoinHandle<()>);
+
+impl Drop for Running<'_> {
+    fn drop(&mut self) {
+        self.0.guests.fetch_sub(1, Ordering::Relaxed);
+        self.1.abort();
+    }
+}
+
+impl World {
+    async fn invoke(&self, program: &Program, invocation: Invocation, host: &dyn Host) -> Result<Report, Failure> {
+        let code = self.code_of(program, host).await?;
+        if self.guests.load(Ordering::Relaxed) >= GUESTS_MAX {
+            return Err(Failure::Busy(format!("a test may run at most {GUESTS_MAX} calls of functions at once")));
+        }
+        self.note_turn(&invocation);
+        let wall = invocation.limits.wall.min(invocation.time);
+        let (until, mut requests, mut logs) = (self.executor.now().plus(wall), Requests::default(), vec![]);
+        let (_running, events) = self.start_guest(program, invocation, code);
+        let result = loop {
+            let ended = || Event::Done(Failure::Crashed("the engine has stopped".into()).into());
+            let event = events.recv().unwrap_or_else(|_| ended());
+            match event {
+                Event::Done(report) => {
+                    self.note_logs(report.logs, &mut logs);
+                    break report.result;
+                }
+                Event::Call(call, reply) => drop(reply.send(host.call(call).await)),
+                Event::Pause(pause, resume) => {
+                    self.note_logs(pause.logs, &mut logs);
+                    pause.requests.into_iter().for_each(|(number, request)| requests.start(host, number, request));
+                    let left = self.executor.now().until(until);
+                    let time = pause.timeout.map_or(left, |time| time.max(WAIT_MIN).min(left));
+                    let reply = self.executor.timeout(time, requests.next()).await;
+                    if self.executor.now() >= until {
+                        let limit = format!("its time limit of {:.1} s", wall.as_secs_f64());
+                        break Err(Failure::Time(format!("the function did not finish within {limit}")));
+                    }
+                    drop(resume.send(Resume { now: self.since_1970(), reply }));
+                }
+            }
+        };
+        match &result {
+            Ok(_) => {}
+            Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_) | Failure::Crashed(_))) => {
+                self.broken.get_or_init(|| failure.to_string());
+            }
+            Err(failure) => self.note(&format!("  {}", quote(&failure.to_string()))),
+        }
+        Ok(Report { result, logs })
+    }
+
+    /// Reads a guest's code once in each run. The engine's own cache would make a run depend on earlier ones.
+    async fn code_of(&self, program: &Program, host: &dyn Host) -> Result<Arc<Vec<u8>>, Failure> {
+        let known = lock(&self.code).get(&program.digest).cloned();
+        if let Some(code) = known {
+            return Ok(code);
+        }
+        let unread = |error: Error| Failure::Unavailable(format!("cannot read the code: {}", error.detail));
+        let code = Arc::new(host.code().await.map_err(unread)?);
+        lock(&self.code).insert(program.digest.clone(), code.clone());
+        Ok(code)
+    }
+
+    fn start_guest(
+        &self,
+        program: &Program,
+        mut invocation: Invocation,
+        code: Arc<Vec<u8>>,
+    ) -> (Running<'_>, mpsc::Receiver<Event>) {
+        (invocation.time, invocation.limits.wall, invocation.shared_memory_bytes) = (REAL_TIME, REAL_TIME, u64::MAX);
+        let start = Start { now: self.since_1970(), seed: self.chance().random.random() };
+        let ((sender, events), engine, program) = (mpsc::channel(), self.program.engine.clone(), program.clone());
+        let relay = Relay { code, start: (program.language != Language::Wasm).then_some(start), sender };
+        self.guests.fetch_add(1, Ordering::Relaxed);
+        let task = self.program.runtime.spawn(async move {
+            let report = engine.0.run(&program, invocation, &relay).await;
+            let _ = relay.sender.send(Event::Done(report));
+        });
+        (Running(self, task), events)
+    }
+
+    fn since_1970(&self) -> Duration {
+        Time::default().until(self.executor.now())
+    }
+
+    fn note_logs(&self, new: Vec<(String, String)>, all: &mut Vec<(String, String)>) {
+        new.iter().for_each(|(level, text)| self.note(&format!("  console.{level}: {}", quote(text))));
+        all.extend(new);
+    }
+
+    /// Notes the messages that an actor is about to handle, or the step of a workflow that begins.
+    fn note_turn(&self, invocation: &Invocation) {
+        let Some(request) = invocation.request.as_ref().filter(|_| invocation.entrypoint.starts_with("commons:"))
+        else {
+            return;
+        };
+        let turn: Value = serde_json::from_slice(&request.body.0).unwrap_or_default();
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_string();
+        for message in turn["messages"].as_array().into_iter().flatten() {
+            let (class, key, method) = (text(&turn["class"]), text(&turn["key"]), text(&message["method"]));
+            self.note(&format!("  {class} {key} handles {method} {}", quote(&message["args"].to_string())));
+        }
+    }
+}
+
+/// The requests of one script that are in flight.
+#[derive(Default)]
+struct Requests<'a> {
+    replies: FuturesUnordered<BoxFuture<'a, (u32, Result<StreamReply, Error>)>>,
+    /// The operations on streams, by their numbers.
+    of_streams: BTreeMap<u32, (u32, AbortHandle)>,
+}
+
+impl<'a> Requests<'a> {
+    fn start(&mut self, host: &'a dyn Host, number: u32, request: Request) {
+        let reply = match request {
+            Request::Call(call) => {
+                host.call(call).map_ok(|response| StreamReply { response, ..Default::default() }).boxed()
+            }
+            Request::Stream(stream, call) => {
+                let others = self.of_streams.values().filter(|(of, _)| *of == stream && call == StreamCall::Close);
+                others.for_each(|(_, other)| other.abort());
+                let (reply, abort) = abortable(host.stream(stream, call));
+                self.of_streams.insert(number, (stream, abort));
+                reply.unwrap_or_else(|_| Err(BAD_BODY.refuse("the stream is closed"))).boxed()
+            }
+        };
+        self.replies.push(reply.map(move |reply| (number, reply)).boxed());
+    }
+
+    async fn next(&mut self) -> (u32, Result<StreamReply, Error>) {
+        let Some((number, reply)) = self.replies.next().await else { return std::future::pending().await };
+        self.of_streams.remove(&number);
+        (number, reply)
+    }
+}
+
+/// What a guest tells the executor's thread.
+enum Event {
+    Pause(Pause, oneshot::Sender<Resume>),
+    /// A call of a WebAssembly component, which has no virtual clock. Its calls are made one at a time.
+    Call(HostCall, oneshot::Sender<HostReply>),
+    Done(Report),
+}
+
+/// The host that the real engine sees.
+struct Relay {
+    code: Arc<Vec<u8>>,
+    start: Option<Start>,
+    sender: mpsc::Sender<Event>,
+}
+
+impl Relay {
+    /// The answer never comes if the guest has been stopped.
+    fn ask<T: Send + 'static>(&self, event: impl FnOnce(oneshot::Sender<T>) -> Event) -> BoxFuture<'static, T> {
+        let (answer, answered) = oneshot::channel();
+        let _ = self.sender.send(event(answer));
+        Box::pin(async {
+            match answered.await {
+                Ok(answer) => answer,
+                Err(_) => std::future::pending().await,
+            }
+        })
+    }
+}
+
+impl Host for Relay {
+    fn code(&self) -> BoxFuture<'_, Result<Vec<u8>, Error>> {
+        Box::pin(async { Ok(self.code.to_vec()) })
+    }
+
+    fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply> {
+        self.ask(|reply| Event::Call(call, reply))
+    }
+
+    fn lockstep(&self) -> Option<&dyn Lockstep> {
+        self.start.map(|_| self as &dyn Lockstep)
+    }
+}
+
+impl Lockstep for Relay {
+    fn start(&self) -> Start {
+        self.start.expect("only a script runs in lockstep")
+    }
+
+    fn pause(&self, pause: Pause) -> BoxFuture<'_, Resume> {
+        self.ask(|resume| Event::Pause(pause, resume))
+    }
+}

@@ -1,0 +1,183 @@
+//! `commons test` runs a project's tests in this process, under a virtual clock and faults that a seed chooses.
+//!
+//! The services, their shards, the checks of the ingress and the script engine are those of a node. Consensus and the
+//! network are replaced by random delays. A fault may do only what a real cluster can do, so that a correct
+//! application never fails.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`runner`] | the loaded project, and the loop over seeds |
+//! | [`session`] | the test as a guest, and the requests of `harness.js` |
+//! | [`client`], [`gateway`] | the calls of users, with their retries; the calls of guests |
+//! | [`world`], [`router`], [`shards`] | the simulated cluster |
+//! | [`guests`], [`outside`] | scripts under the virtual clock; outbound requests |
+//! | [`executor`], [`chance`], [`timeline`] | tasks and the clock; what a seed decides; what happened |
+
+mod chance;
+mod client;
+mod executor;
+mod gateway;
+mod guests;
+mod outside;
+mod router;
+mod runner;
+mod session;
+mod shards;
+mod timeline;
+mod world;
+
+use crate::failure::Failure;
+use crate::function::printable;
+use crate::output::{self, Format};
+use crate::project::simulated::Project;
+use crate::spinner::Spinner;
+use clap::Args;
+use runner::{Runner, Verdict};
+use serde::Serialize;
+use service_support_guest::engine::Language;
+use session::Script;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+const HARNESS: &str = include_str!("harness.js");
+const EXTENSIONS: [&str; 4] = ["js", "mjs", "ts", "mts"];
+
+#[derive(Args)]
+pub struct Test {
+    /// The test files [default: *.test.js and *.test.ts in the project's folder and in its folder tests]
+    #[arg(value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// The project's folder [default: the nearest one with a commons.toml, from the first file upwards]
+    #[arg(long, value_name = "DIR")]
+    project: Option<PathBuf>,
+    /// Run each test with the seeds from 1 to N
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
+    seeds: u32,
+    /// Run only this seed, and print its whole timeline
+    #[arg(long, conflicts_with = "seeds")]
+    seed: Option<u32>,
+    /// Run only the test with this name
+    #[arg(long)]
+    name: Option<String>,
+    /// The real time that one seed may take
+    #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..))]
+    timeout: u32,
+}
+
+#[derive(Serialize)]
+struct Shown<'a> {
+    file: &'a str,
+    test: &'a str,
+    #[serde(flatten)]
+    verdict: Verdict,
+    /// The command that repeats a failure.
+    repeat: Option<String>,
+}
+
+pub fn run(asked: &Test, format: Format) -> Result<(), Failure> {
+    let folder = asked.project.clone().unwrap_or_else(|| Project::nearest(asked.files.first()));
+    let project = Project::read(&folder)?;
+    let files = if asked.files.is_empty() { find_tests(&folder)? } else { asked.files.clone() };
+    let scripts = files.iter().map(|file| read(file).map(Arc::new)).collect::<Result<Vec<_>, _>>()?;
+    let mut runner = Runner::new(project, Duration::from_secs(asked.timeout.into()))?;
+    let seeds = asked.seed.map_or(1..=asked.seeds.into(), |seed| seed.into()..=seed.into());
+    let (mut tests, mut failed) = (0, 0);
+    for (file, script) in files.iter().map(|file| file.display().to_string()).zip(&scripts) {
+        let spinner = Spinner::start("loading");
+        let wrong = |why: &str| Failure::Usage(format!("{file}: {}", in_file(why, &file)));
+        let mut exports = runner.exports(script)?.map_err(|why| wrong(&why))?;
+        if exports.tests.is_empty() {
+            return Err(wrong("it exports no test. Write `export default async (t) => { … }`"));
+        }
+        exports.tests.retain(|test| asked.name.as_ref().is_none_or(|name| name == test));
+        drop(spinner);
+        for test in &exports.tests {
+            let (snapshot, spinner) = (runner.load(&exports.secrets)?, Spinner::start("testing"));
+            let mut verdict = runner.test(&snapshot, script, test, seeds.clone())?;
+            drop(spinner);
+            verdict.failure = verdict.failure.map(|why| in_file(&why, &file));
+            (tests, failed) = (tests + 1, failed + usize::from(verdict.failure.is_some()));
+            let repeat = verdict.seed.map(|seed| repeat_command(asked, &file, test, seed));
+            output::show_item(format, &Shown { file: &file, test, verdict, repeat }, report)?;
+        }
+    }
+    match (tests, failed) {
+        (0, _) => Err(Failure::Usage(format!("no test has the name {:?}", asked.name.as_deref().unwrap_or_default()))),
+        (_, 0) => Ok(()),
+        _ => Err(Failure::Run(format!("{failed} of {} failed", count(tests, "test")))),
+    }
+}
+
+fn find_tests(project: &Path) -> Result<Vec<PathBuf>, Failure> {
+    let listed =
+        [project.into(), project.join("tests")].into_iter().filter_map(|folder| std::fs::read_dir(folder).ok());
+    let paths = listed.flatten().flatten().map(|entry| entry.path());
+    let is_test = |path: &PathBuf| {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        !name.starts_with('.') && EXTENSIONS.iter().any(|extension| name.ends_with(&format!(".test.{extension}")))
+    };
+    let mut files: Vec<PathBuf> =
+        paths.filter(is_test).map(|path| path.strip_prefix(".").unwrap_or(&path).into()).collect();
+    files.sort();
+    let none = || Failure::Usage("the project has no tests. Write one in a file such as tests/app.test.js".into());
+    Some(files).filter(|files| !files.is_empty()).ok_or_else(none)
+}
+
+fn read(file: &Path) -> Result<Script, Failure> {
+    let text =
+        |file: &Path| wire::text_file::read(file).map_err(|why| Failure::Usage(format!("{}: {why}", file.display())));
+    let Some(extension) =
+        EXTENSIONS.iter().find(|known| file.extension().is_some_and(|is| is.eq_ignore_ascii_case(known)))
+    else {
+        return Err(Failure::Usage(format!("{}: a test is a .js or .ts file", file.display())));
+    };
+    let code = text(file)?.into_bytes();
+    let (code, language) = match crate::bundle::bundle(file, &code)? {
+        Some(bundle) => (bundle, Language::JavaScript),
+        None => (code, if extension.ends_with("ts") { Language::TypeScript } else { Language::JavaScript }),
+    };
+    // Whoever works on the harness can try it without a build.
+    let harness = crate::env::env("COMMONS_TEST_HARNESS").map_or(Ok(HARNESS.into()), |path| text(path.as_ref()))?;
+    Ok(Script { code, language, harness })
+}
+
+/// Names the test's file in a stack trace, and leaves out the frames of the harness and the prelude.
+fn in_file(message: &str, file: &str) -> String {
+    let is_ours = |line: &&str| {
+        line.trim_start().starts_with("at ")
+            && ["<input>", "commons:", "(native)"].iter().any(|part| line.contains(part))
+    };
+    let lines: Vec<_> = message.lines().filter(|line| !is_ours(line)).collect();
+    lines.join("\n").replace("function.ts", "function.js").replace("function.js", file)
+}
+
+fn repeat_command(asked: &Test, file: &str, test: &str, seed: u64) -> String {
+    let word = |text: &str| match text.chars().all(|letter| letter.is_alphanumeric() || "_-./".contains(letter)) {
+        true => text.to_string(),
+        false => format!("'{}'", text.replace('\'', r"'\''")),
+    };
+    let project = asked.project.as_ref().map(|folder| format!(" --project {}", word(&folder.to_string_lossy())));
+    format!("commons test {}{} --name {} --seed {seed}", word(file), project.unwrap_or_default(), word(test))
+}
+
+fn report(Shown { file, test, verdict, repeat }: &Shown) -> String {
+    let mut lines = vec![match (&verdict.failure, verdict.seed) {
+        (None, _) => {
+            format!("ok    {file}: {test} ({}, {})", count(verdict.seeds, "seed"), count(verdict.faults, "fault"))
+        }
+        (Some(_), Some(seed)) => format!("FAIL  {file}: {test}, seed {seed}"),
+        (Some(_), None) => format!("FAIL  {file}: {test}"),
+    }];
+    lines.extend(verdict.timeline.iter().cloned());
+    if let Some(why) = &verdict.failure {
+        lines.push(String::new());
+        lines.extend(why.lines().map(|line| format!("  {line}")));
+    }
+    lines.extend(repeat.iter().map(|command| format!("\n  Repeat it with: {command}\n")));
+    printable(&lines.join("\n"))
+}
+
+fn count(number: u64, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}

@@ -1,0 +1,169 @@
+//! Loads a project into a simulated cluster once, and runs each seed of a test in a copy of it.
+
+use super::chance::{CALM_SEED, Chance, Points};
+use super::client::Client;
+use super::executor::{Stall, lock};
+use super::session::{self, Script};
+use super::world::{Program, Snapshot, World};
+use crate::failure::Failure;
+use crate::project::simulated::{self, Project};
+use node_server::ingress::Catalogue;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use service_support_guest::engine;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The real time for one call while the project is loaded. It may have to compile WebAssembly.
+const LOADING_TIME: Duration = Duration::from_secs(900);
+
+/// What a test file exports.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct Exports {
+    pub tests: Vec<String>,
+    pub secrets: BTreeMap<String, String>,
+}
+
+/// The result of one test.
+#[derive(Default, Serialize)]
+pub struct Verdict {
+    /// How many seeds ran, and how many faults and assertions they had in all.
+    pub seeds: u64,
+    pub faults: u64,
+    pub assertions: u64,
+    /// Why the test failed, and the seed with which it did.
+    pub failure: Option<String>,
+    pub seed: Option<u64>,
+    /// The timeline of the seed that failed, or of the only seed.
+    pub timeline: Vec<String>,
+}
+
+pub struct Runner {
+    program: Arc<Program>,
+    project: Project,
+    /// The real time that one seed may take.
+    timeout: Duration,
+    /// The loaded project for each set of secrets.
+    loaded: BTreeMap<BTreeMap<String, String>, Snapshot>,
+}
+
+impl Runner {
+    pub fn new(project: Project, timeout: Duration) -> Result<Runner, Failure> {
+        let services = crate::linked::services_with_mail(crate::Mail::Outbox);
+        let catalogue = Catalogue::new(&services);
+        let services = services.into_iter().chain([node_server::accounts::service()]);
+        let services = services.map(|service| (service.name(), Arc::new(service))).collect();
+        let (engine, runtime) = simulated::engine()?;
+        let program = Arc::new(Program { services, catalogue, engine, runtime });
+        Ok(Runner { program, project, timeout, loaded: BTreeMap::new() })
+    }
+
+    fn start(&self, snapshot: Snapshot, chance: Chance) -> Client {
+        let world = World::start(&self.program, snapshot, chance).with_guests();
+        Client { world, publishable: self.project.publishable().into() }
+    }
+
+    /// Runs the harness in a world, which is then stopped. The inner error is the test's.
+    fn run(
+        &self,
+        client: &Client,
+        script: &Arc<Script>,
+        input: Value,
+        time: Duration,
+    ) -> Result<Result<Value, String>, Failure> {
+        let ran = client.world.executor.run(time, session::run(client.clone(), script.clone(), input, self.timeout));
+        client.world.stop();
+        check_engine(&client.world)?;
+        let too_long =
+            || format!("the test did not finish within {:?} of real time; --timeout allows more", self.timeout);
+        Ok(match ran {
+            Ok(Ok(result)) => result["failure"].as_str().map(String::from).map_or(Ok(result), Err),
+            Ok(Err(engine::Failure::Time(_))) | Err(Stall::Timeout) => Err(too_long()),
+            Ok(Err(engine::Failure::Threw(why))) if why != "the handler ended without a response" => Err(why),
+            Ok(Err(engine::Failure::Threw(_))) | Err(Stall::Deadlock) => {
+                Err("the test hangs: it waits for something that can never happen".into())
+            }
+            Ok(Err(failure)) => Err(failure.to_string()),
+        })
+    }
+
+    /// Runs the top level of a test file. The inner error is the file's.
+    pub fn exports(&self, script: &Arc<Script>) -> Result<Result<Exports, String>, Failure> {
+        let client = self.start(Snapshot::default(), Chance::for_loading());
+        // The first script of a machine waits for the engine to be compiled.
+        let time = if self.loaded.is_empty() { self.timeout + Duration::from_secs(60) } else { self.timeout };
+        let result = self.run(&client, script, json!({ "test": null }), time)?;
+        Ok(result.and_then(|result| serde_json::from_value(result).map_err(|why| format!("secrets: {why}"))))
+    }
+
+    /// Pushes the project to an empty cluster that has these secrets.
+    pub fn load(&mut self, secrets: &BTreeMap<String, String>) -> Result<Snapshot, Failure> {
+        if let Some(snapshot) = self.loaded.get(secrets) {
+            return Ok(snapshot.clone());
+        }
+        let client = self.start(Snapshot::default(), Chance::for_loading());
+        let world = client.world.clone();
+        let call = move |endpoint: String, request: Value| {
+            let asking = client.clone();
+            let settled = client.world.executor.run(LOADING_TIME, async move {
+                let reply = asking.ask(&endpoint, request).await;
+                asking.world.settle().await;
+                reply
+            });
+            settled.unwrap_or_else(|_| Err(wire::error::reasons::DEADLINE.refuse("the call did not end")))
+        };
+        let pushed = self.project.push(&self.program.runtime, secrets, Box::new(call));
+        let snapshot = world.snapshot();
+        world.stop();
+        check_engine(&world).and(pushed)?;
+        Ok(self.loaded.entry(secrets.clone()).or_insert(snapshot).clone())
+    }
+
+    /// Runs a test until a seed fails.
+    pub fn test(
+        &self,
+        snapshot: &Snapshot,
+        script: &Arc<Script>,
+        name: &str,
+        seeds: RangeInclusive<u64>,
+    ) -> Result<Verdict, Failure> {
+        let endpoints = self.program.services.values().flat_map(|service| service.endpoints());
+        let streams = endpoints.filter(|endpoint| endpoint.kind == wire::Kind::Stream && !endpoint.internal);
+        let streams: Vec<_> =
+            streams.map(|endpoint| format!("{}.{}", endpoint.service, endpoint.public_name())).collect();
+        let run = |seed, calm: &Points| {
+            let client = self.start(snapshot.clone(), Chance::new(seed, calm));
+            let input = json!({ "test": name, "seed": seed, "streams": streams });
+            self.run(&client, script, input, self.timeout).map(|result| (client.world, result))
+        };
+        let (mut verdict, mut calm, is_single) = (Verdict::default(), Points::new(), seeds.start() == seeds.end());
+        if *seeds.start() != CALM_SEED {
+            let (world, _) = run(CALM_SEED, &calm)?;
+            calm = world.chance().points.clone();
+        }
+        for seed in seeds {
+            let (world, result) = run(seed, &calm)?;
+            if seed == CALM_SEED {
+                calm = world.chance().points.clone();
+            }
+            verdict.seeds += 1;
+            verdict.faults += u64::from(world.chance().faults);
+            if is_single || result.is_err() {
+                verdict.timeline = lock(&world.timeline).lines(!is_single);
+            }
+            match result {
+                Ok(result) => verdict.assertions += result["assertions"].as_u64().unwrap_or_default(),
+                Err(why) => return Ok(Verdict { failure: Some(why), seed: Some(seed), ..verdict }),
+            }
+        }
+        verdict.failure = (verdict.assertions == 0).then(|| "the test asserts nothing, so it cannot fail".into());
+        Ok(verdict)
+    }
+}
+
+fn check_engine(world: &World) -> Result<(), Failure> {
+    world.broken.get().map_or(Ok(()), |why| Err(Failure::Usage(format!("the engine that runs scripts failed: {why}"))))
+}

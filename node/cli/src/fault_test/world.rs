@@ -1,0 +1,274 @@
+//! The simulated cluster of one run: its clock, its shards, and the tasks that carry commands, messages, timers and jobs
+//! between them. Each of these takes a random time, which is what decides their order.
+
+use super::chance::{Chance, Fault};
+use super::executor::{Executor, Role, lock};
+use super::shards::{Address, Memory, Shards, Stored, Work};
+use super::timeline::Timeline;
+use actors::call::Call;
+use actors::messaging::{IncomingBatch, Launch, MessageBatch};
+use actors::shard::{Now, Shard, Step};
+use futures::channel::{mpsc, oneshot};
+use node_server::ingress::Catalogue;
+use rand::Rng;
+use sdk::runtime::{Envelope, Stamps};
+use sdk::{Error, Fetch, Fetched, Resources, Service, Time};
+use service_support_guest::engine::SharedEngine;
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::atomic::AtomicUsize;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::time::{Duration, Instant};
+use wire::rpc::RequestId;
+
+/// The clock starts at 2030-01-01T00:00:00Z.
+const START: Time = wire::Rfc3339(1_893_456_000 * SECOND_NS);
+const SECOND_NS: i64 = 1_000_000_000;
+/// The time limit of a job's attempt on a node.
+const JOB_TIME: Duration = Duration::from_secs(3600);
+/// After a fault, settling waits for the timers of this period. They include a job's lease and the first retries.
+const RECOVERY: Duration = Duration::from_secs(30);
+/// Settling always waits for a job that is retried this soon, as one is that found its actor busy.
+const JOB_RETRY: Duration = Duration::from_secs(2);
+/// Settling gives up after this time, because the application may never be idle.
+const SETTLING_MAX: Duration = Duration::from_secs(120);
+/// The endpoint of the timer that starts a job, or ends its lease.
+const JOB_TIMER: &str = "~Job";
+const TIMER_POLL: Duration = Duration::from_millis(5);
+
+/// What all runs share.
+pub struct Program {
+    pub services: BTreeMap<&'static str, Arc<Service>>,
+    pub catalogue: Catalogue,
+    pub engine: SharedEngine,
+    /// The runtime on which the engine talks to its process.
+    pub runtime: Arc<tokio::runtime::Runtime>,
+}
+
+/// The state from which a run starts.
+#[derive(Clone)]
+pub struct Snapshot {
+    stored: Stored,
+    now: Time,
+    code: BTreeMap<String, Arc<Vec<u8>>>,
+}
+
+impl Default for Snapshot {
+    fn default() -> Snapshot {
+        Snapshot { stored: Stored::default(), now: START, code: BTreeMap::new() }
+    }
+}
+
+/// A request to an outside server, and where its answer goes.
+pub type Outbound = (Fetch, oneshot::Sender<Result<Fetched, String>>);
+
+#[derive(Clone)]
+pub struct World(Arc<Parts>);
+
+pub struct Parts {
+    pub program: Arc<Program>,
+    pub executor: Executor,
+    pub shards: Mutex<Shards>,
+    pub timeline: Mutex<Timeline>,
+    pub resources: Mutex<Resources>,
+    pub stamps: Stamps,
+    /// The code of guests by its digest.
+    pub code: Mutex<BTreeMap<String, Arc<Vec<u8>>>>,
+    /// The number of guests that are running.
+    pub guests: AtomicUsize,
+    /// Where outbound requests go. There is nothing while the project is loaded.
+    pub outside: OnceLock<mpsc::UnboundedSender<Outbound>>,
+    /// Why the run means nothing, if the engine has failed.
+    pub broken: OnceLock<String>,
+    chance: Mutex<Chance>,
+    /// The real time that stands for the start of the virtual clock in deadlines.
+    began: Instant,
+    recovered_at: Mutex<Time>,
+    /// The number of the last call of a client or attempt of a job.
+    last_task: Mutex<u64>,
+}
+
+impl Deref for World {
+    type Target = Parts;
+
+    fn deref(&self) -> &Parts {
+        &self.0
+    }
+}
+
+impl World {
+    /// Starts a cluster. It is freed only by [`World::stop`].
+    pub fn start(program: &Arc<Program>, Snapshot { stored, now, code }: Snapshot, chance: Chance) -> World {
+        let used = stored.used.clone();
+        let world = World(Arc::new(Parts {
+            program: program.clone(),
+            executor: Executor::new(now),
+            shards: Mutex::new(Shards::new(stored)),
+            timeline: Mutex::default(),
+            resources: Mutex::default(),
+            stamps: Stamps::default(),
+            code: Mutex::new(code),
+            guests: AtomicUsize::new(0),
+            outside: OnceLock::new(),
+            broken: OnceLock::new(),
+            chance: Mutex::new(chance),
+            began: Instant::now(),
+            recovered_at: Mutex::new(now),
+            last_task: Mutex::new(0),
+        }));
+        used.into_iter().for_each(|address| world.on_shard(address, |_, _, _, _| vec![]));
+        world
+    }
+
+    pub fn snapshot(&self) -> Snapshot {
+        let now = wire::Rfc3339((self.executor.now().0 / SECOND_NS + 1) * SECOND_NS);
+        Snapshot { stored: lock(&self.shards).stored.clone(), now, code: lock(&self.code).clone() }
+    }
+
+    /// Stops the guests, and drops the tasks and resources that refer to the world.
+    pub fn stop(&self) {
+        self.executor.clear();
+        *lock(&self.resources) = Resources::default();
+    }
+
+    pub fn chance(&self) -> MutexGuard<'_, Chance> {
+        lock(&self.chance)
+    }
+
+    /// Returns the virtual time in the form that deadlines have.
+    pub fn instant(&self) -> Instant {
+        self.began + self.executor.elapsed()
+    }
+
+    pub fn next_task(&self) -> u64 {
+        let mut last = lock(&self.last_task);
+        *last += 1;
+        *last
+    }
+
+    /// Adds a line to the timeline.
+    pub fn note(&self, text: &str) {
+        lock(&self.timeline).add(self.executor.elapsed(), &self.executor.label(), text, false);
+    }
+
+    pub fn note_fault(&self, text: &str) {
+        lock(&self.timeline).add(self.executor.elapsed(), &self.executor.label(), text, true);
+    }
+
+    /// Returns whether `fault` strikes here. The caller must note it.
+    pub fn strikes(&self, fault: Fault) -> bool {
+        let strikes = self.chance().strikes(fault);
+        if strikes && !matches!(fault, Fault::LostReply | Fault::EarlyRetry | Fault::Delay) {
+            *lock(&self.recovered_at) = self.executor.now().plus(RECOVERY);
+        }
+        strikes
+    }
+
+    /// Takes as long as one hop between nodes.
+    pub async fn hop(&self) {
+        let time = self.chance().hop();
+        self.executor.sleep(time).await;
+    }
+
+    /// Takes a hop that a fault may hold up. `what` is on its way.
+    pub async fn travel(&self, what: impl FnOnce() -> String) {
+        if self.strikes(Fault::Delay) {
+            let time = self.chance().delay();
+            self.note_fault(&format!("{} is held up for {:.1} s", what(), time.as_secs_f64()));
+            self.executor.sleep(time).await;
+        }
+        self.hop().await;
+    }
+
+    /// Does not return if `fault` kills the node of the running task.
+    pub async fn survive(&self, fault: Fault, when: impl FnOnce() -> String) {
+        if self.executor.is_on_node() && self.strikes(fault) {
+            self.note_fault(&format!("the node dies {}", when()));
+            self.executor.interrupt().await;
+        }
+    }
+
+    /// Waits until nothing is in flight, and the cluster has recovered from its faults.
+    pub async fn settle(&self) {
+        let settling = async {
+            loop {
+                self.executor.idle().await;
+                let Some(due) = self.first_awaited_timer() else { return };
+                self.executor.sleep(self.executor.now().until(due) + TIMER_POLL).await;
+            }
+        };
+        if self.executor.timeout(SETTLING_MAX, settling).await.is_none() {
+            self.note(&format!("the test goes on, although the application is still busy after {SETTLING_MAX:?}"));
+        }
+    }
+
+    fn first_awaited_timer(&self) -> Option<Time> {
+        let (now, shards) = (self.executor.now(), lock(&self.shards));
+        let all_until = now.max(*lock(&self.recovered_at));
+        let timers =
+            shards.stored.used.iter().flat_map(|address| shards.timers(*address, all_until.max(now.plus(JOB_RETRY))));
+        timers.filter(|one| one.due <= all_until || one.timer.endpoint == JOB_TIMER).map(|one| one.due).min()
+    }
+
+    /// Lets `act` run a shard, with the time and a source of seeds for commands, and starts the work that follows.
+    pub fn on_shard(
+        &self,
+        address: Address,
+        act: impl FnOnce(&mut Shard, &Memory, Now, &mut dyn FnMut() -> [u8; 32]) -> Vec<Step>,
+    ) {
+        let (service, now) =
+            (&self.program.services[address.0], Now { time: self.executor.now(), instant: self.instant() });
+        let act = |shard: &mut Shard, rows: &Memory| act(shard, rows, now, &mut || self.chance().random.random());
+        let Work { batches, launches, alarm } = lock(&self.shards).run(service, address.1, now, act);
+        for (batch, failures) in batches {
+            drop(self.executor.spawn(Role::Work, "", self.clone().deliver(address, batch, failures)));
+        }
+        for launch in launches {
+            let label = format!("job {}", self.next_task());
+            drop(self.executor.spawn(Role::OnNode, &label, self.clone().launch(launch)));
+        }
+        if let Some(time) = alarm {
+            drop(self.executor.spawn(Role::Background, "", self.clone().fire(address, time)));
+        }
+    }
+
+    async fn deliver(self, from: Address, batch: MessageBatch, failures: u32) {
+        self.executor.sleep(Duration::from_millis(100) * failures).await;
+        let (to, (acknowledge, ack)) = (batch.to.clone(), oneshot::channel());
+        self.travel(|| format!("a message from {} to {}", from.0, to.service)).await;
+        let Some((service, _)) = self.program.services.get_key_value(to.service.as_str()) else { return };
+        let incoming = IncomingBatch { batch, disk_full: None, reply: Box::new(|ack| drop(acknowledge.send(ack))) };
+        self.on_shard((*service, to.group), |shard, rows, now, seed| {
+            shard.run([].into(), vec![incoming], rows, now, seed)
+        });
+        let ack = ack.await.ok().flatten();
+        self.hop().await;
+        self.on_shard(from, |shard, _, _, _| {
+            shard.on_ack(&to, ack.as_ref());
+            vec![]
+        });
+    }
+
+    /// Runs an attempt of a job. It reports its own result, and if it cannot, its lease expires.
+    async fn launch(self, Launch { account, letter }: Launch) -> Result<(), Error> {
+        self.travel(|| format!("a job of {}", letter.endpoint.service)).await;
+        let body = Envelope::request(&letter.endpoint, &letter.body)?.into();
+        let (endpoint, request_id, deadline) = (letter.endpoint, RequestId::None, self.instant() + JOB_TIME);
+        let call = Call { account, endpoint, request_id, deadline, trace: Default::default(), body, stale_ok: false };
+        self.dispatch(call).await.map(drop)
+    }
+
+    async fn fire(self, address: Address, time: Time) {
+        self.executor.sleep(self.executor.now().until(time)).await;
+        let due = lock(&self.shards).timers(address, time);
+        match due.iter().find(|one| one.timer.endpoint != JOB_TIMER) {
+            Some(one) => self.travel(|| format!("a timer of {} {}", address.0, one.entity)).await,
+            None => self.hop().await,
+        }
+        if lock(&self.shards).take_alarm(address, time) {
+            self.on_shard(address, |shard, rows, now, seed| {
+                shard.fire(rows, now, None, seed).expect("rows in memory can be read")
+            });
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! The ingress of `commons test`. It makes a listener's checks of scopes, end users and fields, and has no tokens,
+//! quotas or clock.
+
+use super::{Catalogue, ResolvedEndpoint, check_size, gateway, json};
+use crate::accounts::{self, end_users, guest, scope};
+use actors::call::{Answer, Call, Dispatch};
+use actors::call_id::CallId;
+use sdk::end_user::{self, Audience, EndUser};
+use sdk::runtime::RawItems;
+use service_support_guest::gateway::{Invoker, Pieces};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use wire::error::reasons;
+use wire::rpc::RequestId;
+use wire::unknown::Strictness;
+use wire::{Error, Format, Formats, Kind};
+
+const ACTIVE: Format = Formats::KNOWN.newest;
+
+/// A call of an authenticated caller in the account `local`.
+pub struct Request {
+    pub scopes: Vec<String>,
+    /// The caller, if it has a publishable token or an access token.
+    pub user: Option<EndUser>,
+    /// How many guests are waiting for the call.
+    pub depth: u32,
+    pub strictness: Strictness,
+    pub service: String,
+    pub endpoint: String,
+    pub json: String,
+    pub request_id: RequestId,
+    /// The time of the call on the virtual clock, and how long its caller waits.
+    pub now: Instant,
+    pub time: Duration,
+}
+
+/// Returns the request id of a guest's call.
+pub fn guest_request_id(request_id: &str) -> RequestId {
+    match Invoker::split(request_id) {
+        (_, "") => RequestId::None,
+        (invoker, id) => CallId::guest(id, gateway::origin(invoker, ACTIVE)).into(),
+    }
+}
+
+/// Makes a call, and returns the JSON of its reply.
+pub async fn call(catalogue: &Catalogue, inside: &dyn Dispatch, request: Request) -> Result<String, Error> {
+    match enter(catalogue, inside, request, false).await? {
+        (resolved, Answer::Reply(reply) | Answer::Stale(reply)) => Ok(json::print(&resolved.shown(&reply)?)),
+        (_, Answer::Items(_)) => Err(reasons::PANICKED.refuse("a stream answered a call")),
+    }
+}
+
+/// Opens a stream, and returns its items as JSON.
+pub async fn stream(catalogue: &Catalogue, inside: &dyn Dispatch, request: Request) -> Result<Pieces, Error> {
+    let (resolved, Answer::Items(items)) = enter(catalogue, inside, request, true).await? else {
+        return Err(reasons::PANICKED.refuse("a call answered a stream"));
+    };
+    let next = |(resolved, mut items, taken): (Arc<ResolvedEndpoint>, RawItems, u64)| async move {
+        items.took(taken);
+        let item = items.recv().await.transpose();
+        let Some(item) = item.map_err(|error| end_users::with_public_id(error, &resolved.endpoint))? else {
+            return Ok(None);
+        };
+        Ok(Some((json::print(&resolved.shown(&item)?).into_bytes(), (resolved, items, 1))))
+    };
+    Ok(Box::pin(futures::stream::try_unfold((resolved, items, 0), next)))
+}
+
+async fn enter(
+    catalogue: &Catalogue,
+    inside: &dyn Dispatch,
+    request: Request,
+    is_stream: bool,
+) -> Result<(Arc<ResolvedEndpoint>, Answer), Error> {
+    let Request { scopes, user, depth, strictness, service, endpoint, json, request_id, now, time } = request;
+    let found = catalogue.find(&service, &endpoint)?;
+    let mut entry = catalogue.user_entry(&found.endpoint);
+    match &user {
+        Some(user) => {
+            let open = entry.ok_or_else(|| end_user::closed(&found.endpoint).at("v1.blocked"))?;
+            scope::allow(&scopes, &found.endpoint)?;
+            open.admit(user).map_err(|error| error.at("v1"))?;
+        }
+        None => {
+            scope::allow(&scopes, &found.endpoint)?;
+            entry = entry.filter(|entry| entry.audience == Audience::AnyToken);
+        }
+    }
+    let named = |error: Error| error.at(&found.id);
+    if scope::is_operators(found.endpoint.service) {
+        return Err(named(reasons::NO_SUCH_ENDPOINT.refuse("a test has no tokens, quotas or nodes to manage")));
+    }
+    if (found.endpoint.kind == Kind::Stream) != is_stream {
+        let why = if is_stream { "this endpoint is not a stream" } else { "this endpoint is a stream" };
+        return Err(named(reasons::BAD_BODY.refuse(why)));
+    }
+    let (operation, mut value) = (catalogue.operation(found), json::body(json.as_bytes()).map_err(named)?);
+    operation.restrict_integers(&mut value, ACTIVE);
+    operation.unknown_fields(&value, strictness)?;
+    let (resolved, body) = operation.select(value, ACTIVE, false)?;
+    let endpoint = resolved.endpoint.clone();
+    check_size(&endpoint, body.len()).and_then(|()| endpoint.check(&body)).map_err(named)?;
+    let separate = user.as_ref().and_then(|user| CallId::end_user(user, &body, &request_id));
+    let (account, request_id) = (accounts::LOCAL.into(), separate.map_or(request_id, RequestId::from));
+    let mut call =
+        Call { account, endpoint, request_id, deadline: now + time, trace: Default::default(), body, stale_ok: false };
+    if guest::takes_context(&call.endpoint) {
+        call = guest::add_context(call, scopes, depth, time, ACTIVE)?;
+    }
+    let answer = match entry {
+        Some(entry) => {
+            let user = user.unwrap_or_else(|| EndUser::default().token("root".into()));
+            end_users::run(inside, entry, user, call).await
+        }
+        None => inside.call(call).await,
+    };
+    Ok((resolved, answer.map_err(named)?))
+}

@@ -1,0 +1,40 @@
+//! The clock and the randomness of a script that runs in [lockstep](service_support_guest::engine::lockstep).
+
+use rand::rngs::StdRng;
+use rand::{RngCore, SeedableRng};
+use service_support_guest::engine::lockstep::Start;
+use std::cell::Cell;
+use std::time::Duration;
+
+/// Each reading moves the clock by this much, so that a loop that waits for the clock ends.
+const READING: Duration = Duration::from_micros(1);
+
+pub struct Simulated {
+    /// The times since 1970.
+    started: Duration,
+    now: Cell<Duration>,
+    random: StdRng,
+}
+
+impl Simulated {
+    pub fn new(Start { now, seed }: Start) -> Simulated {
+        Simulated { started: now, now: Cell::new(now), random: StdRng::from_seed(seed) }
+    }
+
+    pub fn now(&self) -> Duration {
+        self.now.replace(self.now.get() + READING)
+    }
+
+    pub fn elapsed(&self) -> Duration {
+        self.now() - self.started
+    }
+
+    /// Moves the clock to `now`, unless it is already later.
+    pub fn advance_to(&self, now: Duration) {
+        self.now.set(self.now.get().max(now));
+    }
+
+    pub fn fill(&mut self, bytes: &mut [u8]) {
+        self.random.fill_bytes(bytes);
+    }
+}
