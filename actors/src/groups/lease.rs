@@ -62,7 +62,10 @@ impl WorkerLeases {
         let local = |error| Failure::local(error, None);
         let request = protocol::encode(&PeerRequest::Lease(incarnation)).map_err(local)?;
         let sent = self.cluster.peers.call(node, request, deadline).await;
-        let bytes = sent.map_err(|error| Failure::no_response(error, node, retries.has_time_left()))?;
+        let bytes = sent.map_err(|error| {
+            self.cluster.clear_leader_hint(GroupId::META, node);
+            Failure::no_response(error, node, retries.has_time_left())
+        })?;
         let response: PeerResponse<u16> = wire::endpoint::decode(&bytes).map_err(local)?;
         response.result.map_err(|error| {
             self.cluster.on_redirect(GroupId::META, node, response.leader);

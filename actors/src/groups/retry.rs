@@ -99,7 +99,10 @@ pub(crate) struct Retries<'a> {
     /// Whether an earlier attempt may have taken effect.
     may_have_run: bool,
     last_error: Option<Error>,
+    /// The number of waits since the group last got a new leader.
     rounds: u32,
+    /// The last node that was known as the group's leader at the start of a wait.
+    leader: Option<NodeId>,
     next_send_is_free: bool,
 }
 
@@ -111,7 +114,16 @@ impl<'a> Retries<'a> {
     }
 
     pub(crate) fn new(cluster: &'a ClusterView, deadline: Instant, safety: Safety) -> Retries<'a> {
-        Retries { cluster, deadline, safety, may_have_run: false, last_error: None, rounds: 0, next_send_is_free: true }
+        Retries {
+            cluster,
+            deadline,
+            safety,
+            may_have_run: false,
+            last_error: None,
+            rounds: 0,
+            leader: None,
+            next_send_is_free: true,
+        }
     }
 
     /// Records a failed attempt. If the call must not be repeated, this returns the error for its caller.
@@ -143,6 +155,12 @@ impl<'a> Retries<'a> {
     /// Waits before the next round, and stops waiting once `group` has a new leader. Fails if the wait would pass the
     /// call's deadline.
     pub(crate) async fn back_off(&mut self, group: Option<GroupId>) -> Result<(), Error> {
+        // A new leader rejects calls until its first entry is applied, which is soon, so the waits start short again.
+        if let Some(leader) = group.and_then(|group| self.cluster.leader_of(group))
+            && self.leader.replace(leader) != Some(leader)
+        {
+            self.rounds = 0;
+        }
         let wait = self.cluster.retry_budget.wait(self.rounds);
         self.rounds += 1;
         let until = monotonic_now() + wait;

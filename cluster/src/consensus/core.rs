@@ -231,6 +231,11 @@ impl Core {
                     self.rolled_back = Some(damage);
                 }
             }
+            Input::Down { group, replica: peer } => {
+                if let Some(replica) = self.touch(group) {
+                    replica.peer_down(peer, &settings);
+                }
+            }
             Input::Propose { group, ticket, entry, term } => match self.touch(group) {
                 Some(replica) => replica.queued_proposals.push((ticket, term, entry)),
                 None => answer_not_leader(ticket, out),

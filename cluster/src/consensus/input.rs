@@ -25,6 +25,8 @@ pub enum Input {
     Tick,
     /// A message from a peer's [`super::Effect::Send`].
     Message { group: GroupId, to: ReplicaId, bytes: Bytes },
+    /// The process that ran this replica of another node seems to have ended (P37). A wrong report is safe.
+    Down { group: GroupId, replica: ReplicaId },
     /// Append `entry`, if this replica leads in exactly `term`; else [`super::Outcome::NotLeader`].
     Propose { group: GroupId, ticket: Ticket, entry: Bytes, term: Term },
     /// Find an index at which a read is linearizable (P26). Works on any replica that knows a leader.

@@ -20,6 +20,7 @@ mod commits;
 mod convert;
 mod core;
 mod effect;
+mod failover;
 mod input;
 mod install;
 mod log_tail;
@@ -45,6 +46,7 @@ mod view;
 
 pub use self::core::Core;
 pub use effect::{BatchId, ChangeRejection, Committed, Effect, EntryPayload, Outcome, Sync};
+pub use failover::FailedDial;
 pub use input::{Change, Generation, Input, SnapshotHandle, SnapshotId, StagedSnapshot, Ticket};
 pub use log_tail::{LogTail, unapplied_tail};
 pub use mutants::{Mutant, Mutants};

@@ -43,13 +43,37 @@ pub enum Mutant {
     RandomTimeouts,
     /// A voter is removed without checking that the remaining voters are alive.
     ShrinkUnasked,
+    /// Any failed dial means that the peer is down (Raft §11).
+    DownWithoutRefusal,
+    /// A peer counts as down although its own connection is still open (Raft §11).
+    DownDespiteInbound,
+    /// A follower forgets its leader when any replica is down (Raft §11).
+    ForgetAnyLeader,
+    /// A follower forgets a leader that may hold a lease (Raft §11).
+    ForgetUnderLease,
+    /// A replica that has just started refuses votes even after its leader is down (Raft §11).
+    KeepRefusingVotes,
+    /// An early campaign raises the term without a pre-vote (Raft §11).
+    SkipPreVote,
+    /// All voters campaign at the same time (Raft §11).
+    CampaignTogether,
+    /// An early pre-vote is not repeated (Raft §11).
+    CampaignOnce,
+    /// Early campaigns have no limit (Raft §11).
+    CampaignForEver,
+    /// Early campaigns continue after a message from the leader (Raft §11).
+    CampaignDespiteLeader,
+    /// Early campaigns continue while an election is under way (Raft §11).
+    InterruptElections,
+    /// A candidate waits for its election timeout after a split vote (Raft §11).
+    WaitAfterSplitVote,
 }
 
 /// The set of mutants that are on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Mutants {
     #[cfg(feature = "mutants")]
-    bits: u32,
+    bits: u64,
 }
 
 impl Mutants {

@@ -2,6 +2,7 @@
 
 use super::archive::ArchiveHold;
 use super::effect::{Effect, Outcome};
+use super::failover::Failover;
 use super::input::{Generation, Ticket};
 use super::install::Install;
 use super::logger::logger;
@@ -65,6 +66,7 @@ pub(super) struct Replica {
     /// The number of elections that this replica has started after a timeout. It is used to vary the next timeout
     /// (Raft §7).
     pub(super) campaigns: u64,
+    pub(super) failover: Failover,
     /// True until the first tick after opening.
     pub(super) fresh: bool,
     /// The peers that were active when raft-rs last reset its activity flags.
@@ -129,6 +131,7 @@ impl Replica {
             unflushed_voter_change: None,
             refuse_votes_until: now + settings.election_max(),
             campaigns: 0,
+            failover: Failover::default(),
             fresh: true,
             active_before: BTreeSet::new(),
             emitted_role: None,

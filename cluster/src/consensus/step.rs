@@ -70,6 +70,7 @@ impl Replica {
         if message.get_msg_type() == MsgTimeoutNow {
             self.forfeit_lease();
         }
+        self.note_denied_vote(&message, settings);
         let _ = self.node.step(message);
         Ok(())
     }
@@ -89,7 +90,7 @@ impl Replica {
     /// Whether a campaign would panic in raft-rs. It would during a snapshot installation (Raft §3), and in a follower
     /// that became the sole voter before its log was synced (Raft §4). A leader with an unsynced log keeps ticking,
     /// because its learners need heartbeats.
-    fn must_not_campaign(&self, settings: &Settings) -> bool {
+    pub(super) fn must_not_campaign(&self, settings: &Settings) -> bool {
         if self.installing() && !settings.mutants.has(Mutant::TickInstalling) {
             return true;
         }
@@ -115,6 +116,7 @@ impl Replica {
             let _ = self.node.campaign();
             return;
         }
+        self.tick_failover(settings);
         if !settings.mutants.has(Mutant::RandomTimeouts) {
             let timeout = self.election_timeout(settings);
             self.node.raft.set_randomized_election_timeout(timeout);

@@ -39,7 +39,7 @@ pub use handle::{GroupHandle, SendRequest};
 pub use history::begin_history;
 pub use leadership::Leadership;
 pub use open::{OpenError, Origin, RuntimeParts, join};
-pub use outbox::{PeerSender, PeerSenderCell, messages};
+pub use outbox::{PeerSender, PeerSenderCell, messages, node_down};
 pub use ready_loop::{ChangeDone, LoopJob, LoopRequest, ReadyLoop, TailDone, ViewsDone};
 pub use rebuild::{Survivor, rebuild, rebuild_count};
 pub use receive::{ReceiveError, Receiver, SnapshotHead, SnapshotName};

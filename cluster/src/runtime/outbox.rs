@@ -4,6 +4,7 @@
 //! (4), all little-endian.
 
 use crate::consensus::Input;
+use crate::topology::Topology;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -68,6 +69,12 @@ pub fn messages(mut frame: Bytes) -> Option<Vec<Input>> {
         found.push(Input::Message { group, to, bytes: frame.split_to(length) });
     }
     Some(found)
+}
+
+/// Returns the inputs that report all replicas of `node` as down.
+pub fn node_down(topology: &Topology, node: NodeId) -> Vec<Input> {
+    let there = topology.placed.iter().filter(|placed| placed.node == node);
+    there.map(|placed| Input::Down { group: placed.group, replica: placed.replica }).collect()
 }
 
 #[cfg(test)]

@@ -22,7 +22,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-/// A connection that lasts less than this does not reset the backoff, or it could be redialled in a tight loop.
+/// If two connections in a row last less than this, the second does not reset the backoff, or the peer could be
+/// redialled in a tight loop. One is allowed, so that the crash of a peer that has just started is noticed at once.
 const STEADY: Duration = Duration::from_secs(2);
 /// A new peer may still be starting, so failures to reach it are logged at debug level for this long.
 const STARTUP_GRACE: Duration = Duration::from_secs(10);
@@ -61,7 +62,7 @@ fn drop_waiting(shared: &NetworkState, peer: &Peer) {
 
 async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
     let mut backoff = Backoff::default();
-    let (started, mut logged) = (Instant::now(), false);
+    let (started, mut logged, mut was_brief) = (Instant::now(), false, false);
     loop {
         peer.raft.dialling();
         let dialled = tokio::select! {
@@ -79,7 +80,9 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
                 tracing::info!(node = %peer.node, "connected to a peer");
                 let since = Instant::now();
                 let ended = run(shared, peer, link, guard, Side::Dialled).await;
-                if since.elapsed() >= STEADY {
+                let is_brief = since.elapsed() < STEADY;
+                let is_flapping = std::mem::replace(&mut was_brief, is_brief) && is_brief;
+                if !is_flapping {
                     backoff.reset();
                     if !ended.silent {
                         // Perhaps only this connection broke. Record no error until the next dial fails, because an
@@ -113,6 +116,7 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
 
 /// Serves a Raft connection that the peer has dialled. It is the counterpart of [`keep`].
 pub async fn serve(shared: &NetworkState, peer: &Peer, link: Link, guard: ConnectionGuard) -> String {
+    let _open = peer.count_inbound();
     peer.record_activity();
     peer.dialled_in.notify_one();
     run(shared, peer, link, guard, Side::Accepted).await.why

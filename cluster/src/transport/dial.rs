@@ -8,6 +8,7 @@ use super::peer::Peer;
 use super::rejection::Rejection;
 use super::shared::{NetworkState, check_formats};
 use super::socket::{Socket, tune};
+use crate::consensus::{FailedDial, Mutants};
 use crate::trust::{Keyring, SERVER_NAME};
 use futures::future::BoxFuture;
 use rustls::pki_types::ServerName;
@@ -40,7 +41,7 @@ pub fn over_tls(keyring: Keyring) -> Dial {
 pub async fn connect(address: &str) -> Result<TcpStream, ConnectError> {
     let found: Vec<SocketAddr> = lookup_host(address).await.map_err(failed)?.collect();
     let share = DIAL_WITHIN / 2 / found.len().max(1) as u32;
-    let mut last = ConnectError::Failed("the name has no address".into());
+    let (mut last, mut all_refuse) = ("the name has no address".to_string(), !found.is_empty());
     for address in found {
         // Each address gets a share of the time, so that one that drops packets leaves time for the next.
         match timeout(share.max(Duration::from_millis(200)), TcpStream::connect(address)).await {
@@ -48,11 +49,14 @@ pub async fn connect(address: &str) -> Result<TcpStream, ConnectError> {
                 tune(&tcp).map_err(failed)?;
                 return Ok(tcp);
             }
-            Ok(Err(error)) => last = failed(error),
-            Err(_) => last = ConnectError::Failed("no answer to the connection".into()),
+            Ok(Err(error)) => {
+                all_refuse &= error.kind() == std::io::ErrorKind::ConnectionRefused;
+                last = error.to_string();
+            }
+            Err(_) => (last, all_refuse) = ("no answer to the connection".into(), false),
         }
     }
-    Err(last)
+    Err(if all_refuse { ConnectError::NotListening(last) } else { ConnectError::Failed(last) })
 }
 
 /// The timeout for name resolution, TCP, TLS and the handshake together.
@@ -62,7 +66,8 @@ fn failed(error: std::io::Error) -> ConnectError {
     ConnectError::Failed(error.to_string())
 }
 
-/// Opens a connection of the given class to a peer, including the handshake.
+/// Opens a connection of the given class to a peer, including the handshake. If a Raft connection cannot be opened
+/// because the peer's process has ended, this also reports the peer as down (P37).
 pub async fn to_peer(
     shared: &NetworkState,
     peer: &Peer,
@@ -95,6 +100,11 @@ pub async fn to_peer(
         (Ok(_), None) => Err("the hello was not checked".into()),
         (Err(why), _) => {
             shared.failed(&address, &why);
+            let is_refused = matches!(why, ConnectError::NotListening(_));
+            let dial = FailedDial { is_refused, has_inbound: peer.has_inbound() };
+            if class == ConnectionClass::Raft && dial.means_down(Mutants::default()) {
+                shared.inbound.down(peer.node);
+            }
             Err(format!("{} at {address}: {why}", peer.node))
         }
     }

@@ -79,6 +79,9 @@ pub enum ConnectError {
     /// One side rejected the other.
     #[error(transparent)]
     Refused(#[from] Rejection),
+    /// The host answered that nothing listens on the port.
+    #[error("{0}")]
+    NotListening(String),
     /// The attempt failed, but the next may succeed.
     #[error("{0}")]
     Failed(String),

@@ -83,6 +83,10 @@ pub trait Inbound: Send + Sync + 'static {
     /// Handles a consensus frame. It runs on the thread of the Raft connections and must not block.
     fn raft(&self, from: NodeId, frame: Bytes);
 
+    /// Handles the notice that a peer's process seems to have ended: its Raft connections are closed, and its port
+    /// refuses new ones. The notice is repeated after every such dial. It runs on the same thread as [`Inbound::raft`].
+    fn down(&self, _peer: NodeId) {}
+
     /// Handles one call, on its own task. The future is dropped when the caller is gone or the deadline passes. `from`
     /// is node 0 for a caller that wants to join.
     async fn call(&self, from: NodeId, kind: u8, body: Bytes, time_left: Duration) -> Result<Bytes, wire::Error>;

@@ -30,7 +30,7 @@ pub async fn knock(address: &str, keyring: &Keyring, me: Me) -> Result<Option<Re
     match dial::to_address(&dial::over_tls(keyring.clone()), address, &me).await {
         Ok(_) => Ok(None),
         Err(ConnectError::Refused(rejection)) => Ok(Some(rejection)),
-        Err(ConnectError::Failed(why)) => Err(why),
+        Err(ConnectError::NotListening(why) | ConnectError::Failed(why)) => Err(why),
     }
 }
 

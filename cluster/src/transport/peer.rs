@@ -21,11 +21,22 @@ pub struct Peer {
     pub opened: AtomicU64,
     /// Notified when the peer dials us, which shows that it is reachable.
     pub dialled_in: Notify,
+    /// The number of open Raft connections that the peer has dialled.
+    inbound: AtomicU64,
     last_error: Mutex<Option<String>>,
     pub raft: Queue,
     pub calls: Calls,
     /// Limits the concurrent snapshots to this peer.
     pub snapshots: WaitQueue,
+}
+
+/// Counts a Raft connection that the peer has dialled as open, until it is dropped.
+pub struct InboundGuard<'a>(&'a Peer);
+
+impl Drop for InboundGuard<'_> {
+    fn drop(&mut self) {
+        self.0.inbound.fetch_sub(1, Relaxed);
+    }
 }
 
 impl Peer {
@@ -37,11 +48,22 @@ impl Peer {
             heard: AtomicU64::new(0),
             opened: AtomicU64::new(0),
             dialled_in: Notify::new(),
+            inbound: AtomicU64::new(0),
             last_error: Mutex::new(None),
             raft,
             calls,
             snapshots,
         }
+    }
+
+    pub fn count_inbound(&self) -> InboundGuard<'_> {
+        self.inbound.fetch_add(1, Relaxed);
+        InboundGuard(self)
+    }
+
+    /// Whether a Raft connection that the peer has dialled is open.
+    pub fn has_inbound(&self) -> bool {
+        self.inbound.load(Relaxed) > 0
     }
 
     /// Records that something arrived on the Raft connection.

@@ -9,7 +9,7 @@ use crate::test_service::*;
 use std::time::{Duration, Instant};
 use wire::Outcome;
 use wire::error::reasons;
-use wire::ids::{Incarnation, NodeId};
+use wire::ids::{GroupId, Incarnation, NodeId};
 use wire::rpc::{Body, RequestId};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -250,6 +250,17 @@ async fn worker_numbers_are_leased_by_the_meta_leader() {
     // If the response is lost, the request is retried and gets the same number.
     cluster.next(1, [Fate::AnswerLost]);
     assert_eq!(lease(3, 1).await, third);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lease_request_clears_the_hint_of_a_leader_that_does_not_respond() {
+    let cluster = Cluster::start().await;
+    let leases = &cluster.routers[&1].parts.leases;
+    cluster.lead(0);
+    leases.cluster.set_leader_hint(GroupId::META, NodeId(3));
+    cluster.next(3, [Fate::NotSent; 100]);
+    leases.acquire(Incarnation(1), Instant::now() + Duration::from_millis(50)).await.unwrap_err();
+    assert_eq!(leases.cluster.leader_of(GroupId::META), None);
 }
 
 /// A former leader may receive an outdated leader hint that points to itself.

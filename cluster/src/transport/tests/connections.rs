@@ -7,7 +7,7 @@ fn raft(from: u64, frame: impl Into<Bytes>) -> Event {
 }
 
 /// Connects the two nodes in both directions.
-async fn meet(one: &Node, two: &Node) {
+pub async fn meet(one: &Node, two: &Node) {
     one.network.set_peers(vec![one.id, two.id]);
     two.network.set_peers(vec![one.id, two.id]);
     connected(one, two).await;

@@ -4,6 +4,7 @@
 mod bad_peers;
 mod calls;
 mod connections;
+mod down;
 mod rejections;
 mod snapshots;
 mod trusted;
@@ -61,6 +62,8 @@ enum Event {
 struct Recorder {
     events: mpsc::UnboundedSender<Event>,
     gate: Semaphore,
+    /// The peers that were reported as down, once for each report.
+    down: Mutex<Vec<NodeId>>,
 }
 
 struct RecordOnDrop<'a>(Option<&'a Recorder>);
@@ -88,6 +91,10 @@ impl Inbound for Recorder {
             let _ = never.recv_timeout(STALL);
         }
         self.tell(Event::Raft(from, frame));
+    }
+
+    fn down(&self, peer: NodeId) {
+        self.down.lock().unwrap().push(peer);
     }
 
     async fn call(&self, from: NodeId, kind: u8, body: Bytes, _: Duration) -> Result<Bytes, wire::Error> {
@@ -192,7 +199,7 @@ impl Node {
 
     fn at(listener: TcpListener, testbed: &TestCluster, me: Me, limits: Limits) -> Node {
         let (tell, events) = mpsc::unbounded_channel();
-        let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0) });
+        let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0), down: Mutex::default() });
         let secrets = testbed.1.subscribe();
         let network = Network::start_with(me, plain(), secrets, testbed.address_of(), told.clone(), limits).unwrap();
         let (mut server, serving) = (JoinSet::new(), network.clone());

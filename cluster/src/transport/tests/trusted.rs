@@ -16,7 +16,7 @@ async fn node(
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     testbed.set(me.node.0, listener.local_addr().unwrap());
     let (tell, events) = mpsc::unbounded_channel();
-    let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0) });
+    let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0), down: Mutex::default() });
     let network = Network::start(me, keyring.clone(), testbed.address_of(), told, u64::MAX).unwrap();
     let (mut server, serving, keyring) = (JoinSet::new(), network.clone(), keyring.clone());
     server.spawn(async move {
@@ -95,7 +95,7 @@ async fn a_missing_client_certificate_is_rejected_as_a_trust_error() {
         })
     });
     let (tell, _events) = mpsc::unbounded_channel();
-    let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0) });
+    let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0), down: Mutex::default() });
     let one =
         Network::start_with(me(1, 1), outsider, keys.watch(), testbed.address_of(), told, Limits::default()).unwrap();
     let answer = one.call(NodeId(2), ECHO, "call".into(), soon()).await;
