@@ -1,5 +1,6 @@
 //! The interface between ingress and the router: a call, and its answer.
 
+use crate::fairness::Turns;
 use bytes::Bytes;
 use sdk::runtime::RawItems;
 use std::any::Any;
@@ -48,6 +49,11 @@ pub trait Dispatch: Send + Sync + 'static {
     /// Runs a call whose `key` is already known, so that its body need not be decoded for routing. `key` must match the
     /// key in the body.
     fn call_with_key(&self, call: Call, _key: Key) -> Pending {
+        self.call(call)
+    }
+
+    /// Runs a handler, each of whose commands, queries and gathers takes one of `turns`.
+    fn call_in_turns(&self, call: Call, _turns: Arc<Turns>) -> Pending {
         self.call(call)
     }
 

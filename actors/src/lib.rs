@@ -4,7 +4,7 @@
 //!
 //! | layer | modules |
 //! |---|---|
-//! | dispatch by kind of endpoint | [`router`] |
+//! | dispatch by kind of endpoint, and the accounts' turns | [`router`], [`fairness`] |
 //! | the system service `_`, delivery of messages, and in-memory publications | [`system`], [`delivery`], `pubsub` |
 //! | finding a group's leader or replica, retries, scatter-gather | `groups`, `registry`, `protocol`, [`peers`] |
 //! | one supervised actor for each active shard | `actor` |
@@ -22,6 +22,7 @@ pub mod clock;
 pub mod delivery;
 pub mod driver;
 pub mod env;
+pub mod fairness;
 mod format;
 mod groups;
 mod in_flight;

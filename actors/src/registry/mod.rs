@@ -7,7 +7,7 @@ use crate::actor::supervisor::SupervisorMessage;
 use crate::call::Call;
 use ractor::ActorRef;
 use sdk::runtime::{Declared, Run};
-use sdk::{Endpoint, Error, Service};
+use sdk::{Endpoint, Error, Key, Service};
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use wire::error::reasons;
@@ -23,6 +23,8 @@ pub(crate) struct ServiceEntry {
     pub supervisor: ActorRef<SupervisorMessage>,
     /// One mailbox for each data group.
     pub mailboxes: BTreeMap<GroupId, Arc<Mailbox>>,
+    /// The endpoints of `definition` by name. Its own lookup compares every name, and a service may have a hundred.
+    endpoints: BTreeMap<&'static str, (Endpoint, Run)>,
     /// The schema hash of each endpoint, computed on first use.
     schema_hashes: BTreeMap<&'static str, OnceLock<u64>>,
 }
@@ -57,12 +59,14 @@ impl ServiceRegistry {
     }
 
     pub(crate) fn endpoint(&self, service: &str, name: &str) -> Option<&Endpoint> {
-        self.get(service)?.definition.run(name).map(|(endpoint, _)| endpoint)
+        self.get(service)?.find(name).map(|(endpoint, _)| endpoint)
     }
 
-    /// Checks a body against the service's own copy of the endpoint. Only that copy has compiled limits.
-    pub(crate) fn check_limits(&self, call: &Call) -> Result<(), Error> {
-        self.endpoint(call.endpoint.service, call.endpoint.name).map_or(Ok(()), |endpoint| endpoint.check(&call.body))
+    /// Checks a body against the service's own copy of the endpoint. Only that copy has compiled limits. Returns the
+    /// call's key, unless the endpoint is unknown.
+    pub(crate) fn check_limits(&self, call: &Call) -> Result<Option<Key>, Error> {
+        let endpoint = self.endpoint(call.endpoint.service, call.endpoint.name);
+        endpoint.map(|endpoint| endpoint.checked_key(&call.body)).transpose()
     }
 
     /// Whether a public route leads to `endpoint`. These are the only internal endpoints that ingress may call, and it
@@ -80,7 +84,9 @@ impl ServiceEntry {
         mailboxes: BTreeMap<GroupId, Arc<Mailbox>>,
     ) -> ServiceEntry {
         let schema_hashes = definition.endpoints().map(|endpoint| (endpoint.name, OnceLock::new())).collect();
-        ServiceEntry { tables: definition.tables().into(), definition, supervisor, mailboxes, schema_hashes }
+        let entry = |endpoint: &Endpoint| Some((endpoint.name, definition.run(endpoint.name)?.clone()));
+        let endpoints = definition.endpoints().filter_map(entry).collect();
+        ServiceEntry { tables: definition.tables().into(), definition, supervisor, mailboxes, endpoints, schema_hashes }
     }
 
     pub(crate) fn name(&self) -> &'static str {
@@ -88,8 +94,13 @@ impl ServiceEntry {
     }
 
     /// An endpoint and its implementation.
+    pub(crate) fn find(&self, name: &str) -> Option<&(Endpoint, Run)> {
+        self.endpoints.get(name)
+    }
+
+    /// Like [`ServiceEntry::find`], for a name that another node sent.
     pub(crate) fn endpoint(&self, name: &str) -> Result<&(Endpoint, Run), Error> {
-        self.definition.run(name).ok_or_else(|| {
+        self.find(name).ok_or_else(|| {
             reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's binary has no endpoint {}.{name}", self.name()))
         })
     }

@@ -72,7 +72,7 @@ fn read_home(router: &Router) -> Result<Option<(AuditState, Option<Loss>)>, Erro
 async fn run(router: &Router, meta: &Meta, ticks: &mut Interval) -> Result<(), Error> {
     let call = |call: Call| -> Pending {
         let router = router.clone();
-        Box::pin(async move { router.dispatch(call, None).await })
+        Box::pin(async move { router.dispatch(call, None, None).await })
     };
     let obsolete = async {
         while router.parts.cluster.leads(HOME) && router.meta().rebuilds == meta.rebuilds {

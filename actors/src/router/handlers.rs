@@ -6,6 +6,7 @@ use crate::blocking::compute::ComputePool;
 use crate::call::{Answer, Call, catch_panic, log_panic};
 use crate::call_id::CallId;
 use crate::clock::monotonic_now;
+use crate::fairness::Turns;
 use crate::mutants::Mutant;
 use crate::protocol::Topic;
 use crate::registry::ServiceEntry;
@@ -44,25 +45,38 @@ pub(super) struct Handlers {
 }
 
 impl Handlers {
-    /// Runs the endpoint on this node. The calls that it makes go through `router`.
-    pub(super) async fn run(&self, router: &Router, service: &ServiceEntry, call: Call) -> Result<Answer, Error> {
+    /// Runs the endpoint on this node. The calls that it makes go through `router`, and those of a handler take `turns`.
+    pub(super) async fn run(
+        &self,
+        router: &Router,
+        service: &ServiceEntry,
+        call: Call,
+        turns: Option<Arc<Turns>>,
+    ) -> Result<Answer, Error> {
         match &service.endpoint(call.endpoint.name)?.1 {
             Run::Local(run) => {
                 catch_panic(&call, || run(&self.context, &call.body)).map(|reply| Answer::Reply(reply.into()))
             }
-            Run::Handler(run) => self.run_handler(router, call, run).await.map(Answer::Reply),
+            Run::Handler(run) => self.run_handler(router, call, run, turns).await.map(Answer::Reply),
             Run::Stream(run) => self.start_stream(router, call, run).await.map(Answer::Items),
             _ => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} belongs to an entity", call.endpoint.id()))),
         }
     }
 
-    async fn run_handler(&self, router: &Router, call: Call, run: &RunHandler) -> Result<Bytes, Error> {
+    async fn run_handler(
+        &self,
+        router: &Router,
+        call: Call,
+        run: &RunHandler,
+        turns: Option<Arc<Turns>>,
+    ) -> Result<Bytes, Error> {
         let span = router.parts.local.tracer.open(&call, "handler");
-        let (id, call) = (call.endpoint.id(), Call { trace: span.context(), ..call });
-        let running = AssertUnwindSafe(run(self.cx(router, &call), call.body.clone())).catch_unwind();
+        let call = Call { trace: span.context(), ..call };
+        let running = AssertUnwindSafe(run(self.cx(router, &call, turns), call.body.clone())).catch_unwind();
         let reply = match tokio::time::timeout_at(call.deadline.into(), running).await {
             Ok(Ok(reply)) => reply.map(Bytes::from),
             Ok(Err(panic)) => {
+                let id = call.endpoint.id();
                 log_panic("a handler", &id, &call.account, panic.as_ref());
                 // The outcome is unknown, because the handler may have called other endpoints before it panicked.
                 Err(reasons::PANICKED.refuse(format!("{id} failed")).with_outcome(Outcome::Unknown))
@@ -87,7 +101,7 @@ impl Handlers {
             trace: Trace::default(),
             ..call.clone()
         };
-        let running = AssertUnwindSafe(run(self.cx(router, &unbounded), call.body, sink)).catch_unwind();
+        let running = AssertUnwindSafe(run(self.cx(router, &unbounded, None), call.body, sink)).catch_unwind();
         tokio::spawn(async move {
             let mut running = std::pin::pin!(running);
             let result = tokio::select! {
@@ -116,7 +130,7 @@ impl Handlers {
         }
     }
 
-    fn cx(&self, router: &Router, call: &Call) -> Cx {
+    fn cx(&self, router: &Router, call: &Call, turns: Option<Arc<Turns>>) -> Cx {
         let caller = HandlerCaller {
             router: router.clone(),
             service: call.endpoint.service,
@@ -126,6 +140,7 @@ impl Handlers {
             request_id: call.request_id.clone(),
             calls: AtomicU32::new(0),
             trusted: TrustedReplicas::default(),
+            turns,
         };
         Cx::new(Arc::new(caller), self.context.clone())
     }
@@ -142,6 +157,7 @@ struct HandlerCaller {
     /// The number of calls that the handler has made so far.
     calls: AtomicU32,
     trusted: TrustedReplicas,
+    turns: Option<Arc<Turns>>,
 }
 
 impl HandlerCaller {
@@ -179,6 +195,7 @@ impl Caller for HandlerCaller {
             request_id: RequestId::Caller(id.into()),
             calls: AtomicU32::new(0),
             trusted: TrustedReplicas::default(),
+            turns: self.turns.clone(),
         })
     }
 
@@ -186,12 +203,16 @@ impl Caller for HandlerCaller {
         let call = self.new_call(endpoint, body, self.next_request_id(), CALL_TIME_MAX);
         // The call may write something that the local replicas do not have yet.
         self.trusted.clear();
-        let (router, trusted) = (self.router.clone(), self.trusted.clone());
+        let (router, trusted, turns) = (self.router.clone(), self.trusted.clone(), self.turns.clone());
         Box::pin(async move {
             // Check the endpoint's limits here. Ingress normally enforces them, but a handler's calls do not pass
             // through ingress.
-            router.parts.services.check_limits(&call).map_err(|error| error.at(&call.endpoint.id()))?;
-            let answer = router.dispatch(call, None).await;
+            let key = router.parts.services.check_limits(&call).map_err(|error| error.at(&call.endpoint.id()))?;
+            let _turn = match &turns {
+                Some(turns) => turns.take(call.endpoint.kind, call.deadline.into()).await,
+                None => None,
+            };
+            let answer = router.dispatch(call, key, turns).await;
             trusted.clear();
             single_reply(answer?)
         })

@@ -37,6 +37,7 @@ use crate::actor::supervisor::StartService;
 use crate::call::{Answer, Call, Dispatch, Pending, boxed};
 use crate::clock::{ClockLead, monotonic_now};
 use crate::delivery::Delivery;
+use crate::fairness::Turns;
 use crate::groups::lease::WorkerLeases;
 use crate::groups::local::LocalGroups;
 use crate::groups::scatter::Scatter;
@@ -147,15 +148,16 @@ impl Router {
         WeakRouter(Arc::downgrade(&self.parts))
     }
 
-    /// Like [`Dispatch::call`], but internal endpoints are reachable too. Calls between services start here.
-    async fn dispatch(&self, call: Call, key: Option<Key>) -> Result<Answer, Error> {
+    /// Like [`Dispatch::call`], but internal endpoints are reachable too. Calls between services start here. The calls
+    /// that a handler makes take `turns`.
+    async fn dispatch(&self, call: Call, key: Option<Key>, turns: Option<Arc<Turns>>) -> Result<Answer, Error> {
         let Parts { services, local, scatter, admission, entities, handlers, forwarder, system, .. } = &*self.parts;
         if call.endpoint.service == system::SERVICE {
             return boxed(|| system.dispatch(call)).await.map(Answer::Reply);
         }
         let unknown = || reasons::NO_SUCH_ENDPOINT.refuse(format!("no endpoint {}", call.endpoint.id()));
         let service = services.get(call.endpoint.service).ok_or_else(unknown)?;
-        let (_, run) = service.definition.run(call.endpoint.name).ok_or_else(unknown)?;
+        let (_, run) = service.find(call.endpoint.name).ok_or_else(unknown)?;
         check_deadline(call.deadline)?;
         let _permit = admission.admit(&call.account, call.body.len())?;
         match run {
@@ -167,13 +169,15 @@ impl Router {
             Run::Local(_) | Run::Handler(_) | Run::Stream(_) if !forwarder.runs_locally(service.name()) => {
                 boxed(|| forwarder.call(service, call)).await
             }
-            Run::Local(_) | Run::Handler(_) | Run::Stream(_) => boxed(|| handlers.run(self, service, call)).await,
+            Run::Local(_) | Run::Handler(_) | Run::Stream(_) => {
+                boxed(|| handlers.run(self, service, call, turns)).await
+            }
             Run::NotYet(why) => Err(reasons::NOT_YET.refuse(*why)),
         }
     }
 
     /// Runs a call that comes from ingress.
-    fn enter(&self, call: Call, key: Option<Key>) -> Pending {
+    fn enter(&self, call: Call, key: Option<Key>, turns: Option<Arc<Turns>>) -> Pending {
         let router = self.clone();
         Box::pin(async move {
             let endpoint = call.endpoint.clone();
@@ -185,18 +189,22 @@ impl Router {
                 let detail = format!("no endpoint {}", endpoint.id());
                 return Err(reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1"));
             }
-            router.dispatch(call, key).await.map_err(|error| error.at(&endpoint.id()))
+            router.dispatch(call, key, turns).await.map_err(|error| error.at(&endpoint.id()))
         })
     }
 }
 
 impl Dispatch for Router {
     fn call(&self, call: Call) -> Pending {
-        self.enter(call, None)
+        self.enter(call, None, None)
     }
 
     fn call_with_key(&self, call: Call, key: Key) -> Pending {
-        self.enter(call, Some(key))
+        self.enter(call, Some(key), None)
+    }
+
+    fn call_in_turns(&self, call: Call, turns: Arc<Turns>) -> Pending {
+        self.enter(call, None, Some(turns))
     }
 
     fn clock_lead(&self) -> Option<ClockLead> {

@@ -88,7 +88,7 @@ async fn run_launched(router: Router, permits: Arc<Semaphore>, Launch { account,
         body,
         stale_ok: false,
     };
-    if let Err(error) = router.dispatch(call, None).await {
+    if let Err(error) = router.dispatch(call, None, None).await {
         tracing::debug!(endpoint = id, %error, "a launched handler failed");
     }
 }

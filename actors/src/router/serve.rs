@@ -157,7 +157,7 @@ impl Router {
         let in_flight = self.parts.local.in_flight.begin(&call.account, &call.request_id);
         let endpoint = call.endpoint.clone();
         let _permit = self.parts.admission.admit(&call.account, call.body.len())?;
-        let answer = self.parts.handlers.run(self, service, call).await;
+        let answer = self.parts.handlers.run(self, service, call, None).await;
         drop(in_flight);
         Ok(PeerReply { body: service.encode_reply(&endpoint, &single_reply(answer?)?, codec)?, stale: false })
     }
@@ -166,7 +166,7 @@ impl Router {
     async fn open_stream(&self, request: CallRequest, deadline: Instant) -> Result<u64, Error> {
         let (service, call, codec) = self.accept_forwarded(request, deadline)?;
         let endpoint = call.endpoint.clone();
-        let Answer::Items(items) = self.parts.handlers.run(self, service, call).await? else {
+        let Answer::Items(items) = self.parts.handlers.run(self, service, call, None).await? else {
             return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is not a stream on this node", endpoint.id())));
         };
         let id = self.parts.cluster.env.random().random();

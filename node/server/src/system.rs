@@ -24,6 +24,7 @@ use crate::telemetry::Observer;
 use crate::telemetry::api::{LogsRequest, MetricsRequest, TopRequest, TraceRequest, TracesRequest};
 use actors::call::{Answer, Call, Dispatch, Pending};
 use actors::clock::ClockLead;
+use actors::fairness::Turns;
 use actors::system::SERVICE;
 use actors::system::account_data::{
     EraseRequest, ExportRequest, ImportRequest, ImportTimersRequest, ResumeTimersRequest, StoredRequest,
@@ -222,6 +223,16 @@ impl Dispatch for SystemDispatch {
     }
 
     fn call(&self, call: Call) -> Pending {
+        self.route(call, None)
+    }
+
+    fn call_in_turns(&self, call: Call, turns: Arc<Turns>) -> Pending {
+        self.route(call, Some(turns))
+    }
+}
+
+impl SystemDispatch {
+    fn route(&self, call: Call, turns: Option<Arc<Turns>>) -> Pending {
         if call.endpoint.service == SERVICE {
             return Box::pin(answer(self.0.clone(), call));
         }
@@ -230,14 +241,18 @@ impl Dispatch for SystemDispatch {
             return Box::pin(async move { reply(observer.calls_of_account(decode(&call.body)?).await) });
         }
         let reads_settings = matches!(call.endpoint.kind, Kind::Handler | Kind::Stream);
+        let send = move |router: &dyn Dispatch| match turns {
+            Some(turns) => router.call_in_turns(call, turns),
+            None => router.call(call),
+        };
         if reads_settings && !self.0.settings.replica().is_loaded() {
             let node = self.0.clone();
             return Box::pin(async move {
                 node.settings.replica().wait_until_loaded().await;
-                node.router.call(call).await
+                send(&*node.router).await
             });
         }
-        self.0.router.call(call)
+        send(&*self.0.router)
     }
 }
 

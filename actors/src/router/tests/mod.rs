@@ -17,3 +17,4 @@ mod scans;
 mod services;
 mod tables;
 mod timers;
+mod turns;

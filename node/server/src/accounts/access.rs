@@ -135,14 +135,15 @@ impl Access {
             }
             return root(true);
         };
-        if self.is_root(key) {
+        let digest = secret::digest(key);
+        if digest.ct_eq(&self.token).into() {
             return root(false);
         }
         if let Some((account, credential)) = sdk::end_user::parse_access_token(key) {
-            return Box::pin(self.signed_in(account, credential)).await;
+            return self.signed_in(account, credential, digest).await;
         }
         let tenant = self.tenant(secret::account_of(key).ok_or_else(unauthorized)?).await?;
-        let (digest, mut snapshot) = (secret::digest(key), tenant.latest());
+        let mut snapshot = tenant.latest();
         if snapshot.token(&digest).is_none() {
             // The token may have just been created through another node.
             snapshot = tenant.within(Duration::ZERO, Instant::now() + LOOKUP_TIMEOUT).await?;
@@ -156,21 +157,22 @@ impl Access {
     }
 
     /// Authenticates an access token. It is valid only as long as the token under which the user signed in.
-    async fn signed_in(&self, account: &str, credential: &str) -> Result<Caller, Error> {
+    async fn signed_in(&self, account: &str, credential: &str, digest: [u8; 32]) -> Result<Caller, Error> {
         if !secret::is_name(account) {
             return Err(unauthorized());
         }
         let tenant = self.tenant(account).await?;
-        let session = self.sessions.find(&tenant, credential).await?;
-        let id = session.user().token;
+        let session = self.sessions.find(&tenant, credential, digest).await?;
+        let user = session.user();
+        let id = &user.token;
         let (token, digest) = if id == ROOT {
-            (Arc::new(Token { id, scopes: vec![scope::ANY.into()], ..Token::default() }), None)
+            (Arc::new(Token { id: ROOT.into(), scopes: vec![scope::ANY.into()], ..Token::default() }), None)
         } else {
             let mut snapshot = tenant.latest();
-            if snapshot.digest_of(&id).is_none() {
+            if snapshot.digest_of(id).is_none() {
                 snapshot = tenant.within(Duration::ZERO, Instant::now() + LOOKUP_TIMEOUT).await?;
             }
-            let digest = snapshot.digest_of(&id).ok_or_else(unauthorized)?;
+            let digest = snapshot.digest_of(id).ok_or_else(unauthorized)?;
             (snapshot.token(&digest).ok_or_else(unauthorized)?.clone(), Some(digest))
         };
         let user = UserProof { token, digest, session: Some(session), limits: self.user_limits.clone() };

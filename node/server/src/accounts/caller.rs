@@ -102,11 +102,11 @@ impl Caller {
     }
 
     /// Returns the caller as a service's end-user function sees it.
-    pub(crate) fn end_user(&self) -> EndUser {
+    pub(crate) fn end_user(&self) -> Arc<EndUser> {
         match &self.0 {
             Proof::EndUser { user, .. } => user.user(),
-            Proof::Root { .. } => EndUser::default().token(ROOT.into()),
-            _ => EndUser::default().token(self.token_id().unwrap_or_default().into()),
+            Proof::Root { .. } => Arc::new(EndUser::default().token(ROOT.into())),
+            _ => Arc::new(EndUser::default().token(self.token_id().unwrap_or_default().into())),
         }
     }
 
@@ -131,7 +131,7 @@ impl Caller {
             Proof::Token { token, .. } => (token.id.as_str(), token.scopes.clone(), token.expires),
             Proof::Anonymous { .. } => ("public", Vec::new(), None),
             Proof::Guest { guest, .. } => (guest.name.as_str(), guest.scopes.clone(), None),
-            Proof::EndUser { user, .. } => (user.token.id.as_str(), user.scopes(), user.token.expires),
+            Proof::EndUser { user, .. } => (user.token.id.as_str(), user.scopes().into_owned(), user.token.expires),
         };
         Actor { account: self.account().to_string(), token: token.into(), scopes, expires }
     }
@@ -172,14 +172,9 @@ impl Caller {
     }
 
     /// Admits a call, waiting until the account's quotas allow it. The cluster token is subject only to the node's
-    /// limits.
-    pub(crate) async fn admit(&self, call: &Call) -> Result<Option<Share>, Error> {
+    /// limits. `runs_as` is the kind of the function that will run, which for an end user is not the endpoint's own.
+    pub(crate) async fn admit(&self, call: &Call, runs_as: Kind) -> Result<Option<Share>, Error> {
         let Some(tenant) = self.tenant() else { return Ok(None) };
-        // The future is boxed, because its timers would otherwise be copied with every future that contains it.
-        Box::pin(self.admit_of(tenant, call)).await
-    }
-
-    async fn admit_of(&self, tenant: &Arc<Tenant>, call: &Call) -> Result<Option<Share>, Error> {
         let mut open = None;
         if let Proof::EndUser { user, .. } = &self.0 {
             open = Some(user.limits.admit(&tenant.name, (&user.user().id, self.1), &call.endpoint, Instant::now())?);
@@ -200,6 +195,7 @@ impl Caller {
         let endpoint = interceptor::charged_as(call)?;
         let mut share = Share::take(tenant, quotas, &snapshot.account, &endpoint, call.deadline).await?;
         share.of_end_user = open;
+        share.take_turn(runs_as, call.deadline).await;
         // Check the token again, because the call may have waited a long time for admission.
         self.check(&tenant.latest()).map(|()| Some(share))
     }
@@ -211,7 +207,7 @@ impl Caller {
         self.check(&snapshot)?;
         let until = snapshot.asked + TRUSTED;
         match self.session() {
-            Some(session) => Ok(Some(until.min(Box::pin(session.confirm(tenant)).await?))),
+            Some(session) => Ok(Some(until.min(session.confirm(tenant).await?))),
             None => Ok(Some(until)),
         }
     }

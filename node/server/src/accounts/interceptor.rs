@@ -68,7 +68,7 @@ pub async fn dispatch(
         if guest::takes_context(&call.endpoint) {
             call = guest::with_context(caller, call, active)?;
         }
-        return Box::pin(end_users::run(&**inside, &entry, caller.end_user(), call)).await;
+        return Box::pin(end_users::run(&**inside, &entry, Arc::unwrap_or_clone(caller.end_user()), call)).await;
     }
     match call.endpoint.service {
         // Data sets belong to the whole cluster, so their calls need no account.
@@ -172,7 +172,7 @@ pub fn record(inside: &Arc<dyn Dispatch>, caller: &Caller, active: Format, call:
 /// time is one to restore to, and so that a crash does not lose it. The call waits only briefly, because deleting data
 /// must remain possible when the audit log cannot be written.
 pub async fn record_first(inside: &Arc<dyn Dispatch>, caller: &Caller, active: Format, call: &Call, target: String) {
-    let user = caller.end_user().id;
+    let user = caller.end_user().id.clone();
     let detail = if user.is_empty() { target } else { format!("user={user} {target}") };
     let detail = detail.chars().take(DETAIL_CHARS_MAX).collect();
     let line = LogRequest::new(&caller.actor(), call.endpoint.service, call.endpoint.public_name(), detail);

@@ -11,7 +11,6 @@ mod audit;
 mod caller;
 pub(crate) mod certificates;
 pub(crate) mod end_users;
-mod fairness;
 pub(crate) mod guest;
 pub(crate) mod interceptor;
 pub(crate) mod meter;

@@ -4,22 +4,23 @@
 //! calls, its *window*, is in the runtime at a time. Further calls wait in the account's own queue, and are refused
 //! when that is full. A slow disk or follower keeps calls in the runtime for longer, so the window admits them only as
 //! fast as the cluster commits. A call of another account waits behind at most one window of them, and
-//! usually behind far fewer (see `fairness`).
+//! usually behind far fewer (see [`actors::fairness`]).
 
 use super::api::{Account, Quota, RATE_LIMITED, STORAGE_QUOTA};
 use super::end_users::limits::Open;
-use super::fairness::TURNS;
 use super::private::LeaseRequest;
 use super::tenant::{Tenant, unverified};
 use super::window::Window;
 use super::{SERVICE, ask, lock, storage};
+use actors::call::{Call, Dispatch, Pending};
+use actors::fairness::{Activity, Turn, Turns};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout_at;
-use wire::{Endpoint, Error};
+use wire::{Endpoint, Error, Kind};
 
 /// The longest wait for a slot in the window. It is long enough to outlast an election.
 const WAIT: Duration = Duration::from_secs(3);
@@ -35,15 +36,15 @@ pub struct Quotas {
     registry_window: Window,
     /// A separate window for the calls of actors' workers, because calls that wait for a worker may fill the first one.
     worker_window: Window,
-    /// The permits for the smaller window that applies while the account yields to other accounts (see `fairness`).
-    turns: Arc<Semaphore>,
+    /// The smaller window that applies while the account yields to other accounts.
+    turns: Arc<Turns>,
     /// The budget of each service. The empty name stands for all services together.
     budgets: Mutex<BTreeMap<&'static str, Arc<Budget>>>,
 }
 
 impl Quotas {
-    pub fn new(lane: &'static str) -> Quotas {
-        let turns = Arc::new(Semaphore::new(TURNS));
+    pub fn new(lane: &'static str, activity: &Arc<Activity>) -> Quotas {
+        let turns = Turns::new(activity.clone());
         let [window, registry_window, worker_window]: [Window; 3] = Default::default();
         Quotas { lane, window, registry_window, worker_window, turns, budgets: Mutex::default() }
     }
@@ -67,9 +68,12 @@ struct Leased {
 /// A share of an account's quotas, held by a call or stream in flight.
 pub struct Share {
     tenant: Arc<Tenant>,
-    budgets: Vec<Arc<Budget>>,
+    /// The budget of the call's service, and that of all services.
+    budgets: [Option<Arc<Budget>>; 2],
     window: Option<OwnedSemaphorePermit>,
-    turn: Option<OwnedSemaphorePermit>,
+    /// The turns of the caller, unless the call manages accounts or the cluster.
+    turns: Option<Arc<Turns>>,
+    turn: Option<Turn>,
     writes: bool,
     /// Counts the call against its end user's limit of open calls.
     pub(super) of_end_user: Option<Open>,
@@ -84,35 +88,36 @@ impl Share {
         endpoint: &Endpoint,
         deadline: Instant,
     ) -> Result<Share, Error> {
+        // A flood of calls with a stolen token must not keep its owner from revoking it.
+        let is_own = [SERVICE, actors::system::SERVICE].contains(&endpoint.service);
         let mut share = Share {
             tenant: tenant.clone(),
-            budgets: Vec::new(),
+            budgets: [None, None],
             window: None,
+            turns: (!is_own).then(|| quotas.turns.clone()),
             turn: None,
             writes: !endpoint.reads,
             of_end_user: None,
         };
-        // A flood of calls with a stolen token must not keep its owner from revoking it.
-        let is_own = [SERVICE, actors::system::SERVICE].contains(&endpoint.service);
         let names = if is_own { &[endpoint.service][..] } else { &[endpoint.service, ""] };
         let quota = |name: &str| account.quotas.iter().find(|quota| quota.service == name);
-        for &name in names {
+        for (&name, held) in names.iter().zip(&mut share.budgets) {
             let unsaid = if is_own || name.is_empty() { IN_FLIGHT } else { i64::MAX };
-            share.count(
-                quotas,
-                name,
-                quota(name).map(|quota| quota.in_flight).filter(|&most| most > 0).unwrap_or(unsaid),
-            )?;
+            let most = quota(name).map(|quota| quota.in_flight).filter(|&most| most > 0).unwrap_or(unsaid);
+            let budget = held.insert(lock(&quotas.budgets).entry(name).or_default().clone());
+            if budget.in_flight.fetch_add(1, Ordering::Relaxed) >= most {
+                return Err(too_many(format!("the account may have {most} calls in flight"), 100));
+            }
         }
         for (name, budget) in names.iter().zip(&share.budgets) {
-            let Some(quota) = quota(name) else { continue };
+            let (Some(quota), Some(budget)) = (quota(name), budget) else { continue };
             if !endpoint.reads && !endpoint.frees && storage::is_full(account, quota) {
                 let detail =
                     format!("Request blocked. The account stores its quota of {} bytes: delete something", quota.bytes);
                 return Err(STORAGE_QUOTA.refuse(detail).at("v1.blocked"));
             }
             if quota.calls_per_second > 0 {
-                budget.spend(tenant, quotas.lane, quota, deadline).await?;
+                Box::pin(budget.spend(tenant, quotas.lane, quota, deadline)).await?;
             }
         }
         let window = match (endpoint.service, endpoint.name) {
@@ -121,20 +126,29 @@ impl Share {
             _ => &quotas.window,
         };
         let in_flight = quota("").filter(|_| endpoint.service != SERVICE).map_or(0, |quota| quota.in_flight);
-        let place = timeout_at(deadline.min(Instant::now() + WAIT).into(), window.sized_for(in_flight).acquire_owned());
-        share.window =
-            place.await.map_err(|_| too_many("the account calls faster than the cluster answers".into(), 100))?.ok();
-        if !is_own {
-            share.turn = tenant.fairness.admit(&quotas.turns, endpoint.kind, deadline.into()).await;
+        share.window = window.sized_for(in_flight).try_acquire_owned().ok();
+        if share.window.is_none() {
+            let until = deadline.min(Instant::now() + WAIT).into();
+            let place = Box::pin(timeout_at(until, window.sized_for(in_flight).acquire_owned())).await;
+            share.window =
+                place.map_err(|_| too_many("the account calls faster than the cluster answers".into(), 100))?.ok();
         }
         Ok(share)
     }
 
-    fn count(&mut self, quotas: &Quotas, name: &'static str, most: i64) -> Result<(), Error> {
-        let budget = lock(&quotas.budgets).entry(name).or_default().clone();
-        let before = budget.in_flight.fetch_add(1, Ordering::Relaxed);
-        self.budgets.push(budget);
-        if before < most { Ok(()) } else { Err(too_many(format!("the account may have {most} calls in flight"), 100)) }
+    /// Waits for a turn, if a call of this kind needs one.
+    pub async fn take_turn(&mut self, kind: Kind, deadline: Instant) {
+        if let Some(turns) = &self.turns {
+            self.turn = turns.take(kind, deadline.into()).await;
+        }
+    }
+
+    /// Returns the way to `inside` for a handler, whose calls then take turns in its place.
+    pub fn for_handler(&self, inside: Arc<dyn Dispatch>) -> Arc<dyn Dispatch> {
+        match &self.turns {
+            Some(turns) => Arc::new(InTurns(inside, turns.clone())),
+            None => inside,
+        }
     }
 
     /// Frees the slot in the window, which a stream no longer needs once it has started.
@@ -143,9 +157,18 @@ impl Share {
     }
 }
 
+/// Dispatches handlers so that their calls take the caller's turns.
+struct InTurns(Arc<dyn Dispatch>, Arc<Turns>);
+
+impl Dispatch for InTurns {
+    fn call(&self, call: Call) -> Pending {
+        self.0.call_in_turns(call, self.1.clone())
+    }
+}
+
 impl Drop for Share {
     fn drop(&mut self) {
-        for budget in &self.budgets {
+        for budget in self.budgets.iter().flatten() {
             budget.in_flight.fetch_sub(1, Ordering::Relaxed);
         }
         self.tenant.wrote.fetch_or(self.writes, Ordering::Relaxed);
@@ -197,7 +220,8 @@ mod tests {
     use crate::accounts::private::{SnapshotRequest, SnapshotResponse};
     use crate::accounts::tenant::Tenants;
     use crate::accounts::window::SIZE_MIN as WINDOW;
-    use actors::call::{Answer, Call, Dispatch, Pending};
+    use actors::call::Answer;
+    use actors::fairness::{SLOW, TURNS};
     use futures::FutureExt;
 
     struct Registry;
@@ -253,14 +277,20 @@ mod tests {
         let modest = tenants.find("modest").await.unwrap().unwrap();
         let (set, revoke) = (Endpoint::of::<services::cache::SetRequest>(), Endpoint::of::<RevokeTokenRequest>());
         let (account, deadline) = (Account::default(), Instant::now() + Duration::from_secs(3600));
-        let take = |tenant, quotas, endpoint| Share::take(tenant, quotas, &account, endpoint, deadline);
+        let take = async |tenant: &Arc<Tenant>, quotas: &Quotas, endpoint: &Endpoint| {
+            let mut share = Share::take(tenant, quotas, &account, endpoint, deadline).await?;
+            share.take_turn(Kind::Command, deadline).await;
+            Ok::<_, Error>(share)
+        };
         let mut held = Vec::new();
         for _ in 0..TURNS {
             held.push(take(&busy, &busy.own, &set).await.unwrap());
         }
         assert!(take(&busy, &busy.own, &set).now_or_never().unwrap().is_ok());
 
-        assert!(take(&modest, &modest.own, &set).now_or_never().unwrap().is_ok());
+        let slow = take(&modest, &modest.own, &set).now_or_never().unwrap().unwrap();
+        tokio::time::advance(SLOW).await;
+        drop(slow);
         let mut waiting = std::pin::pin!(take(&busy, &busy.own, &set));
         assert!(waiting.as_mut().now_or_never().is_none());
         assert!(take(&busy, &busy.guests, &set).now_or_never().unwrap().is_ok());

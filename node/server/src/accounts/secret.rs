@@ -43,7 +43,7 @@ pub fn is_publishable(secret: &str) -> bool {
 }
 
 fn with_checksum(body: String) -> String {
-    format!("{body}{}", checksum(&body))
+    format!("{body}{:08x}", crc32fast::hash(body.as_bytes()))
 }
 
 /// Returns the account that a token claims to belong to, if the text is a well-formed token.
@@ -51,13 +51,11 @@ pub fn account_of(secret: &str) -> Option<&str> {
     let (account, rest) = secret.strip_prefix("cmn_")?.split_once('_')?;
     let rest = rest.strip_prefix(PUBLISHABLE).unwrap_or(rest);
     let (body, sum) = secret.split_at_checked(secret.len().checked_sub(8)?)?;
-    (rest.len() == 48 && is_name(account) && sum == checksum(body)).then_some(account)
+    let is_hex = sum.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
+    let is_intact = is_hex && u32::from_str_radix(sum, 16) == Ok(crc32fast::hash(body.as_bytes()));
+    (rest.len() == 48 && is_name(account) && is_intact).then_some(account)
 }
 
 pub fn digest(secret: &(impl AsRef<[u8]> + ?Sized)) -> [u8; 32] {
     Sha256::digest(secret).into()
-}
-
-fn checksum(body: &str) -> String {
-    format!("{:08x}", crc32fast::hash(body.as_bytes()))
 }

@@ -5,12 +5,12 @@
 //! stops accepting tokens by itself.
 
 use super::api::{Account, NOT_FOUND, Token};
-use super::fairness::{Fairness, ModestCallers};
 use super::private::{SnapshotRequest, SnapshotResponse, SnapshotV2Request};
 use super::quota::Quotas;
 use super::{ask, lock, storage};
 use crate::status::Status;
 use actors::call::Dispatch;
+use actors::fairness::{Activity, DelayedAccounts};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -37,9 +37,15 @@ pub struct Snapshot {
     pub account: Account,
     now: Time,
     revision: u64,
-    tokens: Arc<BTreeMap<[u8; 32], Arc<Token>>>,
+    tokens: Arc<Tokens>,
     /// The ids of the strict tokens, or `None` if the snapshot was read before format 4 was active.
     strict: Option<Arc<BTreeSet<String>>>,
+}
+
+#[derive(Default)]
+struct Tokens {
+    by_digest: BTreeMap<[u8; 32], Arc<Token>>,
+    digests_by_id: BTreeMap<String, [u8; 32]>,
 }
 
 impl Snapshot {
@@ -60,7 +66,10 @@ impl Snapshot {
         };
         let SnapshotResponse { account, now, revision, tokens } = read;
         let tokens = match tokens {
-            Some(all) => Arc::new(all.into_iter().map(|hashed| (hashed.digest, Arc::new(hashed.token))).collect()),
+            Some(all) => Arc::new(Tokens {
+                digests_by_id: all.iter().map(|hashed| (hashed.token.id.clone(), hashed.digest)).collect(),
+                by_digest: all.into_iter().map(|hashed| (hashed.digest, Arc::new(hashed.token))).collect(),
+            }),
             None => last.map(|last| last.tokens.clone()).unwrap_or_default(),
         };
         Ok(Arc::new(Snapshot { asked, account, now, revision, tokens, strict }))
@@ -73,12 +82,13 @@ impl Snapshot {
 
     /// Returns the digest of the token with this id.
     pub fn digest_of(&self, id: &str) -> Option<[u8; 32]> {
-        self.tokens.iter().find(|(_, token)| token.id == id).map(|(digest, _)| *digest)
+        self.tokens.digests_by_id.get(id).copied()
     }
 
     /// The token with this digest, unless it has expired by the registry's clock.
     pub fn token(&self, digest: &[u8; 32]) -> Option<&Arc<Token>> {
         self.tokens
+            .by_digest
             .get(digest)
             .filter(|token| token.expires.is_none_or(|end| self.now.plus(self.asked.elapsed()) < end))
     }
@@ -97,7 +107,6 @@ pub struct Tenant {
     pub guests: Quotas,
     /// End users have separate quotas too, so that they cannot use up the capacity that the account's own servers need.
     pub end_users: Quotas,
-    pub(super) fairness: Fairness,
     /// Whether the account may have written since its storage was last measured.
     pub(super) wrote: AtomicBool,
     used: AtomicBool,
@@ -115,10 +124,15 @@ impl Tenant {
     /// `deadline`.
     pub async fn within(&self, age: Duration, deadline: Instant) -> Result<Arc<Snapshot>, Error> {
         let (now, latest) = (Instant::now(), self.latest());
-        let will_do = |snapshot: &Arc<Snapshot>| snapshot.asked + age >= now;
-        if will_do(&latest) {
+        if latest.asked + age >= now {
             return Ok(latest);
         }
+        // Waits are rare. They are boxed, because they would otherwise enlarge the future of every call.
+        Box::pin(self.wait_for_snapshot(age, now, deadline)).await
+    }
+
+    async fn wait_for_snapshot(&self, age: Duration, now: Instant, deadline: Instant) -> Result<Arc<Snapshot>, Error> {
+        let will_do = |snapshot: &Arc<Snapshot>| snapshot.asked + age >= now;
         let mut copies = self.snapshot.subscribe();
         self.hurry.notify_one();
         match timeout_at(deadline.min(now + LOOKUP_TIMEOUT).into(), copies.wait_for(will_do)).await {
@@ -156,7 +170,7 @@ pub struct Tenants {
     status: Option<Arc<dyn Status>>,
     known: Mutex<BTreeMap<Arc<str>, Arc<Tenant>>>,
     first_reads: Semaphore,
-    modest: Arc<ModestCallers>,
+    delayed: Arc<DelayedAccounts>,
 }
 
 impl Tenants {
@@ -166,7 +180,7 @@ impl Tenants {
             status,
             known: Mutex::default(),
             first_reads: Semaphore::new(FIRST_READS),
-            modest: Arc::default(),
+            delayed: Arc::default(),
         })
     }
 
@@ -176,6 +190,10 @@ impl Tenants {
             tenant.used.store(true, Ordering::Relaxed);
             return Ok(Some(tenant.clone()));
         }
+        Box::pin(self.read_first(name)).await
+    }
+
+    async fn read_first(self: &Arc<Tenants>, name: &str) -> Result<Option<Arc<Tenant>>, Error> {
         let _turn = timeout(LOOKUP_TIMEOUT, self.first_reads.acquire()).await.map_err(|_| unverified())?;
         match Snapshot::read(self, name, None).await {
             Ok(first) => Ok(Some(lock(&self.known).entry(name.into()).or_insert_with(|| self.start(first)).clone())),
@@ -186,14 +204,14 @@ impl Tenants {
 
     fn start(self: &Arc<Tenants>, first: Arc<Snapshot>) -> Arc<Tenant> {
         let name: Arc<str> = first.account.account.as_str().into();
+        let activity = Activity::new(name.clone(), self.delayed.clone());
         let tenant = Arc::new(Tenant {
-            name: name.clone(),
+            name,
             inside: self.inside.clone(),
-            own: Quotas::new("own"),
-            visitors: Quotas::new("visitors"),
-            guests: Quotas::new("guests"),
-            end_users: Quotas::new("end_users"),
-            fairness: Fairness::new(name, self.modest.clone()),
+            own: Quotas::new("own", &activity),
+            visitors: Quotas::new("visitors", &activity),
+            guests: Quotas::new("guests", &activity),
+            end_users: Quotas::new("end_users", &activity),
             wrote: AtomicBool::new(true),
             used: AtomicBool::new(true),
             snapshot: watch::Sender::new(first),

@@ -112,7 +112,11 @@ impl Catalogue {
 
     /// Finds an endpoint by the names under which it is declared. Extensions are not found.
     pub fn exact(&self, service: &str, endpoint: &str) -> Option<&Arc<ResolvedEndpoint>> {
-        Some(self.services.get(service)?.get(endpoint)?.operation().released())
+        self.exact_operation(service, endpoint).map(|operation| operation.released())
+    }
+
+    pub(crate) fn exact_operation(&self, service: &str, endpoint: &str) -> Option<&Arc<Operation>> {
+        Some(self.services.get(service)?.get(endpoint)?.operation())
     }
 
     /// Returns the operation of an endpoint that was found in this catalogue.

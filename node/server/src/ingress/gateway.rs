@@ -94,7 +94,7 @@ async fn admit(ingress: &IngressState, call: GuestCall) -> Result<(), Error> {
         body: bytes::Bytes::new(),
         stale_ok: false,
     };
-    caller.admit(&call).await.map(drop)
+    caller.admit(&call, call.endpoint.kind).await.map(drop)
 }
 
 async fn enter(

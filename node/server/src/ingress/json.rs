@@ -17,7 +17,8 @@ const VALUES_MAX: usize = 1 << 20;
 
 /// Serialises a reply. Integers beyond 64 bits are written with all their digits.
 pub fn print(value: &Value) -> String {
-    wire::exact::print(value.to_string())
+    // This is faster than `Value::to_string`, which passes every token through a formatter.
+    wire::exact::print(serde_json::to_string(value).expect("a JSON value has only strings as keys"))
 }
 
 /// Parses JSON, keeping the digits of integers beyond 64 bits. The error says where the text is broken.

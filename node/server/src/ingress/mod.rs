@@ -37,7 +37,7 @@ use std::time::Duration;
 use wire::error::reasons;
 use wire::ids::{ClusterId, NodeId};
 use wire::rpc::REQUEST_ID_BYTES_MAX;
-use wire::{Endpoint, Error, Key, Kind, Outcome, Reason};
+use wire::{Endpoint, Error, Format, Key, Kind, Outcome, Reason};
 
 /// The size limit of a request as text, unless its endpoint allows more. JSON is larger than the binary encoding of the
 /// same data.
@@ -142,25 +142,30 @@ impl IngressState {
         let counted =
             if interceptor::charged_kind(&resolved.endpoint) == Kind::Stream { Counted::Stream } else { Counted::Call };
         let IngressRequest { caller, request_id, deadline, trace, body, stale_ok } = call;
+        let active = self.status.active_format();
         let admitted = self.authorize(&caller, &resolved.endpoint).and_then(|user_entry| {
-            let key = self.check(&resolved.endpoint, &body)?;
+            let key = self.check(&resolved.endpoint, &body, active)?;
             Ok((user_entry.cloned(), key, self.gate.enter(counted, body.len())?))
         });
         let (account, endpoint) = (caller.account().clone(), resolved.endpoint.clone());
         let target = admitted.as_ref().ok().and_then(|_| self.catalogue.audit_target(&endpoint, &body));
         let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
         let (resolved, inside, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
-        let active = self.status.active_format();
         async move {
             let named = |error: Error| error.at(&resolved.id);
             let (user_entry, key, mut permit) = admitted.map_err(named)?;
-            let mut share = caller.admit(&call).await?;
+            let runs_as = user_entry.as_ref().map_or(call.endpoint.kind, |entry| entry.internal.kind);
+            let mut share = caller.admit(&call, runs_as).await?;
             if let Some(detail) = system::audit_detail(&call).map_err(named)? {
                 interceptor::record(&inside, &caller, active, &call, &detail);
             }
             if let Some(target) = target {
                 Box::pin(interceptor::record_first(&inside, &caller, active, &call, target)).await;
             }
+            let inside = match &share {
+                Some(share) if runs_as == Kind::Handler => share.for_handler(inside),
+                _ => inside,
+            };
             let pending = interceptor::dispatch(&inside, &meter, &caller, active, user_entry, call, key);
             let answer = AssertUnwindSafe(pending).catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
             meter.count(&caller, &resolved.endpoint, answer.is_err());
@@ -194,8 +199,8 @@ impl IngressState {
     }
 
     /// Enforces the limits of a request in its binary encoding, and returns its key. Every call from outside passes here.
-    fn check(&self, endpoint: &Endpoint, body: &[u8]) -> Result<Key, Error> {
-        endpoint.check_format(self.status.active_format())?;
+    fn check(&self, endpoint: &Endpoint, body: &[u8], active: Format) -> Result<Key, Error> {
+        endpoint.check_format(active)?;
         check_size(endpoint, body.len())?;
         let key = endpoint.checked_key(body)?;
         scopes::check_names(endpoint, body, &self.catalogue)?;

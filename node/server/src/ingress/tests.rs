@@ -1,8 +1,13 @@
 //! Tests the checks that every call passes, whichever listener received it.
 
 use super::*;
+use crate::accounts::private::SnapshotResponse;
 use crate::deadline::DEADLINE_DEFAULT;
 use crate::testing::{self, BalanceRequest, Fake, credited, ingress};
+use actors::call::Pending;
+use actors::fairness::Turns;
+use services::{cache, db};
+use std::sync::Mutex;
 use std::time::Instant;
 use wire::endpoint::encode;
 use wire::frame::Trace;
@@ -34,4 +39,43 @@ async fn a_field_outside_its_limits_is_rejected_before_dispatch() {
         ("demo.balance", "id: must be up to 64 characters, it has 65")
     );
     assert_eq!((fake.seen().len(), ingress.gate.inside(Counted::Call)), (1, 0));
+}
+
+/// A runtime that answers every call as if it read an account, and records the handlers that are given turns.
+#[derive(Default)]
+struct TurnRecorder(Mutex<Vec<&'static str>>);
+
+impl Dispatch for TurnRecorder {
+    fn call(&self, _: Call) -> Pending {
+        let reply = encode(&SnapshotResponse::default()).map(|reply| Answer::Reply(reply.into()));
+        Box::pin(std::future::ready(reply))
+    }
+
+    fn call_in_turns(&self, call: Call, _: Arc<Turns>) -> Pending {
+        self.0.lock().unwrap().push(call.endpoint.name);
+        self.call(call)
+    }
+}
+
+#[tokio::test]
+async fn a_handler_is_dispatched_with_the_turns_of_its_account() {
+    let recorder = Arc::new(TurnRecorder::default());
+    let ingress = ingress(Fake::echo(), |ingress| {
+        ingress.catalogue = Catalogue::new(&[cache::service(), db::service()]);
+        ingress.access = Access::with_token(testing::TOKEN, "local").with_accounts(recorder.clone());
+        ingress.dispatch = recorder.clone();
+    });
+    for (service, endpoint) in [("cache", "Get"), ("db", "Read")] {
+        let resolved = ingress.catalogue.find(service, endpoint).unwrap();
+        let call = IngressRequest {
+            caller: ingress.access.visitor("acme").await.unwrap(),
+            request_id: RequestId::None,
+            deadline: Instant::now() + DEADLINE_DEFAULT,
+            trace: Trace::default(),
+            body: resolved.body(serde_json::json!({"key": "k"})).unwrap(),
+            stale_ok: false,
+        };
+        assert!(ingress.enter(resolved, call).await.is_ok());
+    }
+    assert_eq!(*recorder.0.lock().unwrap(), ["Read"]);
 }

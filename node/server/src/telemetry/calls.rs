@@ -21,7 +21,7 @@ use service_support_guest::run::is_refusal_by_guest;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 use wire::error::reasons;
 use wire::frame::Trace;
@@ -58,6 +58,8 @@ pub struct Calls {
     errors: Family<Labels, Counter>,
     durations: Family<Labels, Histogram>,
     responses: Family<[(&'static str, u16); 1], Counter>,
+    /// The series of `responses` for the status 200.
+    successes: OnceLock<Counter>,
 }
 
 /// The metric series of one endpoint, cached so that a call need not build labels.
@@ -111,6 +113,7 @@ impl Calls {
             errors: Family::default(),
             durations: Family::new_with_constructor(seconds),
             responses: Family::default(),
+            successes: OnceLock::new(),
         }
     }
 
@@ -165,7 +168,11 @@ impl Calls {
     /// Counts an HTTP response. A request with a wrong token, path or body is counted only here, because it never
     /// becomes a call.
     pub fn responded(&self, code: u16) {
-        self.responses.get_or_create(&[("code", code)]).inc();
+        let series = || self.responses.get_or_create_owned(&[("code", code)]);
+        match code {
+            200 => self.successes.get_or_init(series).inc(),
+            _ => series().inc(),
+        };
     }
 
     pub(super) fn register(&self, registry: &mut Registry) {

@@ -32,7 +32,7 @@ const PRUNE_EVERY: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Counted {
-    User(String),
+    User(Arc<str>),
     Address(Option<IpAddr>),
     SignIns(Option<IpAddr>),
 }
@@ -74,20 +74,23 @@ impl Limits {
         endpoint: &Endpoint,
         now: Instant,
     ) -> Result<Open, Error> {
-        let (calls, sign_ins) = (self.settings.number(&CALLS_PER_SECOND)?, self.settings.number(&SIGN_INS_PER_MINUTE)?);
+        let calls = self.settings.number(&CALLS_PER_SECOND)?;
         let address = address.map(network);
         let caller = if user.is_empty() { Counted::Address(address) } else { Counted::User(user.into()) };
         let (key, mut counts) = ((account.clone(), caller), lock(&self.counts));
-        if counts.get(&key, now)?.open >= OPEN_MAX {
+        let mut count = counts.get(&key, now)?;
+        if count.open >= OPEN_MAX {
             return Err(too_many(format!("an end user may have {OPEN_MAX} calls and streams open"), 1000));
         }
-        counts.get(&key, now)?.spend(calls, Duration::from_secs(1), "calls a second", now)?;
+        count.spend(calls, Duration::from_secs(1), "calls a second", now)?;
         // Signing out only deletes data, and must always be possible.
         if endpoint.service == "user" && !endpoint.reads && !endpoint.frees {
-            let count = counts.get(&(account.clone(), Counted::SignIns(address)), now)?;
-            count.spend(sign_ins, Duration::from_secs(60), "sign-ins and changes to users a minute", now)?;
+            let most = self.settings.number(&SIGN_INS_PER_MINUTE)?;
+            let sign_ins = counts.get(&(account.clone(), Counted::SignIns(address)), now)?;
+            sign_ins.spend(most, Duration::from_secs(60), "sign-ins and changes to users a minute", now)?;
+            count = counts.get(&key, now)?;
         }
-        counts.get(&key, now)?.open += 1;
+        count.open += 1;
         Ok(Open(self.clone(), key))
     }
 }

@@ -14,6 +14,7 @@ use limits::Limits;
 use sdk::EndUser;
 use sdk::end_user::UserEntry;
 use sessions::Session;
+use std::borrow::Cow;
 use std::sync::Arc;
 use wire::error::reasons;
 use wire::{Endpoint, Error, Kind};
@@ -30,12 +31,18 @@ pub(super) struct UserProof {
 }
 
 impl UserProof {
-    pub fn user(&self) -> EndUser {
-        self.session.as_ref().map_or_else(|| EndUser::default().token(self.token.id.clone()), |session| session.user())
+    pub fn user(&self) -> Arc<EndUser> {
+        match &self.session {
+            Some(session) => session.user(),
+            None => Arc::new(EndUser::default().token(self.token.id.clone())),
+        }
     }
 
     /// Returns the token's scopes without the operator's rights. A user may have signed in under an operator's token.
-    pub fn scopes(&self) -> Vec<String> {
+    pub fn scopes(&self) -> Cow<'_, [String]> {
+        if !self.token.scopes.iter().any(|held| scope::is_operators(held)) {
+            return Cow::Borrowed(&self.token.scopes);
+        }
         let lowered = self.token.scopes.iter().map(|held| if held == scope::ADMIN { scope::ANY } else { held });
         lowered.filter(|held| !scope::is_operators(held)).map(String::from).collect()
     }

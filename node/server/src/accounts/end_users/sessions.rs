@@ -5,7 +5,7 @@
 
 use crate::accounts::caller::unauthorized;
 use crate::accounts::tenant::{LOOKUP_TIMEOUT, Tenant, unverified};
-use crate::accounts::{ask_as, lock, secret};
+use crate::accounts::{ask_as, lock};
 use sdk::EndUser;
 use sdk::end_user::{ACCESS_EXPIRED, AuthenticateRequest};
 use std::collections::HashMap;
@@ -28,7 +28,7 @@ pub(in crate::accounts) struct Sessions {
 }
 
 struct Known {
-    /// The sessions by the digest of their account and credential.
+    /// The sessions by the digest of their access token, which includes its account.
     sessions: HashMap<[u8; 32], Arc<Session>>,
     pruned: Instant,
 }
@@ -37,7 +37,7 @@ struct Known {
 pub(in crate::accounts) struct Session {
     credential: String,
     /// The result of the latest lookup, and the time at which that lookup started.
-    latest: Mutex<(EndUser, Instant)>,
+    latest: Mutex<(Arc<EndUser>, Instant)>,
     /// Held during a lookup, so that concurrent calls share it.
     lookup: tokio::sync::Mutex<()>,
 }
@@ -50,17 +50,20 @@ impl Default for Sessions {
 }
 
 impl Sessions {
-    /// Returns the session of an access token, or 401 if the token is not valid.
-    pub async fn find(&self, tenant: &Tenant, credential: &str) -> Result<Arc<Session>, Error> {
+    /// Returns the session of an access token, or 401 if the token is not valid. `key` is the digest of the whole token.
+    pub async fn find(&self, tenant: &Tenant, credential: &str, key: [u8; 32]) -> Result<Arc<Session>, Error> {
         if credential.len() > CREDENTIAL_BYTES_MAX {
             return Err(unauthorized());
         }
-        let key = secret::digest(&format!("{} {credential}", tenant.name));
         let known = lock(&self.known).sessions.get(&key).cloned();
         if let Some(session) = known {
             session.confirm(tenant).await?;
             return Ok(session);
         }
+        Box::pin(self.add(tenant, credential, key)).await
+    }
+
+    async fn add(&self, tenant: &Tenant, credential: &str, key: [u8; 32]) -> Result<Arc<Session>, Error> {
         let _turn = timeout(LOOKUP_TIMEOUT, self.first_lookups.acquire()).await.map_err(|_| unverified())?;
         let latest = Mutex::new(look_up(tenant, credential).await?);
         let session = Arc::new(Session { credential: credential.into(), latest, lookup: Default::default() });
@@ -74,7 +77,7 @@ impl Sessions {
 }
 
 impl Session {
-    pub fn user(&self) -> EndUser {
+    pub fn user(&self) -> Arc<EndUser> {
         lock(&self.latest).0.clone()
     }
 
@@ -93,22 +96,24 @@ impl Session {
 
     /// Checks that the token is still valid, and returns until when that can be assumed.
     pub async fn confirm(&self, tenant: &Tenant) -> Result<Instant, Error> {
-        let called = Instant::now();
+        let (called, until) = (Instant::now(), self.trusted_until());
+        if called < until { Ok(until) } else { Box::pin(self.renew(tenant, called)).await }
+    }
+
+    async fn renew(&self, tenant: &Tenant, called: Instant) -> Result<Instant, Error> {
+        let _only = timeout(LOOKUP_TIMEOUT, self.lookup.lock()).await.map_err(|_| unverified())?;
         if self.trusted_until() <= called {
-            let _only = timeout(LOOKUP_TIMEOUT, self.lookup.lock()).await.map_err(|_| unverified())?;
-            if self.trusted_until() <= called {
-                let answer = look_up(tenant, &self.credential).await?;
-                *lock(&self.latest) = answer;
-            }
+            let answer = look_up(tenant, &self.credential).await?;
+            *lock(&self.latest) = answer;
         }
         Ok(self.trusted_until())
     }
 }
 
-async fn look_up(tenant: &Tenant, credential: &str) -> Result<(EndUser, Instant), Error> {
+async fn look_up(tenant: &Tenant, credential: &str) -> Result<(Arc<EndUser>, Instant), Error> {
     let (request, asked) = (AuthenticateRequest::default().credential(credential.into()), Instant::now());
     match ask_as(&*tenant.inside, tenant.name.clone(), RequestId::None, &request, asked + LOOKUP_TIMEOUT).await {
-        Ok(user) if user.is_signed_in() => Ok((user, asked)),
+        Ok(user) if user.is_signed_in() => Ok((Arc::new(user), asked)),
         Err(error) if error.is(&ACCESS_EXPIRED) => Err(ACCESS_EXPIRED.refuse(error.detail).at("v1")),
         Err(error) if error.code >= 500 || error.is(&reasons::OVERLOADED) || error.code == 429 => Err(unverified()),
         _ => Err(unauthorized()),

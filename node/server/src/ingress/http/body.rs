@@ -34,7 +34,10 @@ pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, arriving
     let bytes = bytes(headers, body, bytes_max, arriving).await?;
     match media {
         _ if bytes.is_empty() => Ok(Given::Nothing),
-        Media::Multipart => multipart::parse(headers, bytes.into(), &(endpoint.request)()).await.map(Given::Form),
+        Media::Multipart => {
+            let parsing = async move { multipart::parse(headers, bytes.into(), &(endpoint.request)()).await };
+            Box::pin(parsing).await.map(Given::Form)
+        }
         // `curl -d` always declares the content type of a form, so JSON is recognised by its first character.
         Media::Form => match json::text(&bytes)? {
             text if trim_json_whitespace(text).is_empty() || trim_json_whitespace(text).starts_with('{') => parse(text),
@@ -97,9 +100,9 @@ enum Media {
 /// Returns the body's format. A missing or unknown content type means JSON.
 fn media(headers: &HeaderMap) -> Media {
     let named = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    match named.split(';').next().unwrap_or_default().trim().to_ascii_lowercase().as_str() {
-        "application/x-www-form-urlencoded" => Media::Form,
-        "multipart/form-data" => Media::Multipart,
+    match named.split(';').next().unwrap_or_default().trim() {
+        name if name.eq_ignore_ascii_case("application/x-www-form-urlencoded") => Media::Form,
+        name if name.eq_ignore_ascii_case("multipart/form-data") => Media::Multipart,
         _ => Media::Json,
     }
 }

@@ -2,11 +2,13 @@
 
 use super::body::{self, Given};
 use super::connection_guard::ConnectionGuard;
+use super::routes::Peer;
 use super::{handshake, headers, origin, query, reply, stream};
 use crate::accounts::Caller;
 use crate::deadline::{DEADLINE_GRACE, time_for};
 use crate::ingress::{IngressResponse, IngressState, METHOD, Operation, ResolvedEndpoint, too_late};
 use crate::request::IngressRequest;
+use axum::body::Body;
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, header, request::Parts};
@@ -54,11 +56,7 @@ pub async fn long(State(ingress): State<Arc<IngressState>>, names: LongNames, re
 }
 
 /// Like [`answer`], but turns an error into an HTTP response.
-pub async fn to(
-    ingress: &Arc<IngressState>,
-    found: Result<Arc<ResolvedEndpoint>, Error>,
-    request: Request,
-) -> Response {
+async fn to(ingress: &Arc<IngressState>, found: Result<Arc<ResolvedEndpoint>, Error>, request: Request) -> Response {
     answer(ingress, found, request).await.unwrap_or_else(|error| reply::error(&error))
 }
 
@@ -72,7 +70,6 @@ pub(super) async fn answer(
     found: Result<Arc<ResolvedEndpoint>, Error>,
     request: Request,
 ) -> Result<Response, Error> {
-    let arrived = Instant::now();
     let (parts, sent) = request.into_parts();
     if handshake::is_asked(&parts) {
         let admitted = Admitted::check(ingress, &parts, found).await;
@@ -84,7 +81,21 @@ pub(super) async fn answer(
         response.headers_mut().insert(header::ALLOW, METHODS);
         return Ok(response);
     }
-    let admitted = Admitted::check(ingress, &parts, found).await?;
+    let found = found.map(|resolved| ingress.catalogue.operation(&resolved));
+    plain(ingress, found, &parts, sent, parts.extensions.get().copied(), parts.extensions.get()).await
+}
+
+/// Answers a call that has a valid method and is not a WebSocket handshake.
+pub(super) async fn plain(
+    ingress: &IngressState,
+    found: Result<&Arc<Operation>, Error>,
+    parts: &Parts,
+    sent: Body,
+    peer: Option<Peer>,
+    guard: Option<&ConnectionGuard>,
+) -> Result<Response, Error> {
+    let arrived = Instant::now();
+    let admitted = Admitted::check_from(ingress, parts, peer, found).await?;
     let mut arriving = ingress.gate.arriving();
     let newest = admitted.operation.newest();
     let mut given = match parts.method {
@@ -98,25 +109,33 @@ pub(super) async fn answer(
     let ignored = admitted.check_fields(&mut given).inspect_err(refused)?;
     let prepared = admitted.prepare(given, arrived).inspect_err(refused);
     drop(arriving);
-    let response = async { respond(ingress, &parts, prepared?).await };
-    let mut response = response.await.unwrap_or_else(|error| reply::error(&error));
+    let response = match prepared {
+        Ok((resolved, request)) => {
+            let has_id = request.request_id != RequestId::None;
+            run(ingress, &resolved, request).await.and_then(|answer| respond(&resolved, answer, has_id, guard))
+        }
+        Err(error) => Err(error),
+    };
+    let mut response = response.unwrap_or_else(|error| reply::error(&error));
     // Error responses list the ignored fields too, because such a field is often the cause.
     headers::set_ignored_fields(response.headers_mut(), &ignored);
     Ok(response)
 }
 
-async fn respond(ingress: &IngressState, parts: &Parts, (resolved, request): Prepared) -> Result<Response, Error> {
-    let has_id = request.request_id != RequestId::None;
-    let mut response = match run(ingress, &resolved, request).await? {
+fn respond(
+    resolved: &Arc<ResolvedEndpoint>,
+    answer: IngressResponse,
+    has_id: bool,
+    guard: Option<&ConnectionGuard>,
+) -> Result<Response, Error> {
+    let mut response = match answer {
         IngressResponse::Reply(bytes) => reply::json(StatusCode::OK, &resolved.shown(&bytes)?),
         IngressResponse::Stale(bytes) => {
             let mut response = reply::json(StatusCode::OK, &resolved.shown(&bytes)?);
             headers::set_stale(response.headers_mut());
             response
         }
-        IngressResponse::Items(items) => {
-            stream::reply(resolved.clone(), items, parts.extensions.get::<ConnectionGuard>().cloned())
-        }
+        IngressResponse::Items(items) => stream::reply(resolved.clone(), items, guard.cloned()),
     };
     if resolved.endpoint.sensitive {
         response = reply::sensitive(response);
@@ -162,14 +181,26 @@ impl Admitted {
         parts: &Parts,
         found: Result<Arc<ResolvedEndpoint>, Error>,
     ) -> Result<Admitted, Error> {
-        let caller = origin::enter(ingress, parts, found.as_ref().ok().map(|resolved| resolved.endpoint.kind)).await?;
-        let resolved = found?;
+        let found = found.map(|resolved| ingress.catalogue.operation(&resolved));
+        Admitted::check_from(ingress, parts, parts.extensions.get().copied(), found).await
+    }
+
+    async fn check_from(
+        ingress: &IngressState,
+        parts: &Parts,
+        peer: Option<Peer>,
+        found: Result<&Arc<Operation>, Error>,
+    ) -> Result<Admitted, Error> {
+        let kind = found.as_ref().ok().map(|operation| operation.released().endpoint.kind);
+        let caller = origin::enter_from(ingress, parts, peer, kind).await?;
+        let operation = found?;
+        let resolved = operation.released();
         // Scopes are checked before the body is read.
         let refused = |error: &Error| ingress.calls.refused(&caller, &resolved.endpoint, error);
         ingress.authorize(&caller, &resolved.endpoint).inspect_err(refused)?;
         let admit = || {
             Ok(Admitted {
-                operation: ingress.catalogue.operation(&resolved).clone(),
+                operation: operation.clone(),
                 request_id: headers::request_id(&parts.headers)?,
                 time: time_for(headers::time_limit(&parts.headers)?),
                 trace: headers::trace(&parts.headers),

@@ -16,9 +16,12 @@ pub fn parse_proxy(text: &str) -> Result<IpNet, String> {
 
 /// Returns the client's address. If a proxy's entry is missing or malformed, that proxy counts as the client.
 pub fn of(peer: IpAddr, headers: &HeaderMap, trusted: &[IpNet]) -> IpAddr {
+    let mut client = peer.to_canonical();
+    if trusted.is_empty() {
+        return client;
+    }
     let lines = headers.get_all("x-forwarded-for").into_iter();
     let mut entries = lines.rev().flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','));
-    let mut client = peer.to_canonical();
     while trusted.iter().any(|network| network.contains(&client))
         && let Some(previous) = entries.next().and_then(parse_entry)
     {

@@ -33,18 +33,14 @@ impl Compressor {
         Compressor { permits: Arc::new(Semaphore::new(CONCURRENT_MAX)) }
     }
 
-    /// Returns the encoding that a request with these headers prefers.
-    pub fn wanted(headers: &HeaderMap) -> Option<Coding> {
-        Coding::chosen(headers.get(header::ACCEPT_ENCODING)?.to_str().ok()?)
-    }
-
-    pub async fn compress(&self, coding: Option<Coding>, mut response: Response) -> Response {
+    /// `accepted` is the request's `Accept-Encoding`.
+    pub async fn compress(&self, accepted: Option<HeaderValue>, mut response: Response) -> Response {
         if !is_compressible(&response) {
             return response;
         }
         response.headers_mut().append(header::VARY, HeaderValue::from_static("Accept-Encoding"));
-        match coding {
-            Some(coding) => compress_response(coding, response, self.permits.clone()).await,
+        match accepted.and_then(|accepted| Coding::chosen(accepted.to_str().ok()?)) {
+            Some(coding) => Box::pin(compress_response(coding, response, self.permits.clone())).await,
             None => response,
         }
     }
@@ -81,10 +77,10 @@ async fn compress_bytes(coding: Coding, plain: bytes::Bytes, permits: Arc<Semaph
 }
 
 fn is_compressible(response: &Response) -> bool {
-    let (headers, media) = (response.headers(), text(response.headers(), header::CONTENT_TYPE));
+    let headers = response.headers();
     response.status() == StatusCode::OK
         && response.body().size_hint().exact().is_some_and(|bytes| bytes >= BYTES_MIN)
-        && ["text", "json", "xml"].iter().any(|word| media.contains(word))
+        && ["text", "json", "xml"].iter().any(|word| text(headers, header::CONTENT_TYPE).contains(word))
         && !headers.contains_key(header::CONTENT_ENCODING)
         && !headers.contains_key(header::ACCEPT_RANGES)
         && !text(headers, header::CACHE_CONTROL).contains("no-transform")

@@ -1,7 +1,7 @@
 //! Accepts HTTP connections, limits their number and idle time, and drains them at shutdown.
 
 use super::connection_guard::ConnectionGuard;
-use super::middleware::Middleware;
+use super::middleware::{Client, Middleware};
 use super::public::OverTls;
 use super::routes::Peer;
 use super::timeout_stream::TimeoutStream;
@@ -9,11 +9,13 @@ use super::tls::Tls;
 use crate::ingress::DRAIN;
 use crate::log_throttle::LogThrottle;
 use crate::shutdown::Stop;
+use axum::response::Response;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::server::graceful::GracefulShutdown;
+use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -158,6 +160,28 @@ fn set_socket_options(stream: &TcpStream) {
     let _ = socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX));
 }
 
+/// What the requests of one connection share.
+struct ConnectionState {
+    middleware: Arc<Middleware>,
+    client: Client,
+    /// hyper times out the head of each request, but not the bytes that arrive before it has detected the HTTP version.
+    has_request: AtomicBool,
+}
+
+impl ConnectionState {
+    async fn answer(self: Arc<Self>, request: hyper::Request<Incoming>) -> Result<Response, Infallible> {
+        let version = request.version();
+        let mut reply = self.middleware.answer(request.map(axum::body::Body::new), &self.client).await;
+        // While the node shuts down, close the connection after this reply, so that the client's next request goes to
+        // another node. HTTP/2 uses GOAWAY instead.
+        let can_close = version <= hyper::Version::HTTP_11 && reply.status() != hyper::StatusCode::SWITCHING_PROTOCOLS;
+        if can_close && self.client.guard.as_ref().is_some_and(ConnectionGuard::is_leaving) {
+            reply.headers_mut().insert(hyper::header::CONNECTION, CLOSE);
+        }
+        Ok(reply)
+    }
+}
+
 /// Serves one connection until it ends. An upgraded connection continues without hyper.
 pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     stream: S,
@@ -168,28 +192,13 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     watcher: hyper_util::server::graceful::Watcher,
     guard: ConnectionGuard,
 ) {
-    // hyper times out the head of each request, but not the bytes that arrive before it has detected the HTTP version.
-    let has_request = Arc::new(AtomicBool::new(false));
+    let client = Client { peer: Peer(peer), tls, guard: Some(guard) };
+    let state = Arc::new(ConnectionState { middleware, client, has_request: AtomicBool::new(false) });
     let service = {
-        let (has_request, guard) = (has_request.clone(), guard.clone());
-        service_fn(move |mut request: hyper::Request<Incoming>| {
-            has_request.store(true, Ordering::Relaxed);
-            request.extensions_mut().insert(Peer(peer));
-            request.extensions_mut().insert(guard.clone());
-            if let Some(tls) = tls {
-                request.extensions_mut().insert(tls);
-            }
-            let (guard, version, middleware) = (guard.clone(), request.version(), middleware.clone());
-            async move {
-                let mut reply = middleware.answer(request.map(axum::body::Body::new)).await;
-                // While the node shuts down, close the connection after this reply, so that the client's next request
-                // goes to another node. HTTP/2 uses GOAWAY instead.
-                let upgrades = reply.status() == hyper::StatusCode::SWITCHING_PROTOCOLS;
-                if version <= hyper::Version::HTTP_11 && !upgrades && guard.is_leaving() {
-                    reply.headers_mut().insert(hyper::header::CONNECTION, CLOSE);
-                }
-                Ok::<_, std::convert::Infallible>(reply)
-            }
+        let state = state.clone();
+        service_fn(move |request: hyper::Request<Incoming>| {
+            state.has_request.store(true, Ordering::Relaxed);
+            state.clone().answer(request)
         })
     };
     let builder = builder(&limits);
@@ -204,7 +213,7 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     };
     let ended = match ended {
         Some(ended) => ended,
-        None if has_request.load(Ordering::Relaxed) => served.await,
+        None if state.has_request.load(Ordering::Relaxed) => served.await,
         None => {
             tracing::debug!(%peer, "closed a connection that sent no HTTP request");
             return;
@@ -213,17 +222,12 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     if let Err(error) = ended {
         tracing::debug!(%peer, %error, "an HTTP connection ended early");
     }
-    drop(guard);
 }
 
 fn builder(limits: &Limits) -> auto::Builder<TokioExecutor> {
     let mut builder = auto::Builder::new(TokioExecutor::new());
-    builder
-        .http1()
-        .timer(TokioTimer::new())
-        .header_read_timeout(limits.idle)
-        .max_buf_size(limits.head_bytes)
-        .max_headers(100);
+    // hyper allows 100 headers by default. Setting that limit would slow its parser down.
+    builder.http1().timer(TokioTimer::new()).header_read_timeout(limits.idle).max_buf_size(limits.head_bytes);
     builder
         .http2()
         .timer(TokioTimer::new())

@@ -9,7 +9,7 @@ use tokio::sync::OwnedSemaphorePermit;
 /// A client that reads nothing for this long is disconnected, so that another one can use its slot.
 pub const TAKES_WITHIN: Duration = Duration::from_secs(60);
 
-/// A connection's slot and the shutdown signal. The connection puts one into each request.
+/// A connection's slot and the shutdown signal. Each request can get a copy.
 #[derive(Clone)]
 pub struct ConnectionGuard {
     stop: Stop,

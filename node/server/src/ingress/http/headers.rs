@@ -3,6 +3,7 @@
 use crate::ingress::check_request_id;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use std::borrow::Cow;
 use std::time::Duration;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
@@ -26,16 +27,14 @@ const IGNORED_FIELDS_BYTES_MAX: usize = 1024;
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 
 /// Returns the token from `Authorization: Bearer TOKEN` or `Authorization: Basic base64(anything:TOKEN)`.
-pub fn key(headers: &HeaderMap) -> Option<String> {
+pub fn key(headers: &HeaderMap) -> Option<Cow<'_, str>> {
     let (scheme, rest) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-    match scheme.to_ascii_lowercase().as_str() {
-        "bearer" => Some(rest.trim().to_string()),
-        "basic" => {
-            let pair = String::from_utf8(STANDARD.decode(rest.trim()).ok()?).ok()?;
-            pair.split_once(':').map(|(_, key)| key.to_string())
-        }
-        _ => None,
+    if scheme.eq_ignore_ascii_case("bearer") {
+        return Some(rest.trim().into());
     }
+    let encoded = scheme.eq_ignore_ascii_case("basic").then(|| rest.trim())?;
+    let pair = String::from_utf8(STANDARD.decode(encoded).ok()?).ok()?;
+    pair.split_once(':').map(|(_, key)| key.to_string().into())
 }
 
 /// Returns the request id from `Idempotency-Key`, under which the call runs only once.

@@ -4,13 +4,16 @@
 //! of the time of a write call.
 
 use super::compress::Compressor;
+use super::connection_guard::ConnectionGuard;
+use super::public::OverTls;
 use super::public_routes::{PublicRouter, Routes, is_apps_host};
+use super::routes::Peer;
 use super::{call, cors, origin, reply, routes};
 use crate::hint::Credential;
 use crate::ingress::IngressState;
 use axum::Router;
 use axum::extract::Request;
-use axum::http::HeaderValue;
+use axum::http::{HeaderValue, header, request::Parts};
 use axum::response::{IntoResponse, Response};
 use std::sync::Arc;
 use tower::ServiceExt;
@@ -19,6 +22,27 @@ const TOKEN_IGNORED: HeaderValue = HeaderValue::from_static(
     "The token does not start with cmn_, so dev mode ignores it and runs calls as the operator. \
      Use commons dev --require-token to refuse it.",
 );
+
+/// The connection on which a request arrived.
+pub struct Client {
+    pub peer: Peer,
+    pub tls: Option<OverTls>,
+    /// It is absent in tests without a socket.
+    pub guard: Option<ConnectionGuard>,
+}
+
+impl Client {
+    /// Adds the connection to the request's extensions, where handlers look for it. A plain call saves that work.
+    fn extend(&self, parts: &mut Parts) {
+        parts.extensions.insert(self.peer);
+        if let Some(tls) = self.tls {
+            parts.extensions.insert(tls);
+        }
+        if let Some(guard) = &self.guard {
+            parts.extensions.insert(guard.clone());
+        }
+    }
+}
 
 /// The HTTP listener without its socket.
 pub struct Middleware {
@@ -40,39 +64,46 @@ impl Middleware {
         })
     }
 
-    pub async fn answer(&self, request: Request) -> Response {
-        let (info, coding) = (
-            cors::RequestInfo::of(&request, self.ingress.access.allowed_origins()),
-            Compressor::wanted(request.headers()),
-        );
+    pub async fn answer(&self, request: Request, client: &Client) -> Response {
+        let info = cors::RequestInfo::of(&request, self.ingress.access.allowed_origins());
+        let accepted = request.headers().get(header::ACCEPT_ENCODING).cloned();
         let (mut parts, body) = request.into_parts();
-        if let Some(https) = self.public_router.as_ref().and_then(PublicRouter::https)
-            && let Some(response) = Box::pin(https.intercept(&self.ingress, &parts)).await
-        {
-            return response;
+        if let Some(https) = self.public_router.as_ref().and_then(PublicRouter::https) {
+            client.extend(&mut parts);
+            if let Some(response) = Box::pin(https.intercept(&self.ingress, &parts)).await {
+                return response;
+            }
         }
         let visited = self.public_router.as_ref().and_then(|public_router| public_router.divert(&mut parts));
         // An app has cookies, so it must decide by itself which origins may read its responses.
         let has_cors = !is_apps_host(&parts);
-        let credential = origin::credential(&parts);
-        let request = Request::from_parts(parts, body);
-        let mut response = if info.is_preflight && has_cors {
-            ().into_response()
-        } else if let Some(resolved) = routes::plain_call(&self.ingress, &request).filter(|_| visited.is_none()) {
-            call::to(&self.ingress, Ok(resolved), request).await
-        } else {
-            visited.unwrap_or(&self.own).clone().oneshot(request).await.into_response()
-        };
+        let mut response =
+            if let Some(operation) = routes::plain_call(&self.ingress, &parts).filter(|_| visited.is_none()) {
+                let (peer, guard) = (Some(client.peer), client.guard.as_ref());
+                let answered = call::plain(&self.ingress, Ok(operation), &parts, body, peer, guard).await;
+                self.finish(answered.unwrap_or_else(|error| reply::error(&error)), || origin::credential(&parts))
+            } else {
+                client.extend(&mut parts);
+                let credential = origin::credential(&parts);
+                let response = match visited.unwrap_or(&self.own) {
+                    _ if info.is_preflight && has_cors => ().into_response(),
+                    router => Box::pin(router.clone().oneshot(Request::from_parts(parts, body))).await.into_response(),
+                };
+                if visited.is_none() { self.finish(response, || credential) } else { response }
+            };
         if has_cors {
             info.add_headers(response.headers_mut());
         }
-        if visited.is_none() {
-            reply::explain_unauthorized(&mut response, credential);
-            if self.ingress.access.is_keyless() && credential == Credential::Foreign {
-                response.headers_mut().insert("commons-warning", TOKEN_IGNORED);
-            }
-            self.ingress.calls.responded(response.status().as_u16());
+        self.compressor.compress(accepted, response).await
+    }
+
+    /// Counts a response on one of the node's own paths, and adds what it has to say about the caller's token.
+    fn finish(&self, mut response: Response, credential: impl Fn() -> Credential) -> Response {
+        reply::explain_unauthorized(&mut response, &credential);
+        if self.ingress.access.is_keyless() && credential() == Credential::Foreign {
+            response.headers_mut().insert("commons-warning", TOKEN_IGNORED);
         }
-        self.compressor.compress(coding, response).await
+        self.ingress.calls.responded(response.status().as_u16());
+        response
     }
 }

@@ -8,6 +8,7 @@ use crate::accounts::secret::is_commons_token;
 use crate::hint::Credential;
 use crate::ingress::IngressState;
 use axum::http::{HeaderMap, HeaderName, Method, header, request::Parts, uri::Authority};
+use std::borrow::Cow;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use wire::{Error, Kind, error::reasons};
 
@@ -15,14 +16,24 @@ const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 /// Authenticates the caller. `kind` is the kind of the called endpoint, if the request calls one.
 pub async fn enter(ingress: &IngressState, parts: &Parts, kind: Option<Kind>) -> Result<Caller, Error> {
-    let is_local = parts.extensions.get::<Peer>().is_some_and(|peer| peer.0.ip().to_canonical().is_loopback());
+    enter_from(ingress, parts, parts.extensions.get().copied(), kind).await
+}
+
+/// Like [`enter`], for a request whose extensions do not name its peer.
+pub async fn enter_from(
+    ingress: &IngressState,
+    parts: &Parts,
+    peer: Option<Peer>,
+    kind: Option<Kind>,
+) -> Result<Caller, Error> {
+    let is_local = peer.is_some_and(|peer| peer.0.ip().to_canonical().is_loopback());
     let token = token(parts);
     let in_url = token_in_url(parts);
     // Dev mode would otherwise run the call as the operator, and not as the account that the caller meant.
     if !token.as_deref().is_some_and(is_commons_token) && in_url.is_some_and(is_commons_token) {
         return Err(reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1"));
     }
-    let client = client(ingress, parts);
+    let client = peer.map(|peer| behind(ingress, parts, peer));
     let caller = ingress.access.check(token.as_deref(), is_local).await.inspect_err(|error| {
         if let Some(client) = client.filter(|_| token.is_some() && error.is(&reasons::UNAUTHORIZED)) {
             ingress.access.log_refused(client);
@@ -36,8 +47,11 @@ pub async fn enter(ingress: &IngressState, parts: &Parts, kind: Option<Kind>) ->
 
 /// Returns the address of the client, which may be behind trusted proxies.
 pub(super) fn client(ingress: &IngressState, parts: &Parts) -> Option<IpAddr> {
-    let Peer(peer) = parts.extensions.get()?;
-    Some(client_address::of(peer.ip(), &parts.headers, ingress.access.trusted_proxies()))
+    parts.extensions.get().map(|peer| behind(ingress, parts, *peer))
+}
+
+fn behind(ingress: &IngressState, parts: &Parts, Peer(peer): Peer) -> IpAddr {
+    client_address::of(peer.ip(), &parts.headers, ingress.access.trusted_proxies())
 }
 
 /// Classifies what the request presents as its token.
@@ -50,8 +64,8 @@ pub fn credential(parts: &Parts) -> Credential {
 }
 
 /// Returns the token of the `Authorization` header or, for a WebSocket, of its subprotocols.
-fn token(parts: &Parts) -> Option<String> {
-    let subprotocol = || handshake::key(&parts.headers).filter(|_| handshake::is_asked(parts)).map(str::to_string);
+fn token(parts: &Parts) -> Option<Cow<'_, str>> {
+    let subprotocol = || handshake::key(&parts.headers).filter(|_| handshake::is_asked(parts)).map(Cow::Borrowed);
     headers::key(&parts.headers).or_else(subprotocol)
 }
 

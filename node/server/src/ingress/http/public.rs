@@ -4,6 +4,7 @@
 use super::{headers, origin};
 use crate::ingress::IngressState;
 use axum::http::{HeaderName, HeaderValue, header, request::Parts, uri::Authority};
+use std::borrow::Cow;
 use wire::Error;
 
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
@@ -23,19 +24,23 @@ pub fn is_keyless(ingress: &IngressState) -> bool {
 }
 
 /// Returns the requested `host:port`. The result has no characters that are special in HTML, JSON or a shell.
-pub fn host(parts: &Parts) -> String {
+pub fn host(parts: &Parts) -> &str {
     let given = parts.headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let given = given.or_else(|| parts.uri.authority().map(Authority::as_str));
     let plain = |host: &&str| {
         let fits = host.len() <= 255 && !host.is_empty();
         fits && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-:[]".contains(&byte))
     };
-    given.filter(plain).unwrap_or(HERE).to_string()
+    given.filter(plain).unwrap_or(HERE)
 }
 
 /// Returns the requested host in lower case, without a port or a final dot.
-pub fn host_name(parts: &Parts) -> String {
-    host(parts).split(':').next().unwrap_or_default().trim_end_matches('.').to_ascii_lowercase()
+pub fn host_name(parts: &Parts) -> Cow<'_, str> {
+    lowercase(host(parts).split(':').next().unwrap_or_default().trim_end_matches('.'))
+}
+
+pub fn lowercase(host: &str) -> Cow<'_, str> {
+    if host.bytes().any(|byte| byte.is_ascii_uppercase()) { host.to_ascii_lowercase().into() } else { host.into() }
 }
 
 /// Marks each request that arrived over TLS.

@@ -10,10 +10,13 @@ use wire::{Error, Outcome, Source, error::reasons};
 const OUTCOME: HeaderName = HeaderName::from_static("commons-outcome");
 const SOURCE: HeaderName = HeaderName::from_static("commons-source");
 pub const JSON: HeaderValue = HeaderValue::from_static("application/json");
+/// Room for all headers of a usual response, including those of CORS.
+const HEADERS_USUAL: usize = 12;
 
 pub fn json(status: StatusCode, value: &Value) -> Response {
     let mut response = Response::new(Body::from(crate::ingress::json::print(value)));
     *response.status_mut() = status;
+    response.headers_mut().reserve(HEADERS_USUAL);
     response.headers_mut().insert(header::CONTENT_TYPE, JSON);
     response
 }
@@ -37,9 +40,9 @@ pub fn error(error: &Error) -> Response {
 }
 
 /// If `response` refuses the caller's token, gives it the hint for the kind of token that was sent.
-pub fn explain_unauthorized(response: &mut Response, credential: Credential) {
+pub fn explain_unauthorized(response: &mut Response, credential: impl Fn() -> Credential) {
     if let Some(error) = response.extensions_mut().remove::<Error>() {
-        *response.body_mut() = Body::from(object_for(&error, credential).to_string());
+        *response.body_mut() = Body::from(object_for(&error, credential()).to_string());
         response.headers_mut().remove(header::CONTENT_LENGTH);
     }
 }

@@ -4,16 +4,16 @@ use super::{
     call, client_module, console, explore, files, handshake, keys, mcp, metrics, multiplex, openapi, origin, outcome,
     reply,
 };
-use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH, ResolvedEndpoint};
+use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH, Operation};
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::{Method, StatusCode};
+use axum::http::{Method, StatusCode, request::Parts};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// The peer's address, which the connection adds to each request.
+/// The peer's address, which is among the extensions of each request that a router serves.
 #[derive(Clone, Copy, Debug)]
 pub struct Peer(pub SocketAddr);
 
@@ -43,10 +43,10 @@ pub fn router(ingress: Arc<IngressState>) -> Router {
 
 /// Resolves a plain `POST /v1/{service}/{Endpoint}`, which [`router`] would pass to `call::short`. Nearly every request
 /// has this form.
-pub fn plain_call(ingress: &IngressState, request: &Request) -> Option<Arc<ResolvedEndpoint>> {
-    let (service, endpoint) = request.uri().path().strip_prefix("/v1/")?.split_once('/')?;
-    let is_plain = request.method() == Method::POST && !matches!(service, "api" | "file");
-    ingress.catalogue.exact(service, endpoint).filter(|_| is_plain).cloned()
+pub fn plain_call<'a>(ingress: &'a IngressState, parts: &Parts) -> Option<&'a Arc<Operation>> {
+    let (service, endpoint) = parts.uri.path().strip_prefix("/v1/")?.split_once('/')?;
+    let is_plain = parts.method == Method::POST && !matches!(service, "api" | "file");
+    ingress.catalogue.exact_operation(service, endpoint).filter(|_| is_plain)
 }
 
 async fn ready(State(ingress): State<Arc<IngressState>>) -> Response {

@@ -234,10 +234,10 @@ impl Connection {
         if let RequestId::Caller(id) = &call.request_id {
             check_request_id(id).map_err(named)?;
         }
-        let operation = self.ingress.catalogue.operation(resolved);
+        let operation = || self.ingress.catalogue.operation(resolved);
         let (codec, sent, max) = match &call.body {
             Body::Binary { bytes, .. } => (Codec::Binary, bytes.0.len(), resolved.endpoint.body_bytes_max),
-            Body::Json(text) => (Codec::Json, text.0.len(), text_bytes_max(&operation.newest().endpoint)),
+            Body::Json(text) => (Codec::Json, text.0.len(), text_bytes_max(&operation().newest().endpoint)),
         };
         if sent > max {
             return Err(named(too_large(max)));
@@ -258,6 +258,7 @@ impl Connection {
                 // As over HTTP, a missing scope is reported before anything about the fields.
                 self.ingress.authorize(&self.caller, &resolved.endpoint)?;
                 let (mut request, active) = (json::body(&text.0).map_err(named)?, self.ingress.status.active_format());
+                let operation = operation();
                 operation.restrict_integers(&mut request, active);
                 // A reply frame has no place for the names of ignored fields.
                 operation.unknown_fields(&request, self.caller.strictness())?;

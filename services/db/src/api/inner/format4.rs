@@ -41,7 +41,7 @@ api_types! {
         /// The user's id, or empty if the caller is not signed in.
         #[schemars(transform = USER.on())]
         pub user: String,
-        /// The table's read rule. It is empty in a database, where each query reads the rule itself.
+        /// The table's read rule. It is empty where the query reads the rule itself, as it always does in a database.
         #[schemars(transform = QUERY.on())]
         pub rule: String,
         /// In a database, the address that the user has proved, or empty.

@@ -88,6 +88,14 @@ pub fn database_reader(user: &EndUser) -> Reader {
     Reader::default().user(user.id.clone()).email(user.proved_email.clone())
 }
 
+/// Gives a reader who comes without a rule the head's read rule, and returns whether it did. It refuses the reader if
+/// there is no such rule, which is always so in other parts.
+pub fn fill_in(view: &View, reader: Option<&mut Reader>) -> Result<bool> {
+    let Some(reader) = reader.filter(|reader| reader.rule.is_empty()) else { return Ok(false) };
+    reader.rule = view.get_or_default(&RULES)?.rules.read;
+    if reader.rule.is_empty() { Err(not_allowed()) } else { Ok(true) }
+}
+
 /// Fails if the read rule has changed since the handler looked it up, and otherwise returns the version from which it
 /// applies. Only a head has rules, so the check passes in other parts.
 pub fn check_current(view: &View, reader: Option<&Reader>) -> Result<i64> {

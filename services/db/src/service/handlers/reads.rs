@@ -10,8 +10,8 @@ use crate::service::query::merge::{self, Merged};
 use crate::service::query::{groups, order};
 use crate::service::record::field;
 use crate::service::table::part;
-use sdk::EndUser;
 use sdk::prelude::*;
+use sdk::{EndUser, Format};
 use service_support_common::inner::{as_own, call};
 use service_support_query::sort_key::{Direction, SortKey};
 use std::collections::BTreeSet;
@@ -93,9 +93,14 @@ async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadV2Request) -> Result<Mer
     let fields = field::outermost_paths(&fields)?;
     fields.iter().chain([&order_by]).try_for_each(|field| check_supported(cx, field))?;
     let after = Bytes(SortKey::from_cursor(&cursor, &written, direction)?.0);
+    let mut first = StepRequest { id, query, order_by, order, fields, after, ..Default::default() };
+    let is_by_id = !first.id.is_empty() && offset == 0 && cx.is_active(Format::V5) && !table.contains('/');
+    if let Some(user) = user.filter(|_| is_by_id) {
+        return by_id(cx, user, table, first, params, limit).await.map_err(hide_table);
+    }
     let (part, bindings) = bind(cx, user, table, params).await?;
     let bindings = bindings.expand(expand);
-    let mut first = StepRequest { part, id, query, order_by, order, fields, after, ..Default::default() };
+    first.part = part;
     if offset > 0 {
         // The skipped records may take up gigabytes, so only their keys are read to find where the page starts.
         let mut skipped = merge::run(cx, StepRequest { keys_only: true, ..first.clone() }, &bindings, offset).await?;
@@ -103,6 +108,27 @@ async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadV2Request) -> Result<Mer
         first.after = last;
     }
     merge::run(cx, first, &bindings, limit).await
+}
+
+/// Reads an end user's record from a standalone table. The head applies its own read rule, which saves the query that
+/// looks the rule up, unless the record is in another part.
+async fn by_id(
+    cx: &Cx,
+    user: &EndUser,
+    table: String,
+    first: StepRequest,
+    params: JsonObject,
+    limit: i32,
+) -> Result<Merged> {
+    let first = StepRequest { part: find(cx, table).await?, ..first };
+    let bindings = Bindings::default().params(params).reader(Some(Reader::default().user(user.id.clone())));
+    match merge::run(cx, first.clone(), &bindings, limit).await {
+        Err(error) if error.is(&RULES_CHANGED) => {
+            let rules = call(cx, InspectRequest { table: first.part.clone() }).await?.rules;
+            merge::run(cx, first, &bindings.reader(rules::reader(Some(user), rules)?), limit).await
+        }
+        found => found,
+    }
 }
 
 pub fn page_size(offset: i32, limit: i32) -> Result<i32> {

@@ -105,6 +105,21 @@ fn a_query_cannot_escape_the_rule() {
 }
 
 #[test]
+fn a_read_by_id_obeys_the_current_rule_in_the_head_and_in_other_parts() {
+    for split_rows in [0, 1] {
+        let s = owned(split_rows);
+        let found = |user| ["a", "b", "c", "missing"].map(|id| ids_of(&s, user, json!({"id": id}))).concat();
+        assert_eq!(["ann", "bob", ""].map(found), ["ac", "b", ""]);
+        set_rules(&s, "owner != $user");
+        assert_eq!(["ann", "bob", ""].map(found), ["b", "ac", ""]);
+        s.ask::<SetRulesRequest>(json!({"create": "true"})).unwrap();
+        for id in ["a", "c", "missing"] {
+            assert!(as_user::<ReadV2Request>(&s, "ann", json!({"id": id})).unwrap_err().is(&NOT_ALLOWED));
+        }
+    }
+}
+
+#[test]
 fn errors_do_not_distinguish_a_hidden_record_from_a_missing_one() {
     for split_rows in [0, 1] {
         let s = owned(split_rows);

@@ -1,7 +1,7 @@
 //! Tests the file routes against the real `file` service in a sandbox.
 
-use crate::ingress::http::Peer;
 use crate::ingress::http::middleware::Middleware;
+use crate::ingress::http::tests::client_at;
 use crate::ingress::{Catalogue, IngressState};
 use crate::testing::{Fake, TOKEN, ingress};
 use actors::call::{Answer, Call, Dispatch, Pending};
@@ -70,9 +70,8 @@ async fn send(
     for (name, value) in headers {
         request = request.header(*name, *value);
     }
-    let mut request = request.body(body.into()).unwrap();
-    request.extensions_mut().insert(Peer(([127, 0, 0, 1], 5000).into()));
-    let (parts, body) = Middleware::new(ingress.clone(), None).answer(request).await.into_parts();
+    let (request, client) = (request.body(body.into()).unwrap(), client_at([127, 0, 0, 1]));
+    let (parts, body) = Middleware::new(ingress.clone(), None).answer(request, &client).await.into_parts();
     (parts.status.as_u16(), parts.headers, body.collect().await.unwrap().to_bytes().to_vec())
 }
 

@@ -123,7 +123,7 @@ impl Routes {
             let (routed, resolved) = self.by_name.get(name)?.clone();
             Some(Found { routed, resolved, origin, rest: rest.into() })
         };
-        let host = public::host(parts).to_ascii_lowercase();
+        let host = public::lowercase(public::host(parts));
         let label = host.split(':').next()?.split_once('.').filter(|(_, of)| Some(*of) == self.domain.as_deref());
         let by_host = label.and_then(|(name, _)| found(name, Origin::Route, target));
         by_host.or_else(|| target.split_once('/').and_then(|(name, rest)| found(name, Origin::Node, rest)))

@@ -74,8 +74,7 @@ async fn a_valid_token_works_from_any_origin_and_an_invalid_one_never_does() {
 #[tokio::test]
 async fn a_caller_on_another_machine_needs_a_token() {
     let server = ingress(Fake::echo(), |ingress| ingress.access = Access::dev(TOKEN, "local"));
-    let mut asked = request("POST", "/v1/demo/Credit", &[], "");
-    asked.extensions_mut().insert(Peer(([10, 0, 0, 7], 5000).into()));
-    let response = Middleware::new(server, None).answer(asked).await;
+    let asked = request("POST", "/v1/demo/Credit", &[], "");
+    let response = Middleware::new(server, None).answer(asked, &client_at([10, 0, 0, 7])).await;
     assert_eq!(response.status().as_u16(), 401);
 }

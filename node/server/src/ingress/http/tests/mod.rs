@@ -1,7 +1,7 @@
 //! Tests the HTTP listener without a socket: what it accepts, returns and refuses.
 
 use super::Peer;
-use super::middleware::Middleware;
+use super::middleware::{Client, Middleware};
 use crate::accounts::Access;
 use crate::ingress::IngressState;
 use crate::limiter::{AdmissionLimiter, Bounds};
@@ -43,10 +43,12 @@ impl Reply {
     }
 }
 
+pub(super) fn client_at(address: [u8; 4]) -> Client {
+    Client { peer: Peer((address, 5000).into()), tls: None, guard: None }
+}
+
 async fn send(ingress: &Arc<IngressState>, request: Request<Body>) -> Reply {
-    let mut request = request;
-    request.extensions_mut().insert(Peer(([127, 0, 0, 1], 5000).into()));
-    let response = Middleware::new(ingress.clone(), None).answer(request).await;
+    let response = Middleware::new(ingress.clone(), None).answer(request, &client_at([127, 0, 0, 1])).await;
     let (parts, body) = response.into_parts();
     let bytes = body.collect().await.unwrap().to_bytes();
     Reply { code: parts.status.as_u16(), headers: parts.headers, text: String::from_utf8(bytes.to_vec()).unwrap() }
