@@ -87,7 +87,7 @@ async fn fail(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
         ours.settled().await?;
     }
     let what = format!("s without writes after kill -9 of a leader, the longest of {}", bench.args.rounds);
-    Ok(vec![Figure { target: Some((2.5, 1.0)), ..figure("fail", what, longest.as_secs_f64()) }])
+    Ok(vec![Figure { target: Some((0.5, 0.2)), ..figure("fail", what, longest.as_secs_f64()) }])
 }
 
 async fn flat(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {

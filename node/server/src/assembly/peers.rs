@@ -7,7 +7,7 @@ use actors::router::Router;
 use bytes::Bytes;
 use cluster::contact::CutOff;
 use cluster::member::{Member, kind};
-use cluster::runtime::{LoopDriver, Receiver, messages};
+use cluster::runtime::{LoopDriver, Receiver, messages, node_down};
 use cluster::skew::SkewStatus;
 use cluster::transport::{CallError, Inbound, Network};
 use futures::future::BoxFuture;
@@ -60,6 +60,14 @@ impl Inbound for PeerHandler {
         match messages(frame) {
             Some(inputs) => driver.run_turn(inputs),
             None => tracing::warn!(%from, "cannot decode a consensus frame"),
+        }
+    }
+
+    fn down(&self, peer: NodeId) {
+        let Some(incoming) = self.0.upgrade() else { return };
+        if let (Some(driver), Some(member)) = (incoming.driver.get(), incoming.member.get()) {
+            let meta = member.meta().borrow().clone();
+            driver.run_turn(node_down(&meta.topology, peer));
         }
     }
 
