@@ -6,7 +6,7 @@
 //! | 2 | The handshake lists the sender's formats. Meta rows have a version byte and travel as rows. `Away` frames. |
 //! | 3 | The data key is wrapped under the cluster secret. Message batches between routers, and held replies. |
 //! | 4 | [Extensions](crate::extension) of released endpoints, and the rows and messages that they need. Idempotency records hash requests with XXH3. |
-//! | 5 | The stored replies of functions, tagged request ids, the voters in meta, clock heartbeats, and the rows and messages of audits. |
+//! | 5 | The stored replies of functions, tagged request ids, the voters in meta, clock heartbeats, audits, databases, actors, workflows, overwritten session records and the word counts of search. |
 //!
 //! A binary *knows* a range of formats ([`Formats::KNOWN`]). A cluster writes only its *active* format, which is a row
 //! of the meta group and is raised once every node knows a newer one. Until then each node can go back to its previous
