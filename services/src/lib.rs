@@ -126,5 +126,6 @@ catalogue! {
     "wallet" => service_wallet as wallet,
     "weather" => service_weather as weather,
     "wordle" => service_wordle as wordle,
+    "workflow" => service_workflow as workflow,
     "youtube" => service_youtube as youtube,
 }

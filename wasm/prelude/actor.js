@@ -209,7 +209,7 @@ function ownMethod(actor, method) {
  * Serialises a value, and throws where JSON would silently lose or change a part of it.
  * @param {unknown} value @param {string} what
  */
-function toJson(value, what) {
+export function toJson(value, what) {
   /** @type {(name: string, part: unknown) => unknown} */
   const check = (name, part) => {
     let problem = "";

@@ -1,8 +1,11 @@
 // The host function, and the event loop that waits on it for timers and for the replies of host calls.
 
 /** @type {(operation: string, json?: string, data?: string | ArrayBuffer) => any} */
-export const host = Reflect.get(globalThis, "host");
+export let host = Reflect.get(globalThis, "host");
 Reflect.deleteProperty(globalThis, "host");
+
+/** Lets a workflow's replay filter what reaches the host. @param {typeof host} replacement */
+export const replaceHost = (replacement) => void (host = replacement);
 
 /** The host allows this many calls in flight. */
 const IN_FLIGHT_MAX = 8;

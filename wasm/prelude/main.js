@@ -18,6 +18,7 @@ import { advance, clearTimeout, hasCalls, hasRequests, hasTimers, host, setInter
 import { CommonsError, call, fetch, stream } from "./network.js";
 import { TEST_ENTRYPOINT, runTest } from "./test.js";
 import { Delivery, requestBody } from "./visitor.js";
+import { WORKFLOW_ENTRYPOINT, answerWorkflowRequest, resumeReplay } from "./workflow.js";
 
 export { describe };
 
@@ -110,6 +111,9 @@ async function invoke({ request: head, entrypoint, isTested }) {
   /** @type {ArrayBuffer} */
   let body = host("body");
   const module = await exported;
+  if (entrypoint === WORKFLOW_ENTRYPOINT) {
+    return void (response = new Response(await answerWorkflowRequest(module.exports, decode(body))));
+  }
   if (entrypoint === ACTOR_ENTRYPOINT) {
     return void (response = new Response(await answerActorRequest(module.exports, decode(body), environment())));
   }
@@ -157,6 +161,7 @@ export function rejected(promise, ...reason) {
 }
 
 export function step() {
+  if (resumeReplay()) return;
   if (response && !delivery) {
     delivery = new Delivery(response, visitor, fail, (reason) => received && abortRequest(received, reason));
     // The promise callbacks of a stream must run before the next wait.

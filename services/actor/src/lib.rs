@@ -5,6 +5,8 @@
 //! turn came first (P33), so safety needs no lock or lease.
 //!
 //! A class is an entity too, with its versions, its log and the queue of actors that wait for its workers.
+//!
+//! The runs of workflows are actors too. Their class is built in, and only the `workflow` service can reach them.
 
 #![recursion_limit = "512"]
 

@@ -21,6 +21,7 @@ const GUIDES: &[(&[&str], &str, &str)] = &[
     (&["search"], "Search", "guides/search.md"),
     (&["user"], "Users and login", "guides/users.md"),
     (&["wallet"], "Payments", "guides/payments.md"),
+    (&["workflow"], "Workflows", "guides/workflows.md"),
 ];
 
 /// Returns the page with a new reference. `old` is the page as it is on disk, which is empty for a new service.

@@ -22,7 +22,8 @@ pub(super) struct Guest {
 pub(crate) fn takes_context(endpoint: &Endpoint) -> bool {
     endpoint.kind == Kind::Handler
         && endpoint.name != "Serve"
-        && (endpoint.service == "actor" || SERVICES.iter().any(|(name, _)| *name == endpoint.service))
+        && (["actor", "workflow"].contains(&endpoint.service)
+            || SERVICES.iter().any(|(name, _)| *name == endpoint.service))
 }
 
 /// Overwrites the request's `context`, whatever the client sent. A request without that field stays as it is.
@@ -39,9 +40,10 @@ pub(crate) fn add_context(
     time: Duration,
     active: Format,
 ) -> Result<Call, Error> {
+    let keeps_results = call.endpoint.public_name() == "Call" || call.endpoint.service == "workflow";
     let invoker = match &call.request_id {
         // Older nodes would treat the invoker as part of the id, and so would a deployment that stores the id.
-        _ if active < Format::V5 || call.endpoint.public_name() != "Call" => Invoker::Caller,
+        _ if active < Format::V5 || !keeps_results => Invoker::Caller,
         RequestId::None => Invoker::Caller,
         RequestId::Session { .. } => Invoker::Session,
         RequestId::Caller(id) => match CallId::parse(id).origin() {

@@ -1,6 +1,7 @@
 //! The requests and responses of the internal endpoints.
 
 use super::classes::SOURCE;
+use super::runs::RunChanges;
 use super::turns::OUTCOMES;
 use super::{Class, Event, KEY, METHODS, Message, NUMBER, Outcome, Problem, ServiceCall, Turn};
 use super::{STATE, TEXT, VALUE, VERSION, WORD};
@@ -288,6 +289,8 @@ api_types! {
         pub by_worker: bool,
         /// Whether the runner is a job that will run the next turn too.
         pub continues: bool,
+        /// What else changes, if the actor is the run of a workflow.
+        pub run: Option<RunChanges>,
     }
 
     /// The result of a commit.

@@ -3,6 +3,8 @@
 mod actors;
 mod classes;
 mod internal;
+#[doc(hidden)]
+pub mod runs;
 mod turns;
 
 pub use actors::*;
@@ -14,6 +16,7 @@ pub use service_support_guest::reasons::{
 };
 pub use turns::*;
 
+use runs::*;
 use service_support_guest::code::Piece;
 use service_support_guest::logs::LogLines;
 use wire::limits::Bound;
@@ -67,6 +70,18 @@ endpoints! { actor since(Format::V5):
     internal Query Events(EventsRequest) -> Events, key entity;
     internal Handler Run(RunRequest) -> Done;
     internal Handler Invoke(InvokeRequest) -> Done;
+
+    internal sensitive body(5 << 20) Handler PrepareWorkflows(PrepareWorkflowsRequest) -> Prepared;
+    internal Gather Workflows(WorkflowsRequest) -> WorkflowsResponse, page(classes: Class, 100..1000);
+    internal sensitive Query DescribeWorkflow(DescribeWorkflowRequest) -> DescribeResponse, key entity;
+    internal Query WorkflowLogs(WorkflowLogsRequest) -> LogsResponse, key entity;
+    internal frees Command DeleteWorkflow(DeleteWorkflowRequest) -> DeleteResponse, key entity;
+    internal Handler CallRun(CallRunRequest) -> RunReply;
+    internal Query ShowRun(ShowRunRequest) -> StatusResponse, key entity;
+    internal Gather Runs(RunsRequest) -> RunsResponse, page(runs: Run, 100..1000);
+    internal Query ReadRun(ReadRunRequest) -> StoredRun, key entity;
+    internal Command EndStep(EndStepRequest) -> Done, key entity;
+    internal Handler RunStep(RunStepRequest) -> Done;
 }
 
 /// No class with this name is deployed.

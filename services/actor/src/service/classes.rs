@@ -1,6 +1,7 @@
 //! The rows of a class, and the commands and queries that use them.
 
 use super::rows::{fresh, keep_reply_briefly};
+use super::workflow::is_workflow;
 use crate::api::*;
 use sdk::blob::{self, Blob};
 use sdk::prelude::*;
@@ -115,7 +116,7 @@ pub fn delete(tx: &mut Tx, _: DeleteClassRequest) -> Result<DeleteResponse> {
 }
 
 pub fn list() -> Listing<ClassesRequest, ClassRecord> {
-    Listing::of(&CLASS, |_, record, _| Some(record.shown))
+    Listing::of(&CLASS, |entity, record, _| (!is_workflow(entity)).then_some(record.shown))
 }
 
 pub fn describe(view: &View, _: DescribeRequest) -> Result<DescribeResponse> {

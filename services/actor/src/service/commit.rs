@@ -6,7 +6,7 @@
 use super::inbox::{self, new_chain};
 use super::mutants::Mutant;
 use super::rows::*;
-use super::{calls, events};
+use super::{calls, events, workflow};
 use crate::api::*;
 use sdk::prelude::*;
 use std::time::Duration;
@@ -24,7 +24,7 @@ const SIDE_BUDGET: u32 = 250;
 /// The method that decides who may watch. It has no effects.
 pub const WATCH: &str = "watch";
 
-pub fn apply(tx: &mut Tx, req: ApplyRequest) -> Result<Applied> {
+pub fn apply(tx: &mut Tx, mut req: ApplyRequest) -> Result<Applied> {
     keep_reply_briefly(tx);
     let Some(mut record) = tx.get(&ACTOR)?.filter(|record| !record.inbox.is_empty()) else {
         return Ok(Applied::default());
@@ -49,13 +49,19 @@ pub fn apply(tx: &mut Tx, req: ApplyRequest) -> Result<Applied> {
     }
     let failure = match &req.failure {
         Some(failure) => Some((failure.clone(), if req.by_worker { record.reserved } else { req.attempted })),
+        // The built-in class of workflows keeps to limits of its own.
+        None if req.run.is_some() => None,
         None => broken_limit(tx, &record, &req, &messages)?.map(|problem| (problem, messages.len() as u32)),
     };
     let (has_outcomes, continues) = (failure.is_none(), req.continues);
     (record.code, record.has_workers) = (req.code.clone(), req.by_worker);
     match failure {
         Some((problem, attempted)) => fail(tx, &mut record, attempted, problem)?,
-        None => succeed(tx, &mut record, req, messages)?,
+        None => {
+            let run = req.run.take();
+            succeed(tx, &mut record, req, messages)?;
+            run.map_or(Ok(()), |changes| workflow::commit(tx, &mut record, changes))?;
+        }
     }
     (record.revision, record.reserved) = (tx.new_id(), 0);
     inbox::schedule(tx, &mut record, continues)?;

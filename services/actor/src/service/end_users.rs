@@ -11,7 +11,7 @@ use wire::Outcome as CallOutcome;
 
 pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallResponse> {
     let loaded = open(&cx, &req.class, &req.method).await?;
-    runner::call_as(&cx, loaded, req, Some(shown(&user))).await.map_err(without_details)
+    runner::call_as(&cx, Some(loaded), req, Some(shown(&user))).await.map_err(without_details)
 }
 
 /// Fails unless the class lets the user watch this actor. A class without a method `watch` lets every user.
@@ -21,7 +21,8 @@ pub async fn check_watch(cx: &Cx, user: &EndUser, class: &str, key: &str) -> Res
         return Ok(());
     }
     let request = CallRequest::default().class(class.into()).key(key.into()).method(WATCH.into());
-    match runner::call_as(&fresh(cx), loaded, request, Some(shown(user))).await.map_err(without_details)?.result.0 {
+    match runner::call_as(&fresh(cx), Some(loaded), request, Some(shown(user))).await.map_err(without_details)?.result.0
+    {
         // A script answers with a boolean, and a worker that agrees with null.
         serde_json::Value::Bool(false) => Err(NOT_ALLOWED.because("the actor's method watch did not return true")),
         _ => Ok(()),

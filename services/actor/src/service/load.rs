@@ -1,5 +1,6 @@
 //! Limits on the work that actors do on this node. They only share the node fairly, and safety never depends on them.
 
+use crate::api::runs::workflow_name;
 use sdk::prelude::*;
 use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
 use service_support_guest::reasons::{ENGINE_DOWN, TOO_BUSY};
@@ -17,6 +18,8 @@ pub enum Work {
     Run,
     /// A job that calls a service.
     Call,
+    /// A job that runs a step of a workflow.
+    Step,
     /// A runner of this actor.
     Turn(String),
 }
@@ -71,7 +74,7 @@ pub async fn admit_turn(cx: &Cx, class: &str) -> Result<()> {
 }
 
 pub fn label(class: &str) -> String {
-    format!("actor:{class}")
+    if workflow_name(class).is_some() { class.into() } else { format!("actor:{class}") }
 }
 
 pub fn guest_call(cx: &Cx, class: &str) -> GuestCall {

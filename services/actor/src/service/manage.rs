@@ -2,6 +2,7 @@
 
 use super::commit::{TIMERS_MAX, timer_name};
 use super::rows::*;
+use super::workflow::is_workflow;
 use super::{calls, events, inbox};
 use crate::api::*;
 use sdk::Limit;
@@ -14,7 +15,7 @@ const BATCH: (usize, usize) = (100, 1 << 20);
 
 pub fn list() -> Listing<ListRequest, Record> {
     let item = |entity: &str, record: Record, req: &ListRequest| {
-        let is_of_class = req.class.is_empty() || split(entity).0 == req.class;
+        let is_of_class = req.class.is_empty() && !is_workflow(entity) || split(entity).0 == req.class;
         (is_of_class && (!req.dead_letters || record.dead_letters > 0)).then(|| record.summary(entity))
     };
     Listing::of(&ACTOR, item).prefix(|req| &req.class)

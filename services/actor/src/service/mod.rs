@@ -19,6 +19,7 @@ mod script;
 mod tests;
 mod watch;
 mod workers;
+mod workflow;
 
 use crate::api::*;
 use sdk::Service;
@@ -51,6 +52,7 @@ pub fn service() -> Service {
         .row(&workers::QUEUE)
         .table(&workers::QUEUED)
         .table(&workers::POSITIONS)
+        .row(&workflow::RUN)
         .handler(deploy::deploy)
         .handler(runner::call)
         .handler(runner::send)
@@ -94,6 +96,17 @@ pub fn service() -> Service {
         .query(events::read)
         .job(runner::run)
         .job(calls::invoke)
+        .handler(workflow::prepare)
+        .gather(workflow::list_classes())
+        .query(workflow::describe)
+        .query(workflow::logs)
+        .command(workflow::delete_class)
+        .handler(workflow::call)
+        .query(workflow::show)
+        .gather(workflow::list())
+        .query(workflow::read)
+        .command(workflow::step::end)
+        .job(workflow::step::run)
         .user_handler(Audience::SignedIn, end_users::call)
         .user_handler(Audience::SignedIn, presence::signal_as_user)
         .user_stream(Audience::SignedIn, watch::watch_as_user)

@@ -23,6 +23,10 @@ pub enum Mutant {
     KeepCode,
     /// Nothing starts a new runner when a runner is lost (P36).
     NeverWake,
+    /// The calls of a workflow's step get new request ids in each attempt (P38).
+    RenumberStep,
+    /// A step that may run only once is repeated after an interruption (P38).
+    RepeatOnce,
 }
 
 #[cfg(feature = "mutants")]

@@ -6,6 +6,7 @@ use super::load::{self, Work};
 use super::mutants::Mutant;
 use super::rows::{fresh, problem, split};
 use super::script::{self, Output, Ran};
+use super::workflow;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
@@ -32,11 +33,11 @@ pub async fn send(cx: Cx, req: SendRequest) -> Result<SendResponse> {
 
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     let loaded = classes::load(&cx, &req.class).await?;
-    call_as(&cx, loaded, req, None).await
+    call_as(&cx, Some(loaded), req, None).await
 }
 
 /// Posts a message and waits for its outcome. `loaded` must have been read during this call.
-pub async fn call_as(cx: &Cx, loaded: Loaded, req: CallRequest, user: Option<User>) -> Result<CallResponse> {
+pub async fn call_as(cx: &Cx, loaded: Option<Loaded>, req: CallRequest, user: Option<User>) -> Result<CallResponse> {
     let entity = actor_id(&req.class, &req.key);
     let message = Message::default().method(req.method).args(req.args).user(user);
     // This request must be the same in every attempt (P12), so nothing in it depends on the class.
@@ -63,11 +64,12 @@ fn retention(context: &Context) -> Duration {
 
 /// Waits for the outcome of a message. The caller runs a turn when its message is the next one, or when the actor's
 /// runner is overdue, as it is while a restored cluster is paused.
-async fn wait(cx: &Cx, entity: String, loaded: Loaded, posted: Posted) -> Result<Outcome> {
+async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted) -> Result<Outcome> {
     let request = AwaitRequest { entity: entity.clone(), id: posted.id.clone(), position: posted.position };
-    let (has_workers, nothing) = (loaded.class.runtime == WORKER, Progress::default());
+    let (has_workers, nothing) =
+        (loaded.as_ref().is_some_and(|loaded| loaded.class.runtime == WORKER), Progress::default());
     let (mut is_next, mut is_overdue) = (posted.is_first && !(has_workers && posted.is_offered), false);
-    let (mut known, mut retries) = (Some((loaded, posted.id.clone())), 0);
+    let (mut known, mut retries) = (loaded.map(|loaded| (loaded, posted.id.clone())), 0);
     loop {
         let runners_max = if is_next { u32::MAX } else { 1 };
         let may_run = is_next || is_overdue && !has_workers;
@@ -149,6 +151,11 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, contin
     let mut request = ApplyRequest::default().entity(entity.into()).revision(turn.revision.clone());
     (request.attempted, request.continues) = (turn.messages.len() as u32, continues);
     let ran = match loaded {
+        _ if workflow::is_workflow(&turn.class) => {
+            let (ran, changes) = workflow::turn::run(cx, loaded.as_ref(), &turn).await?;
+            (request.code, request.run) = (loaded.map(|loaded| loaded.revision).unwrap_or_default(), Some(changes));
+            ran
+        }
         None => {
             let error = problem(CLASS_NOT_FOUND, format!("the class {} is not deployed", turn.class));
             Ran { output: Err(error), logs: vec![] }

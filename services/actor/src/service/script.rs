@@ -19,6 +19,9 @@ use std::sync::OnceLock;
 /// The entrypoint that makes the prelude run a script's classes.
 pub const ENTRYPOINT: &str = "commons:actor";
 
+/// The URL of every request to a script, which never sees it.
+pub const URL: &str = "http://localhost/";
+
 /// The response of a turn.
 #[derive(Default, Deserialize)]
 pub struct Output {
@@ -44,7 +47,7 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
     }
     let read = || async { Ok(source.as_bytes().to_vec()) }.boxed();
     let guest = Guest { label: label(""), settings, digest: &digest(source.as_bytes()), code: &read };
-    let response = match execute(cx, caller, &guest, None).await?.result {
+    let response = match execute(cx, caller, &guest, String::new(), None).await?.result {
         Ok(response) => response,
         Err(Failure::Threw(why) | Failure::Limit(why) | Failure::Time(why)) => return Err(BAD_CODE.because(why)),
         Err(failure) => return Err(failure.into()),
@@ -56,12 +59,8 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
 
 /// Runs a turn. An error means that the turn could not be run for a reason other than its messages.
 pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
-    let (entity, digest) = (&class_id(&turn.class), &loaded.code.digest);
-    let piece_at = |at| ReadCodeRequest { entity: entity.clone(), digest: digest.clone(), at };
-    let read = || loaded.code.read(cx, piece_at).boxed();
-    let guest = Guest { label: label(&turn.class), settings: &loaded.settings, digest, code: &read };
-    // A turn gets its whole time limit whoever waits for it, because running out of time counts as a crash.
-    let Report { result, logs } = execute(cx, &Context::default(), &guest, Some(turn)).await?;
+    let body = wire::exact::print(serde_json::json!(turn).to_string());
+    let Report { result, logs } = run_confined(cx, loaded, body, Some(turn)).await?;
     let output = match result {
         Ok(response) => parse(&response).map_err(|why| problem(LIMIT_EXCEEDED, why)),
         Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_))) => return Err(failure.into()),
@@ -71,15 +70,30 @@ pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
     Ok(Ran { output, logs })
 }
 
-async fn execute(cx: &Cx, caller: &Context, guest: &Guest<'_>, turn: Option<&Turn>) -> Result<Report> {
-    let body = turn.map(|turn| wire::exact::print(serde_json::json!(turn).to_string())).unwrap_or_default();
-    let host = TurnHost { cx, code: guest.code, turn, interrupted: OnceLock::new() };
-    let report =
-        guest.run_confined(cx, caller, HttpRequest::post_json("http://localhost/".into(), body), &host).await?;
+/// Passes `body` to a class's script, which can read the rows of the actor of `turn` and do nothing else.
+pub async fn run_confined(cx: &Cx, loaded: &Loaded, body: String, turn: Option<&Turn>) -> Result<Report> {
+    let read = || read_code(cx, loaded).boxed();
+    let (label, settings, digest) = (label(&loaded.class.name), &loaded.settings, &loaded.code.digest);
+    // A turn gets its whole time limit whoever waits for it, because running out of time counts as a crash.
+    execute(cx, &Context::default(), &Guest { label, settings, digest, code: &read }, body, turn).await
+}
+
+pub async fn read_code(cx: &Cx, loaded: &Loaded) -> Result<Vec<u8>> {
+    let piece = ReadCodeRequest::default().entity(class_id(&loaded.class.name)).digest(loaded.code.digest.clone());
+    loaded.code.read(cx, |at| piece.clone().at(at)).await
+}
+
+async fn execute(cx: &Cx, caller: &Context, guest: &Guest<'_>, body: String, turn: Option<&Turn>) -> Result<Report> {
+    let refusal = match guest.settings.entrypoint.as_str() {
+        ENTRYPOINT => "an actor cannot use fetch or commons.call: use this.call, which is made after the commit",
+        _ => "a workflow can use fetch and commons.call only inside a step",
+    };
+    let host = TurnHost { cx, code: guest.code, turn, refusal, interrupted: OnceLock::new() };
+    let report = guest.run_confined(cx, caller, HttpRequest::post_json(URL.into(), body), &host).await?;
     host.interrupted.into_inner().map_or(Ok(report), Err)
 }
 
-fn parse<T: DeserializeOwned>(response: &HttpResponse) -> Result<T, String> {
+pub fn parse<T: DeserializeOwned>(response: &HttpResponse) -> Result<T, String> {
     let value = wire::exact::parse(&String::from_utf8_lossy(&response.body.0));
     value.and_then(serde_json::from_value).map_err(|why| format!("the script's output cannot be stored: {why}"))
 }
@@ -89,6 +103,8 @@ struct TurnHost<'a, 'code> {
     cx: &'a Cx,
     code: &'a ReadCode<'code>,
     turn: Option<&'a Turn>,
+    /// What the script is told about any other call.
+    refusal: &'static str,
     /// The error of a read that may succeed later. The turn is discarded, even if the script has caught the error.
     interrupted: OnceLock<Error>,
 }
@@ -105,10 +121,7 @@ impl Host for TurnHost<'_, '_> {
             {
                 self.read_rows(turn, json).boxed()
             }
-            _ => {
-                let detail = "an actor cannot use fetch or commons.call: use this.call, which is made after the commit";
-                async move { Err(NOT_ALLOWED.refuse(detail)) }.boxed()
-            }
+            _ => async move { Err(NOT_ALLOWED.refuse(self.refusal)) }.boxed(),
         }
     }
 }

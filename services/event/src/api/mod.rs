@@ -10,7 +10,7 @@ pub use background::*;
 pub use extensions::*;
 pub use internal::*;
 pub use queue::*;
-pub use watch::WatchRequest;
+pub use watch::{WORKFLOW_WATCHER, WatchRequest};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -2,6 +2,9 @@
 
 use super::{NAME, SEQ, TOPIC};
 
+/// What a workflow puts before its name when it watches a topic. The name of a function has no colon.
+pub const WORKFLOW_WATCHER: &str = "workflow:";
+
 wire::api_types! {
     /// Asks for one `function.Wake` message as soon as the topic has an event after a position.
     pub struct WatchRequest {

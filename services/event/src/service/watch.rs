@@ -1,4 +1,4 @@
-//! Notifies a function when its topic has a new event, so that an idle function need not poll or keep a stream open.
+//! Notifies a function or a workflow when its topic has a new event, so that it need not poll or keep a stream open.
 
 use super::log::TOPIC;
 use crate::api::*;
@@ -24,6 +24,21 @@ mod function {
     const _: fn() -> Vec<wire::Endpoint> = endpoints;
 }
 
+/// The same holds for the `workflow` service.
+mod workflow {
+    wire::endpoints! { workflow:
+        internal Command Wake(WakeRequest) -> super::LeaveResponse, key name;
+    }
+
+    wire::api_types! {
+        pub struct WakeRequest {
+            pub name: String,
+        }
+    }
+
+    const _: fn() -> Vec<wire::Endpoint> = endpoints;
+}
+
 pub fn watch(tx: &mut Tx, req: WatchRequest) -> Result<LeaveResponse> {
     let log = tx.get_or_default(&TOPIC)?;
     let mut watchers = tx.get_or_default(&WATCHERS)?;
@@ -45,6 +60,9 @@ pub fn wake_all(tx: &mut Tx) -> Result<()> {
 }
 
 fn wake(tx: &mut Tx, name: String) -> Result<()> {
-    tx.send(function::WakeRequest::default().name(name))?.or_parked();
+    match name.strip_prefix(WORKFLOW_WATCHER) {
+        Some(name) => tx.send(workflow::WakeRequest::default().name(name.into()))?.or_parked(),
+        None => tx.send(function::WakeRequest::default().name(name))?.or_parked(),
+    }
     Ok(())
 }

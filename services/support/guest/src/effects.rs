@@ -1,6 +1,10 @@
 //! Records the writes that the attempts of one invocation have made, to explain the error when a retry writes something
 //! different.
+//!
+//! A refusal is stored under its request id like any reply, so a retry that is meant to succeed needs a new id for the
+//! refused write. [`Effects::refused`] says which writes can safely get one.
 
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The most writes that are remembered.
@@ -17,11 +21,52 @@ struct State {
     writes: Vec<String>,
     /// The first write of this attempt that differed from the same write of an earlier one.
     conflict: Option<String>,
+    /// In how many earlier attempts each write was refused.
+    refusals: BTreeMap<String, u32>,
+    /// The writes that were refused in this attempt, in the order of their replies.
+    refused: Vec<String>,
+    /// For each write that may have taken effect, how many refusals the guest had received when it began.
+    refused_before: Vec<usize>,
 }
 
 impl Effects {
     pub(crate) fn after(writes: Vec<String>) -> Effects {
-        Effects(Mutex::new(State { writes, conflict: None }))
+        Effects(Mutex::new(State { writes, ..State::default() }))
+    }
+
+    /// Starts an attempt after others whose [`Effects::refused`] writes have been counted in `refusals`. The counts
+    /// must be stored before the attempt begins, because they are part of the request ids.
+    pub fn after_refusals(refusals: BTreeMap<String, u32>) -> Effects {
+        Effects(Mutex::new(State { refusals, ..State::default() }))
+    }
+
+    /// Returns the refused writes after which no other write began that may have taken effect. Such a later write may
+    /// be the guest's alternative to the refused one, and then both must not happen.
+    pub fn refused(&self) -> Vec<String> {
+        let state = self.lock();
+        state.refused[state.refused_before.iter().copied().max().unwrap_or(0)..].to_vec()
+    }
+
+    /// Returns what is appended to the request id of a write.
+    pub(crate) fn suffix(&self, write: &str) -> String {
+        self.lock().refusals.get(write).map(|count| format!("-{count}")).unwrap_or_default()
+    }
+
+    /// Records that a write begins, and returns the value to pass to [`Effects::had_no_effect`].
+    pub(crate) fn begin(&self) -> usize {
+        let mut state = self.lock();
+        let seen = state.refused.len();
+        state.refused_before.push(seen);
+        seen
+    }
+
+    /// Records that a write did not run, or was refused.
+    pub(crate) fn had_no_effect(&self, begun: usize, refused: Option<String>) {
+        let mut state = self.lock();
+        if let Some(at) = state.refused_before.iter().position(|seen| *seen == begun) {
+            state.refused_before.swap_remove(at);
+        }
+        state.refused.extend(refused);
     }
 
     pub(crate) fn writes(&self) -> Vec<String> {

@@ -16,7 +16,7 @@ pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
 /// What the server knows about a call.
 ///
 /// The server overwrites the JSON field `context` in the request of every public handler of [`SERVICES`] and of
-/// `actor`, so a client cannot choose it. Declare the field so that it stays out of the API description:
+/// `actor` and `workflow`, so a client cannot choose it. Declare the field so that it stays out of the API description:
 ///
 /// ```text
 /// #[serde(skip_serializing_if = "Context::is_empty")]

@@ -164,6 +164,12 @@ pub fn is_refusal_by_guest(error: &Error) -> bool {
     error.is(&FAILED) && error.detail.strip_prefix(FAILED_WITH_STATUS).is_some_and(|status| status.starts_with('4'))
 }
 
+/// Returns whether a call has had no effect, and would get the same error again under its request id. The exception of
+/// an actor is such an error, but that of a function is not.
+fn is_stored_refusal(error: &Error) -> bool {
+    error.is_refusal() && (error.code < 500 || error.reason == "actor_failed")
+}
+
 struct GuestHost<'a, 'code> {
     guest: &'a Guest<'code>,
     cx: &'a Cx,
@@ -198,12 +204,15 @@ impl Host for GuestHost<'_, '_> {
                 let count = by_endpoint.entry(name.clone()).or_default();
                 *count += u32::from(key.is_empty());
                 let which = if key.is_empty() { json!(count) } else { json!(key) };
-                let request_id = match self.context.invoker() {
-                    (_, "") => String::new(),
-                    (invoker, id) => invoker
-                        .request_id(&hex(&Sha256::digest(json!([id, self.guest.label, name, which]).to_string()))),
+                let (invoker, id) = self.context.invoker();
+                let digest = hex(&Sha256::digest(json!([id, self.guest.label, name, which]).to_string()));
+                let short = digest[..16].to_string();
+                let request_id = match id {
+                    "" => String::new(),
+                    _ => invoker.request_id(&(digest + &self.effects.suffix(&short))),
                 };
-                self.call_catalogue(GuestCall { request_id, ..self.call_of(&service, &endpoint, json) }, which).boxed()
+                let call = GuestCall { request_id, ..self.call_of(&service, &endpoint, json) };
+                self.call_catalogue(call, which, short).boxed()
             }
         }
     }
@@ -218,12 +227,20 @@ impl Host for GuestHost<'_, '_> {
 }
 
 impl GuestHost<'_, '_> {
-    /// `which` is the call's key, or its number among the calls of its endpoint.
-    async fn call_catalogue(&self, call: GuestCall, which: Value) -> HostReply {
+    /// `which` is the call's key, or its number among the calls of its endpoint. `short` identifies it in [`Effects`].
+    async fn call_catalogue(&self, call: GuestCall, which: Value, short: String) -> HostReply {
         let gateway = gateway(self.cx)?;
         let write = (!call.request_id.is_empty() && gateway.writes(&call.service, &call.endpoint))
             .then(|| format!("{}.{} #{which}", call.service, call.endpoint).chars().take(NAME_CHARS_MAX).collect());
+        let begun = write.is_some().then(|| self.effects.begin());
         let mut reply = gateway.call(call).await;
+        match (begun, &reply) {
+            (Some(begun), Err(error)) if is_stored_refusal(error) => self.effects.had_no_effect(begun, Some(short)),
+            (Some(begun), Err(error)) if error.outcome == wire::Outcome::NotRun && !error.is(&ID_REUSED) => {
+                self.effects.had_no_effect(begun, None)
+            }
+            _ => {}
+        }
         match (write, &mut reply) {
             (Some(write), Ok(_)) => self.effects.add(write),
             (Some(write), Err(error)) if error.is(&ID_REUSED) => error.detail = self.effects.add_conflict(write),

@@ -286,6 +286,20 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "services/wallet",
         "repeating_a_transfer_that_is_in_flight_gets_a_conflict_and_changes_nothing",
     ),
+    (
+        "workflow",
+        "A finished run, and with it its id",
+        "`keep`",
+        "services/workflow",
+        "a_run_starts_once_and_is_kept_for_30_days_after_it_has_finished",
+    ),
+    (
+        "workflow",
+        "A finished run, by default",
+        "30 days",
+        "services/workflow",
+        "a_run_starts_once_and_is_kept_for_30_days_after_it_has_finished",
+    ),
 ];
 
 fn contains(path: &Path, text: &str) -> bool {

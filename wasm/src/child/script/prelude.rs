@@ -35,6 +35,7 @@ const MODULES: &[(&str, &str)] = modules![
     "messages.js",
     "network.js",
     "numbers.js",
+    "replay.js",
     "rsa.js",
     "subtle.js",
     "symmetric.js",
@@ -43,6 +44,7 @@ const MODULES: &[(&str, &str)] = modules![
     "url.js",
     "visitor.js",
     "webidl.js",
+    "workflow.js",
 ];
 
 /// Returns the source of the module that the prelude imports as `path`.

@@ -1,0 +1,286 @@
+//! The runs of workflows, which are actors of a built-in class. Only the `workflow` service uses these requests.
+
+use super::{CLASS, CLASS_PATTERN, Class, DeployRequest, KEY, StoreRequest, TEXT, VALUE, VERSION, WORD};
+use super::{actor_id, class_id};
+use service_support_guest::gateway::Context;
+use wire::limits::Bound;
+use wire::{Json, Reason, Rfc3339, api_types};
+
+/// The run does not exist, or has expired.
+pub const RUN_NOT_FOUND: Reason = Reason::not_found("run_not_found");
+/// The run has completed, failed or been cancelled.
+pub const RUN_FINISHED: Reason = Reason::conflict("run_finished");
+/// Only a run that has failed can be retried.
+pub const RUN_NOT_FAILED: Reason = Reason::conflict("run_not_failed");
+/// The run, or one of its steps, is still running.
+pub const RUN_NOT_FINISHED: Reason = Reason::conflict("run_not_finished");
+/// Repeating the failed step could repeat an effect, or contradict a later step.
+pub const UNSAFE_RETRY: Reason = Reason::conflict("unsafe_retry");
+/// Too many signals are waiting for the run's `waitFor`.
+pub const TOO_MANY_SIGNALS: Reason = Reason::conflict("too_many_signals");
+
+/// The longest input, value of a signal, or result. It leaves room for the other fields of a message or a row.
+pub const VALUE_BYTES_MAX: usize = 56 << 10;
+/// The most steps of one run that execute at a time.
+pub const PARALLEL_STEPS_MAX: usize = 16;
+
+/// How the class of a workflow begins. No public endpoint accepts a class with a colon.
+pub(crate) const PREFIX: &str = "workflow:";
+
+const ENTITY: Bound = Bound::bytes(0, 512);
+const STEP: Bound = Bound::bytes(0, 256);
+const ATTEMPTS: Bound = Bound::items(0, PARALLEL_STEPS_MAX);
+
+/// Returns the entity of a workflow's class.
+pub fn workflow_entity(name: &str) -> String {
+    class_id(&format!("{PREFIX}{name}"))
+}
+
+/// Returns the entity of a run.
+pub fn run_entity(name: &str, id: &str) -> String {
+    actor_id(&format!("{PREFIX}{name}"), id)
+}
+
+/// Returns the name of the workflow that a class, or the entity of a class, stands for.
+pub fn workflow_name(class: &str) -> Option<&str> {
+    class.trim_start_matches('/').strip_prefix(PREFIX)
+}
+
+api_types! {
+    /// A summary of a run.
+    pub struct Run {
+        /// The name of the workflow.
+        #[schemars(transform = CLASS.on())]
+        pub name: String,
+        /// The run's id.
+        #[schemars(transform = KEY.on())]
+        pub id: String,
+        /// `running`, `completed`, `failed` or `cancelled`.
+        #[schemars(transform = WORD.on())]
+        pub status: String,
+        /// Why it failed, if it did.
+        #[schemars(transform = TEXT.on())]
+        pub error: String,
+        /// When it started.
+        pub created: Rfc3339,
+        /// When it last changed.
+        pub updated: Rfc3339,
+        /// When it will be deleted. It is null while it is running.
+        pub expires: Option<Rfc3339>,
+    }
+
+    /// A step, a sleep or a wait for a signal.
+    pub struct Step {
+        /// The name. A sleep without one is named after its duration, and a wait after its signal.
+        pub name: String,
+        /// `step`, `sleep` or `signal`.
+        pub kind: String,
+        /// `pending`, `running`, `retrying`, `waiting`, `completed`, `timed_out`, `failed`, `unknown` or `cancelled`.
+        pub status: String,
+        /// How often the step was attempted.
+        pub attempts: u32,
+        /// What the step returned, or the value of the signal.
+        pub result: Json,
+        /// The error of the last attempt that failed.
+        pub error: String,
+        /// When it began.
+        pub started: Option<Rfc3339>,
+        /// When it ended.
+        pub finished: Option<Rfc3339>,
+        /// When the next attempt begins, the sleep ends or the wait times out.
+        pub due: Option<Rfc3339>,
+    }
+
+    /// A run with its steps.
+    pub struct StatusResponse {
+        /// The name of the workflow.
+        pub name: String,
+        /// The run's id.
+        pub id: String,
+        /// `running`, `completed`, `failed` or `cancelled`.
+        pub status: String,
+        /// The input with which it started.
+        pub input: Json,
+        /// What the workflow returned, once it has completed.
+        pub result: Json,
+        /// Why it failed, if it did.
+        pub error: String,
+        /// When it started.
+        pub created: Rfc3339,
+        /// When it last changed.
+        pub updated: Rfc3339,
+        /// When it will be deleted. It is null while it is running.
+        pub expires: Option<Rfc3339>,
+        /// Its steps, in the order in which the code reached them.
+        pub steps: Vec<Step>,
+        /// The names of the signals that wait for their `waitFor`, oldest first.
+        pub signals: Vec<String>,
+    }
+
+    /// Checks the workflows that a script exports, without storing them.
+    pub struct PrepareWorkflowsRequest {
+        /// The script and its settings. `class` is the name of a workflow.
+        pub deploy: DeployRequest,
+    }
+
+    /// Checked workflows.
+    pub struct Prepared {
+        /// The requests that store them, without the source.
+        pub changes: Vec<StoreRequest>,
+    }
+
+    /// Lists the classes of workflows.
+    pub struct WorkflowsRequest {
+        /// The most classes to return.
+        pub limit: i64,
+        /// The cursor of the previous page.
+        pub cursor: String,
+    }
+
+    /// A page of the classes of workflows.
+    pub struct WorkflowsResponse {
+        /// The classes, ordered by name.
+        pub classes: Vec<Class>,
+        /// The cursor for the next page.
+        pub cursor: String,
+    }
+
+    /// Shows the class of a workflow.
+    pub struct DescribeWorkflowRequest {
+        /// The class's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+    }
+
+    /// Reads the log of a workflow.
+    pub struct WorkflowLogsRequest {
+        /// The class's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+    }
+
+    /// Deletes the class of a workflow.
+    pub struct DeleteWorkflowRequest {
+        /// The class's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+    }
+
+    /// Sends a message to a run, and waits until it has been handled.
+    pub struct CallRunRequest {
+        /// The name of the workflow.
+        #[schemars(transform = CLASS.on(), regex(pattern = CLASS_PATTERN))]
+        pub name: String,
+        /// The run's id.
+        #[schemars(transform = KEY.on())]
+        pub id: String,
+        /// `start`, `signal`, `cancel`, `retry` or `delete`.
+        #[schemars(transform = WORD.on())]
+        pub method: String,
+        /// The name of the signal.
+        #[schemars(transform = WORD.on())]
+        pub signal: String,
+        /// The input, or the value of the signal.
+        #[schemars(transform = VALUE.on())]
+        pub value: Json,
+        /// Whether a retry may repeat an effect.
+        pub force: bool,
+        /// What the server knows about the call.
+        #[serde(skip_serializing_if = "Context::is_empty")]
+        #[schemars(skip)]
+        pub context: Context,
+    }
+
+    /// What a run answers.
+    pub struct RunReply {
+        /// Whether the message started it.
+        pub started: bool,
+        /// Its status afterwards.
+        pub status: String,
+    }
+
+    /// Shows a run with its steps.
+    pub struct ShowRunRequest {
+        /// The run's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+    }
+
+    /// Lists runs.
+    pub struct RunsRequest {
+        /// The name of a workflow and a slash, or nothing for all workflows.
+        #[schemars(transform = WORD.on())]
+        pub prefix: String,
+        /// List only the runs with this status.
+        #[schemars(transform = WORD.on())]
+        pub status: String,
+        /// The most runs to return.
+        pub limit: i64,
+        /// The cursor of the previous page.
+        pub cursor: String,
+    }
+
+    /// A page of runs.
+    pub struct RunsResponse {
+        /// The runs, with the newest of each workflow first.
+        pub runs: Vec<Run>,
+        /// The cursor for the next page.
+        pub cursor: String,
+    }
+
+    /// Reads the state and all rows of a run.
+    pub struct ReadRunRequest {
+        /// The run's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+    }
+
+    /// The state and the rows of a run.
+    pub struct StoredRun {
+        /// The state, which is null if the run does not exist.
+        pub state: Json,
+        /// The rows, one for each step.
+        pub rows: Vec<Json>,
+    }
+
+    /// What the turn of a run commits, beside its outcomes.
+    pub struct RunChanges {
+        /// The run's summary. Without one, the actor is deleted.
+        pub summary: Option<Run>,
+        /// The attempts of steps to start.
+        #[schemars(transform = ATTEMPTS.on())]
+        pub attempts: Vec<RunStepRequest>,
+    }
+
+    /// Makes one attempt of a step.
+    pub struct RunStepRequest {
+        /// The run's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+        /// The attempt's unique id.
+        #[schemars(transform = WORD.on())]
+        pub id: String,
+        /// The step's name.
+        #[schemars(transform = STEP.on())]
+        pub step: String,
+        /// The attempt's number, starting at 1.
+        #[schemars(transform = VERSION.on())]
+        pub number: u32,
+    }
+
+    /// Ends an attempt of a step, and posts its report to the run.
+    pub struct EndStepRequest {
+        /// The run's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+        /// The attempt's id.
+        #[schemars(transform = WORD.on())]
+        pub id: String,
+        /// How the attempt ended.
+        #[schemars(transform = VALUE.on())]
+        pub report: Json,
+        /// Instead of a report, the last error of an attempt that was given up.
+        #[schemars(transform = TEXT.on())]
+        pub why: String,
+    }
+}

@@ -1,0 +1,283 @@
+//! What a run has done so far. It is stored as JSON in the actor's state and rows, so keep every serde name.
+
+use super::name_and_id;
+use crate::api::Entry;
+use crate::api::runs::*;
+use sdk::prelude::*;
+use sdk::runtime::JOB_CALLS_KEPT;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The most steps, sleeps and waits of a run. Every turn replays them all.
+pub const STEPS_MAX: usize = 1000;
+/// The most bytes of all results and used signals of a run.
+const RESULTS_BYTES_MAX: usize = 2 << 20;
+const ERROR_BYTES_MAX: usize = 1000;
+/// How long after its first attempt a step's calls are certain to be remembered, and so are safe to repeat.
+const REPEATABLE_FOR: Duration = JOB_CALLS_KEPT.saturating_sub(Duration::from_secs(12 * 3600));
+/// How long a finished run is kept, unless its workflow says otherwise.
+const KEPT_BY_DEFAULT: Duration = Duration::from_secs(30 * 86_400);
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Status {
+    #[default]
+    Running,
+    Completed,
+    Failed,
+    Cancelled,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    #[default]
+    Step,
+    Sleep,
+    Signal,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum StepStatus {
+    /// The next replay that reaches the step starts an attempt.
+    #[default]
+    Pending,
+    Running,
+    /// The step becomes pending again when it is due.
+    Retrying,
+    /// A sleep or a wait has not ended.
+    Waiting,
+    Completed,
+    TimedOut,
+    Failed,
+    Unknown,
+    /// The run ended first. This is shown but never stored, so that a retried run can continue.
+    Cancelled,
+}
+
+/// The state of a run's actor.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct State {
+    /// A random value, from which the ids of attempts and of their calls are made. It differs if the id is used again.
+    pub seed: String,
+    pub status: Status,
+    pub input: Json,
+    pub result: Json,
+    pub error: String,
+    /// The step whose error the function has thrown, if any.
+    pub failed_step: String,
+    /// The revision of the class that made the last replay.
+    pub code: String,
+    pub created: Time,
+    pub updated: Time,
+    pub expires: Option<Time>,
+    pub keep_seconds: Option<u32>,
+    /// The signals that no wait has used yet, oldest first.
+    pub signals: Vec<(String, Json)>,
+    /// The [`StoredStep::order`] of the last step that has finished, and of the last that a replay has seen.
+    pub finished: u32,
+    pub replayed: Option<u32>,
+    /// How many attempts have been started.
+    pub attempts: u32,
+    /// How many replays in a row have been cut off.
+    pub crashes: u32,
+}
+
+/// A step, a sleep or a wait. Each is one row.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StoredStep {
+    pub kind: Kind,
+    pub name: String,
+    pub status: StepStatus,
+    /// How many steps the run had before this one.
+    pub position: u32,
+    /// Its place among the finished steps, starting at 1. A replay hands out results in this order.
+    pub order: u32,
+    /// The order of the last result that the function had seen when it asked for this step.
+    pub after: u32,
+    /// The signal that a wait is for.
+    pub signal: String,
+    pub policy: Policy,
+    /// The id of the last attempt.
+    pub attempt: String,
+    pub attempts: u32,
+    /// The attempts that failed, and those that did not find the step, since the run was started or retried.
+    pub failures: u32,
+    pub misses: u32,
+    /// How many attempts each of its calls was refused in. Every refusal gives the call a new request id.
+    pub refusals: BTreeMap<String, u32>,
+    pub result: Json,
+    pub error: Option<StepError>,
+    pub started: Option<Time>,
+    pub finished: Option<Time>,
+    pub due: Option<Time>,
+}
+
+/// How a step is retried.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Policy {
+    pub retries: u32,
+    pub backoff_seconds: f64,
+    pub once: bool,
+}
+
+/// Why an attempt failed.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StepError {
+    pub message: String,
+    pub reason: String,
+    pub code: u16,
+    /// Whether the attempt may have had its effect.
+    pub is_unknown: bool,
+    /// Whether another attempt would be pointless.
+    pub is_final: bool,
+}
+
+/// The state and the rows of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Journal {
+    pub state: State,
+    /// The steps by the keys of their rows.
+    pub steps: BTreeMap<String, StoredStep>,
+}
+
+pub fn decode<T: DeserializeOwned>(json: Json) -> Result<T> {
+    let bad = |why| wire::error::reasons::STORAGE.refuse(format!("the data of a run does not decode: {why}"));
+    serde_json::from_value(json.0).map_err(bad)
+}
+
+/// Returns the name of an enum's variant in the API.
+pub fn word(variant: impl Serialize) -> String {
+    json!(variant).as_str().unwrap_or_default().into()
+}
+
+pub fn key(kind: Kind, name: &str) -> String {
+    format!("{}/{name}", word(kind))
+}
+
+pub fn bytes(value: &Json) -> usize {
+    wire::exact::print(value.0.to_string()).len()
+}
+
+pub fn cut(mut text: String) -> String {
+    text.truncate(text.floor_char_boundary(ERROR_BYTES_MAX));
+    text
+}
+
+impl StepError {
+    /// Returns an error that is not retried.
+    pub fn of(reason: Reason, message: impl Into<String>) -> StepError {
+        let (message, code) = (cut(message.into()), reason.code);
+        StepError { message, reason: reason.word.into(), code, is_unknown: false, is_final: true }
+    }
+
+    /// Returns the error of an attempt that was cut off.
+    pub fn unknown(message: impl Into<String>) -> StepError {
+        let unknown = StepError::of(Reason::internal("interrupted"), message);
+        StepError { is_unknown: true, is_final: false, ..unknown }
+    }
+}
+
+impl StoredStep {
+    pub fn has_failed(&self) -> bool {
+        matches!(self.status, StepStatus::Failed | StepStatus::Unknown)
+    }
+
+    /// Returns whether the request ids of the step's earlier calls may have expired.
+    pub fn is_too_old(&self, now: Time) -> bool {
+        self.started.is_some_and(|started| started.plus(REPEATABLE_FOR) <= now)
+    }
+
+    pub fn finish(&mut self, state: &mut State, status: StepStatus) {
+        state.finished += 1;
+        (self.status, self.order, self.finished, self.due) = (status, state.finished, Some(state.updated), None);
+    }
+
+    pub fn fail(&mut self, state: &mut State, error: StepError) {
+        self.finish(state, if error.is_unknown { StepStatus::Unknown } else { StepStatus::Failed });
+        self.error = Some(error);
+    }
+}
+
+impl Journal {
+    /// Returns `None` if the run does not exist.
+    pub fn decode(StoredRun { state, rows }: StoredRun) -> Result<Option<Journal>> {
+        let Some(state) = decode(state)? else { return Ok(None) };
+        let step = |row| decode(row).map(|step: StoredStep| (key(step.kind, &step.name), step));
+        Ok(Some(Journal { state, steps: rows.into_iter().map(step).collect::<Result<_>>()? }))
+    }
+
+    /// Returns the writes that turn the rows of `old` into those of this journal.
+    pub fn changed_rows(&self, old: &Journal) -> Vec<Entry> {
+        let deleted = old.steps.keys().filter(|key| !self.steps.contains_key(*key));
+        let changed = self.steps.iter().filter(|(key, step)| old.steps.get(*key) != Some(*step));
+        let rows = changed.map(|(key, step)| Entry { key: key.clone(), value: Json(json!(step)) });
+        rows.chain(deleted.map(|key| Entry::default().key(key.clone()))).collect()
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.state.status == Status::Running
+    }
+
+    /// Returns how many attempts have not reported yet.
+    pub fn in_flight(&self) -> usize {
+        self.steps.values().filter(|step| step.status == StepStatus::Running).count()
+    }
+
+    /// Fails if the results of the run would be too large with this one.
+    pub fn check_room(&self, result: &Json) -> Result<(), String> {
+        let used: usize = self.steps.values().map(|step| bytes(&step.result)).sum();
+        if used + bytes(result) <= RESULTS_BYTES_MAX {
+            return Ok(());
+        }
+        Err(format!("the results and signals of a run may have {} MiB in total", RESULTS_BYTES_MAX >> 20))
+    }
+
+    pub fn end(&mut self, status: Status) {
+        let state = &mut self.state;
+        let kept = state.keep_seconds.map_or(KEPT_BY_DEFAULT, |seconds| Duration::from_secs(seconds.into()));
+        (state.status, state.expires) = (status, Some(state.updated.plus(kept)));
+    }
+
+    /// Returns when the run next has something to do without a message.
+    pub fn next_due(&self) -> Option<Time> {
+        self.state.expires.or_else(|| self.steps.values().filter_map(|step| step.due).min())
+    }
+
+    pub fn summary(&self, entity: &str) -> Run {
+        let ((name, id), State { status, error, created, updated, expires, .. }) = (name_and_id(entity), &self.state);
+        let run = Run::default().name(name.into()).id(id.into()).status(word(status)).error(error.clone());
+        run.created(*created).updated(*updated).expires(*expires)
+    }
+
+    pub fn show(self, entity: &str) -> StatusResponse {
+        let (Run { name, id, status, error, created, updated, expires }, is_running) =
+            (self.summary(entity), self.is_running());
+        let mut steps: Vec<StoredStep> = self.steps.into_values().collect();
+        steps.sort_by_key(|step| step.position);
+        let shown = |step: StoredStep| {
+            let is_abandoned = !is_running && step.order == 0 && step.status != StepStatus::Running;
+            Step {
+                name: step.name,
+                kind: word(step.kind),
+                status: word(if is_abandoned { StepStatus::Cancelled } else { step.status }),
+                attempts: step.attempts,
+                result: step.result,
+                error: step.error.map(|error| error.message).unwrap_or_default(),
+                started: step.started,
+                finished: step.finished,
+                due: step.due.filter(|_| is_running),
+            }
+        };
+        let State { input, result, signals, .. } = self.state;
+        let (steps, signals) = (steps.into_iter().map(shown).collect(), signals.into_iter().map(|one| one.0).collect());
+        StatusResponse { name, id, status, input, result, error, created, updated, expires, steps, signals }
+    }
+}

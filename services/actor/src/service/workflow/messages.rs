@@ -1,0 +1,254 @@
+//! How each message changes a run's journal. A message that is refused changes nothing.
+
+use super::journal::*;
+use super::not_found;
+use crate::api::runs::*;
+use crate::api::{LIMIT_EXCEEDED, METHOD_NOT_FOUND, Message};
+use sdk::prelude::*;
+use serde_json::json;
+use std::cmp::Reverse;
+use std::time::Duration;
+
+pub const START: &str = "start";
+/// The message of the run's timer.
+pub const ALARM: &str = "alarm";
+/// The message with which an attempt ends.
+pub const REPORT: &str = "report";
+
+/// The limits of the signals that wait for their `waitFor`.
+const SIGNALS_MAX: usize = 1000;
+const SIGNALS_BYTES_MAX: usize = 128 << 10;
+pub const RETRIES_MAX: u32 = 20;
+const BACKOFF_SECONDS_MAX: f64 = 3600.0;
+/// A step fails when this many attempts have not found it. One miss is normal after a deploy.
+const MISSES_MAX: u32 = 10;
+/// The most calls of a step whose refusals are counted. Further ones keep their request ids.
+pub const REFUSALS_MAX: usize = 50;
+
+/// The arguments of any message.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Args {
+    pub signal: String,
+    pub value: Json,
+    pub force: bool,
+    /// The time for which the timer was set.
+    pub due: Time,
+    /// The id of the attempt that reports.
+    pub attempt: String,
+    pub report: Report,
+}
+
+/// How an attempt ended.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Report {
+    pub result: Json,
+    pub error: Option<StepError>,
+    /// The calls that were refused, and may get a new request id.
+    pub refused: Vec<String>,
+    /// Whether the step did not begin, because the run was cancelled or the code did not reach it.
+    pub is_missed: bool,
+    /// Whether the attempt may have begun on a node that was then lost.
+    pub is_repeated: bool,
+}
+
+/// What all messages of a turn share.
+pub struct TurnContext<'a> {
+    pub entity: &'a str,
+    /// The revision of the class, which is empty if it is not deployed.
+    pub code: &'a str,
+    pub now: Time,
+}
+
+/// Handles a message, and returns whether it started the run.
+pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContext) -> Result<bool> {
+    let (args, method): (Args, _) = (decode(message.args.clone())?, message.method.as_str());
+    let Some(journal) = run.as_mut() else {
+        if method == START {
+            let (seed, input, now) = (message.id.clone(), args.value, context.now);
+            let state = State { seed, input, created: now, updated: now, ..State::default() };
+            *run = Some(Journal { state, ..Journal::default() });
+        } else if ![ALARM, REPORT].contains(&method) {
+            return Err(not_found(context.entity));
+        }
+        return Ok(method == START);
+    };
+    // The clock of this node may be behind that of the timer or of the last turn.
+    let now = context.now.max(journal.state.updated).max(args.due);
+    match method {
+        START => return Ok(false),
+        "signal" => journal.add_signal(args.signal, args.value)?,
+        "cancel" if journal.state.status == Status::Cancelled => return Ok(false),
+        "cancel" => {
+            journal.check_running()?;
+            journal.state.updated = now;
+            journal.end(Status::Cancelled);
+        }
+        "retry" => journal.retry(args.force, context.code, now)?,
+        "delete" if journal.is_running() || journal.in_flight() > 0 => {
+            return Err(RUN_NOT_FINISHED.because("the run or one of its steps is still running"));
+        }
+        "delete" => *run = None,
+        ALARM if journal.state.expires.is_some_and(|expires| expires <= args.due) => *run = None,
+        ALARM | REPORT => {
+            journal.state.updated = now;
+            if method == ALARM { journal.pass_time(args.due) } else { journal.record(&args.attempt, args.report) }
+        }
+        other => return Err(METHOD_NOT_FOUND.because(format!("a run has no method {other}"))),
+    }
+    if let Some(journal) = run {
+        journal.state.updated = now;
+    }
+    Ok(false)
+}
+
+impl Journal {
+    fn check_running(&self) -> Result<()> {
+        let finished = || RUN_FINISHED.because(format!("the run has the status {}", word(self.state.status)));
+        if self.is_running() { Ok(()) } else { Err(finished()) }
+    }
+
+    fn add_signal(&mut self, name: String, value: Json) -> Result<()> {
+        self.check_running()?;
+        // A wait that times out returns null, so a signal never does.
+        let signal = (name, if value.0.is_null() { Json(json!(true)) } else { value });
+        let signals = &self.state.signals;
+        let is_full = signals.len() >= SIGNALS_MAX || bytes(&Json(json!([signals, signal]))) > SIGNALS_BYTES_MAX;
+        // Signals that nothing waits for must not keep out the one that the run needs.
+        let is_awaited = self.next_wait(&signal.0).is_some() && signals.iter().all(|(name, _)| *name != signal.0);
+        if is_full && !is_awaited {
+            let kib = SIGNALS_BYTES_MAX >> 10;
+            return Err(TOO_MANY_SIGNALS.because(format!("a run holds {SIGNALS_MAX} unused signals with {kib} KiB")));
+        }
+        if is_awaited {
+            self.end_wait(signal);
+        } else {
+            self.state.signals.push(signal);
+        }
+        Ok(())
+    }
+
+    /// Returns the key of the wait that gets a signal. Later waits come first, because an earlier one that is still
+    /// open has usually lost a race.
+    fn next_wait(&self, signal: &str) -> Option<String> {
+        let is_open = |step: &StoredStep| step.kind == Kind::Signal && step.order == 0 && step.signal == signal;
+        let waits = self.steps.iter().filter(|(_, step)| is_open(step));
+        waits.min_by_key(|(_, step)| (Reverse(step.after), step.position)).map(|(key, _)| key.clone())
+    }
+
+    fn end_wait(&mut self, (name, value): (String, Json)) {
+        let room = self.check_room(&value);
+        let Some(wait) = self.next_wait(&name).and_then(|key| self.steps.get_mut(&key)) else { return };
+        match room {
+            Ok(()) => {
+                wait.result = value;
+                wait.finish(&mut self.state, StepStatus::Completed);
+            }
+            Err(why) => wait.fail(&mut self.state, StepError::of(LIMIT_EXCEEDED, why)),
+        }
+    }
+
+    /// Gives the oldest early signal that is now awaited to its wait, and returns whether there was one.
+    pub fn use_signal(&mut self) -> bool {
+        let open = self.steps.values().filter(|step| step.kind == Kind::Signal && step.order == 0);
+        let awaited: Vec<&String> = open.map(|step| &step.signal).collect();
+        let Some(at) = self.state.signals.iter().position(|(name, _)| awaited.contains(&name)) else { return false };
+        let signal = self.state.signals.remove(at);
+        self.end_wait(signal);
+        true
+    }
+
+    /// Ends what is due at the timer's time. Using the present instead would let a timeout overtake a waiting signal.
+    fn pass_time(&mut self, time: Time) {
+        if !self.is_running() {
+            return;
+        }
+        let mut due: Vec<_> = self.steps.values_mut().filter(|step| step.due.is_some_and(|due| due <= time)).collect();
+        due.sort_by_key(|step| (step.due, step.position));
+        for step in due {
+            match step.kind {
+                Kind::Step => (step.status, step.due) = (StepStatus::Pending, None),
+                Kind::Sleep => step.finish(&mut self.state, StepStatus::Completed),
+                Kind::Signal => step.finish(&mut self.state, StepStatus::TimedOut),
+            }
+        }
+    }
+
+    /// Records how an attempt has ended, even if the run has been cancelled meanwhile.
+    fn record(&mut self, attempt: &str, mut report: Report) {
+        if let Err(why) = self.check_room(&report.result) {
+            report.error.get_or_insert(StepError::of(LIMIT_EXCEEDED, why));
+        }
+        let (is_running, state) = (self.is_running(), &mut self.state);
+        let is_meant = |step: &&mut StoredStep| step.status == StepStatus::Running && step.attempt == attempt;
+        let Some(step) = self.steps.values_mut().find(is_meant) else { return };
+        if report.is_missed {
+            (step.status, step.misses) = (StepStatus::Pending, step.misses + 1);
+            step.attempts -= u32::from(!report.is_repeated);
+            step.started = step.started.filter(|_| step.attempts > 0);
+            if !is_running && report.is_repeated {
+                step.fail(state, StepError::unknown("the attempt was cut off, and the run was cancelled"));
+            } else if step.misses >= MISSES_MAX {
+                let why = "the workflow does not reach this step each time that it is replayed with the same results";
+                step.fail(state, StepError::of(Reason::internal("not_deterministic"), why));
+            }
+            return;
+        }
+        let Some(mut error) = report.error else {
+            (step.result, step.refusals) = (report.result, Default::default());
+            return step.finish(state, StepStatus::Completed);
+        };
+        for call in report.refused {
+            if step.refusals.len() < REFUSALS_MAX || step.refusals.contains_key(&call) {
+                *step.refusals.entry(call).or_default() += 1;
+            }
+        }
+        // Only a refusal settles the doubt about an earlier attempt.
+        let is_refusal = (400..429).contains(&error.code);
+        error.is_unknown |= !is_refusal && step.error.as_ref().is_some_and(|earlier| earlier.is_unknown);
+        step.failures += 1;
+        if !is_running || error.is_final || step.policy.once || step.failures > step.policy.retries.min(RETRIES_MAX) {
+            return step.fail(state, error);
+        }
+        let seconds = (step.policy.backoff_seconds * f64::from(1 << (step.failures - 1))).min(BACKOFF_SECONDS_MAX);
+        step.due = Some(state.updated.plus(Duration::try_from_secs_f64(seconds).unwrap_or_default()));
+        (step.status, step.error) = (StepStatus::Retrying, Some(error));
+    }
+
+    /// Continues a failed run. The steps at whose failure it ended are run again.
+    fn retry(&mut self, force: bool, code: &str, now: Time) -> Result<()> {
+        if self.state.status != Status::Failed {
+            return Err(RUN_NOT_FAILED.because(format!("the run has the status {}", word(self.state.status))));
+        }
+        let begun = self.steps.values().filter(|step| step.started.is_some());
+        let seen = begun.map(|step| step.after).max().unwrap_or(0);
+        let mut repeated = vec![];
+        for (key, step) in self.steps.iter().filter(|(_, step)| step.kind == Kind::Step && step.has_failed()) {
+            let (is_cause, is_handled) = (step.name == self.state.failed_step, step.order <= seen);
+            let risks = [
+                (is_handled, "later steps have reacted to its failure"),
+                (step.policy.once, "it may run only once"),
+                (step.is_too_old(now), "its calls are too old to be recognised, and would take effect again"),
+            ];
+            match risks.into_iter().find(|(applies, _)| *applies) {
+                None => repeated.push(key.clone()),
+                Some(_) if force && (is_cause || !is_handled) => repeated.push(key.clone()),
+                // New code may deal with the failure, but the same code would only fail again.
+                Some((_, risk)) if is_cause && code == self.state.code => {
+                    return Err(UNSAFE_RETRY.because(format!("the step {:?} is not repeated: {risk}", step.name)));
+                }
+                Some(_) => {}
+            }
+        }
+        for (_, step) in self.steps.iter_mut().filter(|(key, _)| repeated.contains(key)) {
+            step.started = step.started.filter(|_| !step.is_too_old(now));
+            (step.status, step.order, step.finished) = (StepStatus::Pending, 0, None);
+            (step.failures, step.misses) = (0, 0);
+        }
+        let state = &mut self.state;
+        (state.status, state.expires, state.crashes) = (Status::Running, None, 0);
+        (state.error, state.failed_step) = Default::default();
+        Ok(())
+    }
+}

@@ -1,0 +1,106 @@
+//! The built-in class whose actors are the runs of workflows (P38). The `workflow` service is its public interface.
+//!
+//! A run's state and rows are its [`journal`]. A [`turn`] records the waiting messages in the journal, and then
+//! *replays* the user's function: the script runs from the top with the recorded results, has no effect, and says which
+//! steps it now waits for. The commit starts a job for each new *attempt* of a [`step`]. That job replays the function
+//! as far as its step, runs the step, and posts a report. Sleeps, timeouts, back-off and expiry share one timer.
+//!
+//! The class is Rust and not part of the script, so a script that crashes can fail its run but cannot lose a message.
+
+mod journal;
+mod messages;
+mod replay;
+pub mod step;
+pub mod turn;
+
+use super::classes::{self, ClassRecord};
+use super::deploy::{self, Kind};
+use super::rows::{ROWS, Record, STATE, split};
+use super::runner;
+use crate::api::runs::*;
+use crate::api::*;
+use journal::{Journal, STEPS_MAX};
+use sdk::prelude::*;
+use serde_json::json;
+
+/// The entrypoint that makes the prelude run a script's workflows.
+pub const ENTRYPOINT: &str = "commons:workflow";
+
+static BY_START: Index<Run, String> =
+    Index::new("runs_by_start", |run: &Run| Some(format!("{}/{:019}", run.name, run.created.0)));
+/// The summary of a run, for listings.
+pub static RUN: Row<Run> = Row::new("run").index(&BY_START);
+
+/// Returns whether a class, or the entity of a class or an actor, belongs to a workflow.
+pub fn is_workflow(name: &str) -> bool {
+    workflow_name(name).is_some()
+}
+
+pub async fn prepare(cx: Cx, req: PrepareWorkflowsRequest) -> Result<Prepared> {
+    Ok(Prepared { changes: deploy::prepare(&cx, &req.deploy, Kind::Workflow).await? })
+}
+
+pub fn list_classes() -> Listing<WorkflowsRequest, ClassRecord> {
+    Listing::of(&classes::CLASS, |entity, record, _| is_workflow(entity).then_some(record.shown))
+}
+
+pub fn describe(view: &View, _: DescribeWorkflowRequest) -> Result<DescribeResponse> {
+    classes::describe(view, DescribeRequest::default())
+}
+
+pub fn logs(view: &View, _: WorkflowLogsRequest) -> Result<LogsResponse> {
+    classes::logs(view, LogsRequest::default())
+}
+
+pub fn delete_class(tx: &mut Tx, _: DeleteWorkflowRequest) -> Result<DeleteResponse> {
+    classes::delete(tx, DeleteClassRequest::default())
+}
+
+pub async fn call(cx: Cx, req: CallRunRequest) -> Result<RunReply> {
+    let CallRunRequest { name, id, method, signal, value, force, context } = req;
+    let class = format!("{PREFIX}{name}");
+    // Only a new run needs its workflow. The others can be cancelled or deleted without it.
+    let loaded = if method == messages::START { Some(classes::load(&cx, &class).await?) } else { None };
+    let args = Json(json!(messages::Args { signal, value, force, ..Default::default() }));
+    let reply = runner::call_as(&cx, loaded, CallRequest { class, key: id, method, args, context }, None).await?;
+    journal::decode(reply.result)
+}
+
+pub fn read(view: &View, _: ReadRunRequest) -> Result<StoredRun> {
+    let rows = view.scan(&ROWS).take(STEPS_MAX)?.into_iter().map(|(_, row)| row).collect();
+    Ok(StoredRun { state: view.get_or_default(&STATE)?, rows })
+}
+
+pub fn show(view: &View, _: ShowRunRequest) -> Result<StatusResponse> {
+    let journal = Journal::decode(read(view, ReadRunRequest::default())?)?;
+    Ok(journal.ok_or_else(|| not_found(view.key()))?.show(view.key()))
+}
+
+pub fn list() -> Listing<RunsRequest, Run> {
+    let item =
+        |_: &str, run: Run, req: &RunsRequest| (req.status.is_empty() || run.status == req.status).then_some(run);
+    Listing::of(&RUN, item).by(&BY_START).prefix(|req| &req.prefix).backwards()
+}
+
+/// Stores the part of a turn that ordinary actors do not have. The caller must save the record.
+pub fn commit(tx: &mut Tx, record: &mut Record, changes: RunChanges) -> Result<()> {
+    let Some(summary) = changes.summary else {
+        // The turn has deleted the rows and the timer. A record without a state goes once its inbox is empty.
+        record.state_version = 0;
+        tx.delete(&STATE)?;
+        return tx.delete(&RUN);
+    };
+    tx.put(&RUN, &summary)?;
+    changes.attempts.into_iter().try_for_each(|attempt| step::start(tx, attempt))
+}
+
+/// Splits the entity of a run into the name of its workflow and its id.
+fn name_and_id(entity: &str) -> (&str, &str) {
+    let (class, id) = split(entity);
+    (workflow_name(class).unwrap_or(class), id)
+}
+
+fn not_found(entity: &str) -> Error {
+    let (name, id) = name_and_id(entity);
+    RUN_NOT_FOUND.because(format!("the workflow {name} has no run {id:?}"))
+}

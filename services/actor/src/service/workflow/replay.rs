@@ -1,0 +1,161 @@
+//! Replays a workflow's function, and starts what it waits for. `wasm/prelude/workflow.js` is the other side.
+//!
+//! The script's own code can change what the prelude answers, so every limit is checked here too.
+
+use super::journal::*;
+use super::name_and_id;
+use crate::api::runs::*;
+use crate::service::rows::{NESTING_MAX, is_too_deep};
+use sdk::prelude::*;
+use serde_json::{Value, json};
+use service_support_guest::code::digest;
+use std::time::Duration;
+
+/// The longest name of a step, with the number that tells repeated sleeps and waits apart.
+const NAME_BYTES_MAX: usize = 136;
+const WAIT_MAX: Duration = Duration::from_secs(3650 * 86_400);
+const KEEP_SECONDS_MAX: u32 = 365 * 86_400;
+
+/// Where a replay has stopped.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Replayed {
+    /// The steps that the function has asked for, and that have not finished.
+    pub open: Vec<Wanted>,
+    pub end: Option<End>,
+    pub keep_seconds: Option<u32>,
+}
+
+/// A step, a sleep or a wait as the function asks for it.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Wanted {
+    kind: Kind,
+    name: String,
+    after: u32,
+    signal: String,
+    policy: Policy,
+    /// When a sleep ends or a wait times out, as a delay or in milliseconds since 1970.
+    seconds: Option<f64>,
+    until: Option<f64>,
+}
+
+/// How the function has ended.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct End {
+    result: Json,
+    error: Option<String>,
+    /// The step whose error it has thrown.
+    step: String,
+}
+
+impl Replayed {
+    pub fn failed(why: impl Into<String>) -> Replayed {
+        Replayed { end: Some(End { error: Some(why.into()), ..End::default() }), ..Replayed::default() }
+    }
+}
+
+/// Fails unless a step's or a run's result can be stored.
+pub fn check_result(result: &Json) -> Result<(), String> {
+    if bytes(result) > VALUE_BYTES_MAX {
+        return Err(format!("the result is too large: it may have {} KiB of JSON", VALUE_BYTES_MAX >> 10));
+    }
+    if is_too_deep(&result.0) {
+        return Err(format!("the result may be nested at most {NESTING_MAX} levels deep"));
+    }
+    Ok(())
+}
+
+impl Journal {
+    /// Returns the request that replays the function. With `step`, the script then runs that step.
+    pub fn request(&self, entity: &str, step: Value) -> String {
+        let ((name, id), state, ms) = (name_and_id(entity), &self.state, |time: Time| time.0 / 1_000_000);
+        let entry = |step: &StoredStep| {
+            json!({
+                "kind": step.kind, "name": step.name, "order": step.order, "time": step.finished.map(ms),
+                "result": step.result, "error": step.error.as_ref().filter(|_| step.has_failed()),
+            })
+        };
+        let history: Vec<Value> = self.steps.values().filter(|step| step.order > 0).map(entry).collect();
+        let request = json!({
+            "name": name, "id": id, "input": state.input, "time": ms(state.created), "history": history,
+            "seed": digest(state.seed.as_bytes()), "replayed": state.replayed, "step": step,
+        });
+        wire::exact::print(request.to_string())
+    }
+
+    /// Records a replay, and adds the attempts that it starts to `attempts`.
+    pub fn advance(&mut self, mut replayed: Replayed, entity: &str, attempts: &mut Vec<RunStepRequest>) {
+        if let Err(why) = self.check(&replayed) {
+            replayed = Replayed::failed(why);
+        }
+        let keep_seconds = replayed.keep_seconds.map(|seconds| seconds.min(KEEP_SECONDS_MAX));
+        (self.state.keep_seconds, self.state.replayed) =
+            (keep_seconds.or(self.state.keep_seconds), Some(self.state.finished));
+        let has_thrown = replayed.end.as_ref().is_some_and(|end| end.error.is_some());
+        let mut in_flight = self.in_flight();
+        for wanted in replayed.open.into_iter().filter(|_| !has_thrown) {
+            let (position, policy, state) = (self.steps.len() as u32, wanted.policy.clone(), &mut self.state);
+            let step = self.steps.entry(key(wanted.kind, &wanted.name));
+            let step = step.or_insert_with(|| wanted.into_step(position, state.updated));
+            // A step that the function has returned without awaiting gets one attempt.
+            let is_wanted = step.status == StepStatus::Pending && (replayed.end.is_none() || step.attempts == 0);
+            if is_wanted && in_flight < PARALLEL_STEPS_MAX {
+                step.policy = policy;
+                let attempt = step.begin(state, entity);
+                in_flight += usize::from(attempt.is_some());
+                attempts.extend(attempt);
+            }
+        }
+        // Attempts in flight are awaited, so that a finished run says what each of its steps has done.
+        let Some(End { result, error, step }) = replayed.end.filter(|_| in_flight == 0) else { return };
+        self.end(if error.is_none() { Status::Completed } else { Status::Failed });
+        match error {
+            None => self.state.result = result,
+            Some(error) => (self.state.error, self.state.failed_step) = (cut(error), cut(step)),
+        }
+    }
+
+    fn check(&self, replayed: &Replayed) -> Result<(), String> {
+        let is_too_long = |wanted: &Wanted| wanted.name.len().max(wanted.signal.len()) > NAME_BYTES_MAX;
+        if replayed.open.iter().any(is_too_long) {
+            return Err("the name of a step or a signal may have 128 bytes".into());
+        }
+        let new = replayed.open.iter().filter(|wanted| !self.steps.contains_key(&key(wanted.kind, &wanted.name)));
+        if self.steps.len() + new.count() > STEPS_MAX {
+            return Err(format!("too many steps: a run may have {STEPS_MAX} steps, sleeps and waits in total"));
+        }
+        replayed.end.as_ref().map_or(Ok(()), |end| check_result(&end.result))
+    }
+}
+
+impl Wanted {
+    fn into_step(self, position: u32, now: Time) -> StoredStep {
+        let Wanted { kind, name, after, signal, seconds, until, .. } = self;
+        let step = StoredStep { kind, name, position, after, signal, ..StoredStep::default() };
+        if kind == Kind::Step {
+            return step;
+        }
+        let delay = seconds.map(|seconds| Duration::try_from_secs_f64(seconds).unwrap_or_default());
+        let delay = delay.or(until.map(|ms| now.until(Time((ms as i64).saturating_mul(1_000_000)))));
+        let due = delay.map(|delay| now.plus(delay.min(WAIT_MAX)));
+        StoredStep { status: StepStatus::Waiting, started: Some(now), due, ..step }
+    }
+}
+
+impl StoredStep {
+    /// Returns the next attempt, or fails the step if that could repeat an effect.
+    fn begin(&mut self, state: &mut State, entity: &str) -> Option<RunStepRequest> {
+        if self.is_too_old(state.updated) || self.policy.once && self.failures > 0 {
+            let why = "an earlier attempt may have had an effect, which another attempt would repeat";
+            self.fail(state, StepError::unknown(why));
+            return None;
+        }
+        (state.attempts, self.attempts) = (state.attempts + 1, self.attempts + 1);
+        (self.status, self.attempt) = (StepStatus::Running, format!("{}/{}", state.seed, state.attempts));
+        self.started.get_or_insert(state.updated);
+        let (id, step) = (self.attempt.clone(), self.name.clone());
+        Some(RunStepRequest { entity: entity.into(), id, step, number: self.attempts })
+    }
+}

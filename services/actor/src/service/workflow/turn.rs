@@ -1,0 +1,131 @@
+//! Runs one turn of a run. Like any turn it has no effect until it is committed (P33).
+
+use super::journal::{Journal, Status, word};
+use super::messages::{self, ALARM, Args, TurnContext};
+use super::name_and_id;
+use super::replay::Replayed;
+use crate::api::runs::*;
+use crate::api::*;
+use crate::service::script::{self, Output, Ran};
+use sdk::prelude::*;
+use serde_json::{Value, json};
+use service_support_guest::engine::{Failure, Report};
+use std::time::Duration;
+
+/// The most replays of one turn. Each early signal needs one.
+const REPLAYS_MAX: usize = 16;
+/// A run fails when this many replays in a row have been cut off. Fewer may be the fault of a busy node.
+const CRASHES_MAX: u32 = 3;
+const AFTER_CRASH: Duration = Duration::from_secs(1);
+
+/// What the replays of a turn produce, beside their changes to the journal.
+#[derive(Default)]
+struct Progress {
+    attempts: Vec<RunStepRequest>,
+    logs: Vec<(String, String)>,
+    /// When to replay again, if the turn has left work undone.
+    again: Option<Time>,
+}
+
+/// Handles the messages of a turn. `loaded` is the workflow's class, unless it has been deleted.
+pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, RunChanges)> {
+    let entity = &actor_id(&turn.class, &turn.key);
+    // If another turn has come between the two reads, this one is not committed.
+    let old = match turn.state.0.is_null() {
+        true => None,
+        false => Journal::decode(cx.call(ReadRunRequest { entity: entity.clone() }).await?)?,
+    };
+    let (code, now) = (loaded.map_or("", |loaded| &loaded.revision), cx.node_context().now());
+    let (mut run, mut handled) = (old.clone(), vec![]);
+    for message in &turn.messages {
+        let existed = run.is_some();
+        handled.push((message.id.clone(), messages::handle(&mut run, message, &TurnContext { entity, code, now })));
+        // A new run with the same id waits for the next turn, so that the rows of the two never mix.
+        if existed && run.is_none() {
+            break;
+        }
+    }
+    // All effects belong to the last message that was not refused.
+    let last = handled.iter().rposition(|(_, started)| started.is_ok());
+    let mut progress = Progress::default();
+    if let Some(journal) = run.as_mut().filter(|journal| journal.is_running() && last.is_some()) {
+        progress = advance(cx, loaded, entity, journal).await?;
+    }
+    let status = run.as_ref().map(|journal| word(journal.state.status)).unwrap_or_default();
+    let outcome = |(id, started): (String, Result<bool>)| match started {
+        Ok(started) => Outcome::default().id(id).result(Json(json!(RunReply { started, status: status.clone() }))),
+        Err(Error { code, reason, detail, .. }) => {
+            Outcome::default().id(id).error(Some(Problem { code, reason: reason.into(), detail }))
+        }
+    };
+    let mut outcomes: Vec<Outcome> = handled.into_iter().map(outcome).collect();
+    if let Some(last) = last {
+        let nothing = Journal::default();
+        let new = run.as_ref().unwrap_or(&nothing);
+        outcomes[last].rows = new.changed_rows(old.as_ref().unwrap_or(&nothing));
+        outcomes[last].timers = vec![alarm(new.next_due().into_iter().chain(progress.again).min(), cx)];
+    }
+    let state = Json(json!(run.as_ref().map(|journal| &journal.state)));
+    let changes = RunChanges { summary: run.map(|journal| journal.summary(entity)), attempts: progress.attempts };
+    Ok((Ran { output: Ok(Output { state, state_version: 1, outcomes }), logs: progress.logs }, changes))
+}
+
+/// Sets the run's timer, or cancels it.
+fn alarm(due: Option<Time>, cx: &Cx) -> Timer {
+    let timer = Timer::default().name(ALARM.into());
+    let Some(due) = due else { return timer };
+    // A timer takes at most ten years, which a clock that is behind could otherwise exceed.
+    let seconds = cx.node_context().now().until(due).as_secs_f64().min(315_360_000.0);
+    timer.seconds(seconds).method(ALARM.into()).args(Json(json!(Args { due, ..Args::default() })))
+}
+
+/// Replays the function until it has seen every finished step.
+async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut Journal) -> Result<Progress> {
+    let mut progress = Progress::default();
+    journal.state.code = loaded.map(|loaded| loaded.revision.clone()).unwrap_or_default();
+    for _ in 0..REPLAYS_MAX {
+        let Some(replayed) = replay(cx, loaded, entity, journal, &mut progress.logs).await? else {
+            return Ok(Progress { again: Some(journal.state.updated.plus(AFTER_CRASH)), ..progress });
+        };
+        journal.advance(replayed, entity, &mut progress.attempts);
+        if journal.state.status == Status::Failed {
+            progress.logs.push(("error".into(), format!("the run failed: {}", journal.state.error)));
+        }
+        if !journal.is_running() || !journal.use_signal() && journal.state.replayed == Some(journal.state.finished) {
+            return Ok(progress);
+        }
+    }
+    Ok(Progress { again: Some(journal.state.updated), ..progress })
+}
+
+/// Returns `None` if the replay was cut off and deserves another try. An error means that it could not be started.
+async fn replay(
+    cx: &Cx,
+    loaded: Option<&Loaded>,
+    entity: &str,
+    journal: &mut Journal,
+    logs: &mut Vec<(String, String)>,
+) -> Result<Option<Replayed>> {
+    let Some(loaded) = loaded else {
+        return Ok(Some(Replayed::failed(format!("the workflow {} is not deployed", name_and_id(entity).0))));
+    };
+    let result = match script::run_confined(cx, loaded, journal.request(entity, Value::Null), None).await {
+        Ok(Report { result, logs: lines }) => {
+            logs.extend(lines);
+            result
+        }
+        Err(error) if error.is(&BAD_ENV) => Err(Failure::Invalid(error.detail)),
+        Err(error) => return Err(error),
+    };
+    let crashes = std::mem::take(&mut journal.state.crashes) + 1;
+    Ok(Some(match result {
+        Ok(response) => script::parse(&response).unwrap_or_else(Replayed::failed),
+        Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_))) => return Err(failure.into()),
+        Err(Failure::Crashed(_) | Failure::Time(_)) if crashes < CRASHES_MAX => {
+            journal.state.crashes = crashes;
+            return Ok(None);
+        }
+        Err(Failure::Threw(why)) => Replayed::failed(why),
+        Err(failure) => Replayed::failed(failure.to_string()),
+    }))
+}

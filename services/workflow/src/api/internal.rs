@@ -1,0 +1,100 @@
+//! The requests and responses of the internal endpoints, which start runs from schedules and topics.
+
+use super::{NAME, TEXT, TOPIC};
+use wire::limits::Bound;
+use wire::{Rfc3339, api_types};
+
+const POSITION: Bound = Bound::range(0, i64::MAX);
+
+api_types! {
+    /// The empty reply of an internal endpoint.
+    pub struct Done {}
+
+    /// What starts the runs of a workflow.
+    pub struct Triggers {
+        /// The schedule, if any.
+        pub schedule: String,
+        /// The topic, if any.
+        pub topic: String,
+        /// The sequence number of the last event that has started its run.
+        pub position: u64,
+    }
+
+    /// Reads the triggers of a workflow.
+    pub struct ReadTriggersRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+    }
+
+    /// Changes the triggers of a workflow.
+    pub struct SetTriggersRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// The new schedule.
+        #[schemars(transform = TEXT.on())]
+        pub schedule: Option<String>,
+        /// The new topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: Option<String>,
+        /// The position at which a new topic is joined.
+        #[schemars(transform = POSITION.on())]
+        pub position: u64,
+    }
+
+    /// Handles the timer of a schedule.
+    pub struct TickRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+    }
+
+    /// Starts a job for the new events of the topic.
+    pub struct WakeRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// The error of the last such job, if it failed.
+        #[schemars(transform = TEXT.on())]
+        pub why: String,
+    }
+
+    /// Stores how far the events of the topic have started their runs.
+    pub struct AdvanceRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// The topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The position at which the job began.
+        #[schemars(transform = POSITION.on())]
+        pub from: u64,
+        /// The new position.
+        #[schemars(transform = POSITION.on())]
+        pub to: u64,
+    }
+
+    /// Starts the run for one time of a schedule.
+    pub struct FireRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// The scheduled time.
+        pub time: Rfc3339,
+    }
+
+    /// Starts the runs for the next events of a topic.
+    pub struct ConsumeRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// The topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The position after which to begin.
+        #[schemars(transform = POSITION.on())]
+        pub after: u64,
+    }
+}

@@ -1,0 +1,90 @@
+//! The handlers that deploy, show and delete workflows. A workflow is a class of actors together with its triggers.
+
+use super::call_actor;
+use crate::api::*;
+use sdk::prelude::*;
+use sdk::schedule::Schedule;
+use service_actor::runs::{self, workflow_entity, workflow_name};
+use service_actor::{self as actor, Class};
+use service_support_common::inner::{self, as_own};
+
+/// The scope that is needed to change a workflow with a topic, because its runs get the topic's events.
+const TOPIC_SCOPE: &str = "event:Consume";
+
+pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
+    // A retry needs no stored reply, because it finds that nothing changes.
+    let cx = &fresh(&cx);
+    let DeployRequest { source, runtime, name, env_vars, scopes, timeout, memory, schedule, topic, context } = req;
+    let is_set = |trigger: &Option<String>| trigger.as_ref().is_some_and(|text| !text.is_empty());
+    if let Some(schedule) = schedule.as_ref().filter(|_| is_set(&schedule)) {
+        Schedule::parse(schedule).map_err(|why| BAD_SCHEDULE.because(format!("schedule: {why}")))?;
+    }
+    let deploy = actor::DeployRequest::default().source(source.clone()).runtime(runtime).class(name);
+    let deploy = deploy.env_vars(env_vars).scopes(scopes).timeout(timeout).memory(memory).context(context.clone());
+    let changes = inner::call(cx, runs::PrepareWorkflowsRequest::default().deploy(deploy)).await?.changes;
+    if changes.len() > 1 && (is_set(&schedule) || is_set(&topic)) {
+        return Err(BAD_SOURCE.because("name: the script exports several workflows, so say which one gets the trigger"));
+    }
+    // Check every workflow first, so that a refusal leaves all of them unchanged.
+    for change in &changes {
+        let old = inner::call(cx, triggers_of(&change.entity)).await?;
+        if !topic.as_ref().unwrap_or(&old.topic).is_empty() {
+            change.settings.authorize(cx, &context, &[TOPIC_SCOPE])?;
+        }
+    }
+    let mut set = SetTriggersRequest { schedule, topic, ..Default::default() };
+    if let Some(topic) = set.topic.clone().filter(|topic| !topic.is_empty()) {
+        set.position = inner::call(cx, service_event::PlaceRequest { topic, ..Default::default() }).await?.after;
+    }
+    let mut workflows = vec![];
+    for change in changes {
+        let set = set.clone().name(triggers_of(&change.entity).name);
+        // A topic is removed before the new code can see its events, and a trigger is added once there is code.
+        if set.topic.as_deref() == Some("") {
+            inner::call(cx, set.clone().schedule(None)).await?;
+        }
+        let class = inner::call(cx, change.source(source.clone())).await?;
+        workflows.push(shown(class, inner::call(cx, set).await?));
+    }
+    Ok(DeployResponse { workflows })
+}
+
+pub async fn list(cx: Cx, req: WorkflowsRequest) -> Result<WorkflowsResponse> {
+    let page = inner::call(&cx, runs::WorkflowsRequest::default().limit(req.limit).cursor(req.cursor)).await?;
+    let reads: Vec<_> = page.classes.iter().map(|class| triggers_of(&class.name)).collect();
+    let both = page.classes.into_iter().zip(cx.call_all(&reads).await);
+    let workflows = both.map(|(class, triggers)| Ok(shown(class, triggers.map_err(as_own)?)));
+    Ok(WorkflowsResponse { workflows: workflows.collect::<Result<_>>()?, cursor: page.cursor })
+}
+
+pub async fn describe(cx: Cx, DescribeRequest { name }: DescribeRequest) -> Result<DescribeResponse> {
+    let found = call_actor(&cx, &name, runs::DescribeWorkflowRequest::default().entity(workflow_entity(&name))).await?;
+    let workflow = shown(found.class, inner::call(&cx, ReadTriggersRequest { name }).await?);
+    Ok(DescribeResponse { workflow, source: found.source, env_vars: found.env_vars })
+}
+
+pub async fn logs(cx: Cx, LogsRequest { name }: LogsRequest) -> Result<LogsResponse> {
+    let found = call_actor(&cx, &name, runs::WorkflowLogsRequest::default().entity(workflow_entity(&name))).await?;
+    Ok(LogsResponse { logs: found.logs })
+}
+
+pub async fn delete(cx: Cx, DeleteWorkflowRequest { name }: DeleteWorkflowRequest) -> Result<DeleteResponse> {
+    let (class, none) = (runs::DeleteWorkflowRequest::default().entity(workflow_entity(&name)), Some(String::new()));
+    inner::call(&cx, SetTriggersRequest { name, schedule: none.clone(), topic: none, position: 0 }).await?;
+    inner::call(&cx, class).await.map(|_| DeleteResponse {})
+}
+
+/// Returns a context for calls that differ between the attempts of a handler (P12).
+fn fresh(cx: &Cx) -> Cx {
+    cx.under(&format!(" deploy {}", sdk::hex(&cx.node_context().random::<16>())))
+}
+
+fn triggers_of(class: &str) -> ReadTriggersRequest {
+    ReadTriggersRequest { name: workflow_name(class).unwrap_or(class).into() }
+}
+
+fn shown(class: Class, Triggers { schedule, topic, .. }: Triggers) -> Workflow {
+    let Class { name, runtime, version, scopes, timeout, memory, digest, created, updated, .. } = class;
+    let name = triggers_of(&name).name;
+    Workflow { name, runtime, version, scopes, timeout, memory, digest, schedule, topic, created, updated }
+}

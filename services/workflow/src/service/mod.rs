@@ -1,0 +1,60 @@
+//! The definition of the `workflow` service: its rows, endpoints and errors.
+
+mod definitions;
+mod examples;
+mod runs;
+#[cfg(test)]
+mod tests;
+mod triggers;
+
+use crate::api::*;
+use sdk::prelude::*;
+use service_support_common::inner;
+
+/// Returns the `workflow` service. It needs the `actor` service, and `event` for topics.
+pub fn service() -> Service {
+    let service = Service::new("workflow", "Run your own durable workflows, with steps, sleeps and signals")
+        .category("hosting")
+        .display_name("Workflows")
+        .hints(HINTS)
+        .audited(|req: DeleteWorkflowRequest| Some(format!("name={}", req.name)))
+        .row(&triggers::TRIGGERS)
+        .handler(definitions::deploy)
+        .handler(runs::start)
+        .handler(runs::signal)
+        .handler(runs::status)
+        .handler(runs::list)
+        .handler(runs::cancel)
+        .handler(runs::retry)
+        .handler(runs::delete)
+        .handler(definitions::list)
+        .handler(definitions::describe)
+        .handler(definitions::logs)
+        .handler(definitions::delete)
+        .query(triggers::read)
+        .command(triggers::set)
+        .command(triggers::tick)
+        .command(triggers::wake)
+        .command(triggers::advance)
+        .job(triggers::fire)
+        .job(triggers::consume)
+        .refuses::<DeployRequest>(&[BAD_RUNTIME, BAD_SOURCE, BAD_ENV, BAD_CODE, BAD_SCHEDULE, BUSY])
+        .refuses::<StartRequest>(&[WORKFLOW_NOT_FOUND, INBOX_FULL])
+        .refuses::<SignalRequest>(&[RUN_NOT_FOUND, RUN_FINISHED, TOO_MANY_SIGNALS, INBOX_FULL])
+        .refuses::<StatusRequest>(&[RUN_NOT_FOUND])
+        .refuses::<ListRequest>(&[BAD_STATUS])
+        .refuses::<CancelRequest>(&[RUN_NOT_FOUND, RUN_FINISHED])
+        .refuses::<RetryRequest>(&[RUN_NOT_FOUND, RUN_NOT_FAILED, UNSAFE_RETRY])
+        .refuses::<DeleteRequest>(&[RUN_NOT_FINISHED])
+        .refuses::<DescribeRequest>(&[WORKFLOW_NOT_FOUND])
+        .refuses::<LogsRequest>(&[WORKFLOW_NOT_FOUND]);
+    examples::add(service)
+}
+
+/// Calls the `actor` service about the workflow `name`, and words a missing class as a missing workflow.
+async fn call_actor<R: sdk::Request>(cx: &Cx, name: &str, request: R) -> Result<R::Response> {
+    inner::call(cx, request).await.map_err(|error| match error.is(&service_actor::CLASS_NOT_FOUND) {
+        true => WORKFLOW_NOT_FOUND.because(format!("the workflow {name} is not deployed")),
+        false => error,
+    })
+}

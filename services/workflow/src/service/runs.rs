@@ -1,0 +1,71 @@
+//! The handlers for runs. Each passes its request on to the run's actor.
+
+use super::call_actor;
+use crate::api::*;
+use sdk::prelude::*;
+use service_actor::runs::{CallRunRequest, RunReply, RunsRequest, ShowRunRequest, run_entity};
+use service_support_common::inner;
+use service_support_guest::code::digest;
+use service_support_guest::directory::normal;
+use service_support_guest::gateway::Context;
+
+const STATUSES: [&str; 4] = ["running", "completed", "failed", "cancelled"];
+
+fn message(name: String, id: String, method: &str, context: Context) -> CallRunRequest {
+    CallRunRequest::default().name(name).id(id).method(method.into()).context(context)
+}
+
+/// `field` is the caller's name for the message's value.
+async fn send(cx: &Cx, message: CallRunRequest, field: &str) -> Result<RunReply> {
+    call_actor(cx, &message.name.clone(), message).await.map_err(|error| match error.detail.strip_prefix("args:") {
+        Some(rule) => Error { detail: format!("{field}:{rule}"), ..error.clone() },
+        None => error,
+    })
+}
+
+pub async fn start(cx: Cx, StartRequest { name, id, input, context }: StartRequest) -> Result<StartResponse> {
+    let id = match (id.is_empty(), context.invoker().1) {
+        (false, _) => id,
+        (true, "") => sdk::hex(&cx.node_context().random::<16>()),
+        // A retry must reach the same run (P12).
+        (true, request_id) => digest(request_id.as_bytes())[..32].into(),
+    };
+    let reply = send(&cx, message(name, id.clone(), "start", context).value(input), "input").await?;
+    Ok(StartResponse { id, started: reply.started, status: reply.status })
+}
+
+pub async fn signal(cx: Cx, req: SignalRequest) -> Result<SignalResponse> {
+    let message = message(req.name, req.id, "signal", req.context).signal(req.signal).value(req.value);
+    send(&cx, message, "value").await.map(|_| SignalResponse {})
+}
+
+pub async fn cancel(cx: Cx, req: CancelRequest) -> Result<CancelResponse> {
+    Ok(CancelResponse { status: inner::call(&cx, message(req.name, req.id, "cancel", req.context)).await?.status })
+}
+
+pub async fn retry(cx: Cx, req: RetryRequest) -> Result<RetryResponse> {
+    let message = message(req.name, req.id, "retry", req.context).force(req.force);
+    Ok(RetryResponse { status: inner::call(&cx, message).await?.status })
+}
+
+pub async fn delete(cx: Cx, req: DeleteRequest) -> Result<DeleteResponse> {
+    match inner::call(&cx, message(req.name, req.id, "delete", req.context)).await {
+        Err(error) if !error.is(&RUN_NOT_FOUND) => Err(error),
+        _ => Ok(DeleteResponse {}),
+    }
+}
+
+pub async fn status(cx: Cx, req: StatusRequest) -> Result<StatusResponse> {
+    inner::call(&cx, ShowRunRequest::default().entity(run_entity(&req.name, &req.id))).await
+}
+
+pub async fn list(cx: Cx, req: ListRequest) -> Result<ListResponse> {
+    let status = normal(&req.status);
+    if !status.is_empty() && !STATUSES.contains(&status.as_str()) {
+        return Err(BAD_STATUS.because(format!("status: use one of {}", STATUSES.join(", "))));
+    }
+    let prefix = if req.name.is_empty() { req.name } else { req.name + "/" };
+    let page = RunsRequest::default().prefix(prefix).status(status).limit(req.limit).cursor(req.cursor);
+    let page = inner::call(&cx, page).await?;
+    Ok(ListResponse { runs: page.runs, cursor: page.cursor })
+}

@@ -1,0 +1,177 @@
+//! Attempts, retries, interruptions, deploys under running work, and limits.
+
+use super::*;
+use service_support_guest::engine::Failure;
+
+const LEASE: Duration = Duration::from_secs(10);
+
+#[test]
+fn a_step_is_retried_with_back_off_and_only_its_refused_call_gets_a_new_id() {
+    let test = Test::started(json!([[step("pay", &["Reserve", "Debit"])]]));
+    test.fail("Debit", refusal(), 2);
+    assert_eq!((test.shown().as_str(), test.run().steps[0].error.as_str()), ("running, pay retrying 1", "too little"));
+    test.advance(SECOND);
+    test.advance(SECOND);
+    assert_eq!(test.shown(), "running, pay retrying 2");
+    test.advance(SECOND);
+    assert_eq!((test.shown().as_str(), test.effects().as_str()), ("completed, pay completed 3", "Reserve Debit"));
+}
+
+#[test]
+fn a_call_whose_reply_is_lost_takes_effect_once() {
+    let test = Test::started(json!([[step("pay", &["Debit"])]]));
+    test.fail("Debit", lost_reply(), 1);
+    assert_eq!(test.shown(), "running, pay retrying 1");
+    test.advance(SECOND);
+    assert_eq!((test.shown().as_str(), test.effects().as_str()), ("completed, pay completed 2", "Debit"));
+}
+
+#[test]
+fn a_refusal_that_a_step_has_answered_with_another_write_stays() {
+    let test = Test::started(json!([[step("pay", &["Optional", "Fallback", "Notify"])]]));
+    test.fail("Optional", refusal(), 1);
+    test.fail("Notify", refusal(), 1);
+    test.run();
+    test.advance(SECOND);
+    assert_eq!((test.shown().as_str(), test.effects().as_str()), ("completed, pay completed 2", "Fallback Notify"));
+}
+
+#[test]
+fn wherever_a_node_is_lost_calls_take_effect_once_and_a_once_step_begins_at_most_once() {
+    let mut seen = std::collections::BTreeSet::new();
+    for (calls, is_once) in (0..10).flat_map(|calls| [(calls, false), (calls, true)]) {
+        let test = Test::started(json!([[if is_once { once("pay", &["Debit"]) } else { step("pay", &["Debit"]) }]]));
+        test.actors.lose_node_after(calls);
+        test.run();
+        test.advance(LEASE);
+        assert!(test.effects().len() <= "Debit".len());
+        seen.insert(format!("{is_once}: {}: {}", test.shown(), test.begun()));
+    }
+    let expected = [
+        "false: completed, pay completed 1: pay",
+        "false: completed, pay completed 1: pay pay",
+        "true: completed, pay completed 1: pay",
+        "true: failed, pay unknown 1: ",
+        "true: failed, pay unknown 1: pay",
+    ];
+    assert!(seen.iter().eq(expected), "{seen:#?}");
+}
+
+#[test]
+fn a_once_step_waits_for_a_busy_engine_and_is_repeated_only_by_force() {
+    let test = Test::started(json!([[once("ship", &["Ship"])]]));
+    test.world.lock().failures.push(Failure::Busy("busy".into()));
+    test.fail("Ship", lost_reply(), 1);
+    assert_eq!(test.shown(), "running, ship running 1");
+    test.advance(SECOND);
+    assert_eq!(test.shown(), "failed, ship unknown 1");
+    assert!(test.retry(false).unwrap_err().is(&UNSAFE_RETRY));
+    assert_eq!(test.begun(), "ship");
+    test.retry(true).unwrap();
+    assert_eq!((test.shown().as_str(), test.effects().as_str()), ("completed, ship completed 2", "Ship"));
+}
+
+#[test]
+fn new_code_can_handle_the_failure_of_a_once_step() {
+    let test = Test::started(json!([[once("ship", &["Ship"])]]));
+    test.fail("Ship", lost_reply(), 1);
+    test.run();
+    test.deploy(json!([[with(once("ship", &["Ship"]), "caught", true)], [step("ask", &[])]]));
+    test.retry(false).unwrap();
+    assert_eq!(test.shown(), "completed, ship unknown 1, ask completed 1");
+}
+
+fn exhaust(test: &Test, endpoint: &str) {
+    test.fail(endpoint, refusal(), 3);
+    (0..3).for_each(|n| test.advance(n * SECOND));
+}
+
+#[test]
+fn a_retry_repeats_only_the_steps_at_which_the_run_failed() {
+    let optional = with(once("optional", &["Extra"]), "caught", true);
+    let test = Test::started(json!([[optional], [step("a", &["Debit"])], [step("b", &["Ship"])]]));
+    test.fail("Extra", refusal(), 1);
+    exhaust(&test, "Ship");
+    assert_eq!(test.shown(), "failed, optional failed 1, a completed 1, b failed 3");
+    test.retry(true).unwrap();
+    assert_eq!(test.shown(), "completed, optional failed 1, a completed 1, b completed 4");
+    assert_eq!((test.effects().as_str(), test.run().error.as_str()), ("Debit Ship", ""));
+}
+
+#[test]
+fn a_step_that_was_refunded_is_not_retried() {
+    let test = Test::started(json!([[with(step("ship", &["Ship"]), "caught", "rethrown")], [step("refund", &[])]]));
+    exhaust(&test, "Ship");
+    assert_eq!(test.shown(), "failed, ship failed 3, refund completed 1");
+    assert!(test.retry(false).unwrap_err().detail.contains("later steps have reacted"));
+}
+
+#[test]
+fn a_step_is_not_repeated_once_its_request_ids_may_have_expired() {
+    let test = Test::started(json!([[step("pay", &["Debit"])]]));
+    test.fail("Debit", lost_reply(), 1);
+    test.run();
+    // The cluster was down, or has been restored from an old backup.
+    test.advance(7 * DAY);
+    assert_eq!(test.shown(), "failed, pay unknown 1");
+    assert!(test.retry(false).unwrap_err().is(&UNSAFE_RETRY));
+    test.retry(true).unwrap();
+    assert_eq!(test.shown(), "completed, pay completed 2");
+}
+
+#[test]
+fn a_deploy_can_add_reorder_and_remove_steps_under_a_run() {
+    let test = Test::started(json!([[step("a", &[])], [step("b", &[])], [wait("go", None)], [step("c", &[])]]));
+    test.run();
+    test.deploy(json!([[step("b", &[])], [step("a", &[])], [wait("go", None)], [step("c", &[]), step("gone", &[])]]));
+    test.signal("go", json!(1)).unwrap();
+    // The attempts of `c` and `gone` have been started, but have not begun.
+    test.deploy(json!([[step("b", &[])], [step("new", &[])], [wait("go", None)], [step("c", &[])]]));
+    assert_eq!((test.run().result.0, test.begun().as_str()), (json!(["b", "new", 1, "c"]), "a b new c"));
+    assert!(test.shown().ends_with("c completed 1, gone cancelled 0, new completed 1"), "{}", test.shown());
+}
+
+#[test]
+fn sixteen_steps_run_at_a_time_and_a_failed_run_waits_for_them() {
+    let steps: Value = (0..40).map(|n| once(&n.to_string(), &["Debit"])).collect();
+    let test = Test::started(json!([steps]));
+    assert_eq!(test.find().unwrap().steps.iter().filter(|step| step.status == "running").count(), 16);
+    test.fail("Debit", refusal(), 1);
+    let run = test.run();
+    let count = |status| run.steps.iter().filter(|step| step.status == status).count();
+    assert_eq!((run.status.as_str(), count("failed"), count("running")), ("failed", 1, 0));
+    assert_eq!(count("completed"), test.world.lock().effects.len());
+    test.retry(true).unwrap();
+    assert_eq!((test.run().status.as_str(), test.world.lock().effects.len()), ("completed", 40));
+}
+
+#[test]
+fn a_run_past_a_limit_fails_with_a_clear_error() {
+    let sleeps = |count| -> Value {
+        (0..count).map(|n: u32| json!({"kind": "sleep", "name": n.to_string(), "seconds": 0.5})).collect()
+    };
+    let large = |name: u32, bytes: usize| with(step(&name.to_string(), &[]), "result", "x".repeat(bytes));
+    let deep = (0..70).fold(json!(1), |inner, _| json!([inner]));
+    let cases = [
+        (json!([sleeps(1000)]), ""),
+        (json!([sleeps(1000), [step("more", &[])]]), "too many steps"),
+        (json!([[large(0, 56 << 10)]]), "the result is too large"),
+        (json!([[large(0, 30 << 10), large(1, 30 << 10)]]), "the result is too large"),
+        (json!([[with(step("deep", &[]), "result", deep)]]), "the result may be nested"),
+        (json!([[step(&"é".repeat(100), &[])]]), "the name of a step"),
+    ];
+    for (stages, error) in cases {
+        let test = Test::started(stages);
+        test.advance(SECOND);
+        let run = test.run();
+        assert!(run.status != "running" && run.error.is_empty() == error.is_empty(), "{error}: {}", run.error);
+        assert!(run.error.starts_with(error), "{}", run.error);
+    }
+}
+
+#[test]
+fn the_results_of_a_run_are_limited_in_total() {
+    let test = Test::started((0..40).map(|n| json!([wait(&format!("item {n}"), None)])).collect());
+    let sent = (0..40).take_while(|_| test.signal("item", json!("x".repeat(55 << 10))).is_ok()).count();
+    assert_eq!((sent, test.run().error.as_str()), (38, "the results and signals of a run may have 2 MiB in total"));
+}

@@ -1,0 +1,62 @@
+//! Runs that schedules and topics start.
+
+use super::*;
+use service_event::{PublishRequest, ReadRequest};
+
+fn ids(test: &Test) -> Vec<String> {
+    test.workflows.call(ListRequest::default()).unwrap().runs.into_iter().map(|run| run.id).collect()
+}
+
+#[test]
+fn a_schedule_starts_one_run_for_each_time_and_keeps_its_timing_across_deploys() {
+    let test = Test::empty();
+    test.workflows.call(deploy(json!([])).schedule(Some("@every 1m".into()))).unwrap();
+    test.advance(30 * SECOND);
+    test.deploy(json!([[]]));
+    test.advance(30 * SECOND);
+    test.advance(180 * SECOND);
+    assert_eq!(ids(&test), ["schedule-1970-01-01T00:04:00Z", "schedule-1970-01-01T00:01:00Z"]);
+    test.workflows.call(DeleteWorkflowRequest { name: NAME.into() }).unwrap();
+    assert_eq!(test.workflows.row_count(), 0);
+}
+
+#[test]
+fn a_bad_trigger_deploys_nothing() {
+    let test = Test::empty();
+    let two = deploy(json!([])).source("two".into()).topic(Some("orders".into()));
+    assert!(test.workflows.call(two.clone()).unwrap_err().is(&BAD_SOURCE));
+    assert!(test.workflows.call(deploy(json!([])).schedule(Some("soon".into()))).unwrap_err().is(&BAD_SCHEDULE));
+    assert_eq!(test.workflows.row_count() + test.actors.row_count(), 0);
+    test.workflows.call(two.name("b".into())).unwrap();
+    let listed = test.workflows.call(WorkflowsRequest::default()).unwrap().workflows;
+    assert!(listed.iter().map(|one| (one.name.as_str(), one.topic.as_str())).eq([("b", "orders")]));
+}
+
+#[test]
+fn each_new_event_starts_one_run_wherever_a_node_is_lost() {
+    for calls in 0..8 {
+        let test = Test::empty();
+        let publish = |text: String| {
+            let message = serde_json::from_value(json!({ "text": text })).unwrap();
+            test.events.call(PublishRequest { topic: "orders".into(), message, key: String::new() }).unwrap().id
+        };
+        publish("earlier".into());
+        test.workflows.call(deploy(json!([[step("a", &[])]])).topic(Some("orders".into()))).unwrap();
+        let watch = test.workflows.sent().remove(0).request;
+        test.events.call(serde_json::from_value::<service_event::WatchRequest>(watch).unwrap()).unwrap();
+        let events = [publish("one".into()), publish("x".repeat(60 << 10)), publish("two".into())];
+        let woken = test.events.sent().remove(0);
+        assert_eq!((woken.endpoint.as_str(), woken.entity.as_str()), ("workflow.wake", NAME));
+        test.workflows.call(serde_json::from_value::<WakeRequest>(woken.request).unwrap()).unwrap();
+        test.workflows.lose_node_after(calls);
+        test.advance(Duration::ZERO);
+        test.advance(10 * SECOND);
+        assert_eq!(ids(&test), [&events[2], &events[0]].map(|id| format!("event-{id}")));
+        assert_eq!(test.begun(), "a a");
+        let dead = test.events.call(ReadRequest { topic: "orders.dead".into(), ..Default::default() }).unwrap();
+        assert_eq!(dead.events.len(), 1);
+        let position = test.workflows.call(ReadTriggersRequest { name: NAME.into() }).unwrap().position;
+        let last = test.events.call(service_event::PlaceRequest { topic: "orders".into(), ..Default::default() });
+        assert_eq!(position, last.unwrap().after);
+    }
+}

@@ -1,0 +1,141 @@
+//! Starts runs on a schedule, and for the events of a topic.
+//!
+//! A run's id is made from its time or event, so a job that is repeated starts nothing twice. As with a function, the
+//! `event` service sends `Wake` when the topic has an event after the workflow's position.
+
+use super::runs;
+use crate::api::*;
+use sdk::prelude::*;
+use sdk::schedule::Schedule;
+use sdk::{JobState, Retry};
+use serde_json::json;
+use service_actor::AppendRequest;
+use service_actor::runs::workflow_entity;
+use service_event::{AfterRequest, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
+use service_support_guest::gateway::Context;
+use service_support_guest::logs;
+use std::time::Duration;
+
+pub static TRIGGERS: Row<Triggers> = Row::new("triggers");
+
+/// The name of the schedule's timer and job.
+const SCHEDULE: &str = "schedule";
+/// The name of the topic's timer and job.
+const EVENTS: &str = "events";
+/// The most events that one job starts runs for.
+const BATCH_MAX: usize = 32;
+/// The delay before the next try if a run could not be started.
+const BLOCKED_WAIT: Duration = Duration::from_secs(3);
+
+pub fn read(view: &View, _: ReadTriggersRequest) -> Result<Triggers> {
+    view.get_or_default(&TRIGGERS)
+}
+
+/// An unchanged schedule keeps its timing, and an unchanged topic keeps its position.
+pub fn set(tx: &mut Tx, req: SetTriggersRequest) -> Result<Triggers> {
+    let mut triggers = tx.get_or_default(&TRIGGERS)?;
+    if let Some(schedule) = req.schedule.filter(|schedule| *schedule != triggers.schedule) {
+        tx.cancel_job(SCHEDULE)?;
+        set_tick(tx, Schedule::parse(&schedule).ok().and_then(|schedule| schedule.next(tx.now())))?;
+        triggers.schedule = schedule;
+    }
+    if let Some(topic) = req.topic.filter(|topic| *topic != triggers.topic) {
+        (triggers.topic, triggers.position) = (topic, req.position);
+        tx.cancel_job(EVENTS)?;
+        tx.cancel_timer(EVENTS)?;
+        watch(tx, &triggers)?;
+    }
+    if triggers == Triggers::default() {
+        tx.delete(&TRIGGERS)?
+    } else {
+        tx.put(&TRIGGERS, &triggers)?
+    }
+    Ok(triggers)
+}
+
+fn set_tick(tx: &mut Tx, due: Option<Time>) -> Result<()> {
+    match due {
+        Some(due) => tx.set_timer(SCHEDULE, due, TickRequest { name: tx.key().into() }),
+        None => tx.cancel_timer(SCHEDULE),
+    }
+}
+
+/// All times that were missed while the cluster was down are merged into one run, that of the latest.
+pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
+    let Ok(schedule) = Schedule::parse(&tx.get_or_default(&TRIGGERS)?.schedule) else { return Ok(Done {}) };
+    let due = tx.fired().unwrap_or(tx.now());
+    let missed = schedule.missed(due, tx.now());
+    set_tick(tx, missed.next)?;
+    let fire = FireRequest { name: req.name, time: missed.latest.unwrap_or(due) };
+    tx.start(SCHEDULE, fire, Retry::after(&[BLOCKED_WAIT; 99])).map(|_| Done {})
+}
+
+pub async fn fire(job: Job, FireRequest { name, time }: FireRequest) -> Result<()> {
+    start(&job, &name, format!("schedule-{time}"), Json(json!({ "time": time }))).await
+}
+
+pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
+    let Triggers { topic, position, .. } = tx.get_or_default(&TRIGGERS)?;
+    if topic.is_empty() || matches!(tx.job(EVENTS)?, Some(JobState::Waiting | JobState::Running)) {
+        return Ok(Done {});
+    }
+    if req.why.is_empty() {
+        let consume = ConsumeRequest { name: req.name.clone(), topic, after: position };
+        tx.start(EVENTS, consume, Retry::never())?.if_failed(req)?;
+    } else {
+        tx.set_timer(EVENTS, tx.now().plus(BLOCKED_WAIT), req.why(String::new()))?;
+    }
+    Ok(Done {})
+}
+
+pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeRequest) -> Result<()> {
+    let batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
+    // The events of a batch have consecutive positions, but older ones may have expired.
+    let mut to = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
+    for event in batch.events.into_iter().take(BATCH_MAX) {
+        let (id, input) = (format!("event-{}", event.id), Json(event.message.0.clone().into()));
+        let started = match wire::exact::print(input.0.to_string()).len() {
+            ..=VALUE_BYTES_MAX => start(&job, &name, id.clone(), input).await,
+            _ => Err(wire::error::reasons::TOO_LARGE.refuse(format!("an input may have {VALUE_BYTES_MAX} bytes"))),
+        };
+        match started {
+            Err(error) if [400, 404, 413].contains(&error.code) => {
+                let (cx, topic) = (job.under(&format!(" dead {name} {id}")), format!("{topic}.dead"));
+                let line = format!("[{id}] the event was moved to the topic {topic}: {}", error.detail);
+                cx.call(PublishRequest { topic, message: event.message, key: event.key }).await?;
+                let lines = logs::lines(vec![("error".into(), line)]);
+                cx.call(AppendRequest::default().entity(workflow_entity(&name)).lines(lines)).await?;
+            }
+            started => started?,
+        }
+        to += 1;
+    }
+    // A repeated job may find more events, so this call must not be taken for that of the first attempt.
+    let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
+    cx.call(AdvanceRequest { name, topic, from: after, to }).await.map(drop)
+}
+
+pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
+    tx.keep_reply_until(tx.now().plus(Duration::from_secs(60)));
+    let is_current = |triggers: &Triggers| triggers.topic == req.topic && triggers.position == req.from;
+    let Some(triggers) = tx.get(&TRIGGERS)?.filter(is_current) else { return Ok(Done {}) };
+    let triggers = triggers.position(req.to);
+    tx.cancel_job(EVENTS)?;
+    watch(tx, &triggers)?;
+    tx.put(&TRIGGERS, &triggers).map(|()| Done {})
+}
+
+/// The request id also covers a run that has finished and expired before the job is repeated.
+async fn start(job: &Job, name: &str, id: String, input: Json) -> Result<()> {
+    let cx = job.under(&format!(" start {name} {id}"));
+    let context = Context { request_id: id.clone(), ..Context::default() };
+    runs::start(cx, StartRequest { name: name.into(), id, input, context }).await.map(drop)
+}
+
+fn watch(tx: &mut Tx, triggers: &Triggers) -> Result<()> {
+    if !triggers.topic.is_empty() {
+        let watch = WatchRequest::default().topic(triggers.topic.clone()).after(triggers.position);
+        tx.send(watch.function(format!("{WORKFLOW_WATCHER}{}", tx.key())))?.or_parked();
+    }
+    Ok(())
+}
