@@ -13,6 +13,7 @@ pub mod archive;
 pub mod backups;
 pub mod bank;
 pub mod binary;
+pub mod checkout;
 pub mod cli;
 pub mod cluster;
 pub mod conformance;

@@ -24,6 +24,17 @@ export async function typed() {
   return (commons.db as UntypedDb).read({ table: `tenant-${texts[0]}/tasks` });
 }
 
+export async function workflows() {
+  const run = commons.workflow("review", "1");
+  await run.start({ title: (await run.result()).title + (await run.status()).steps[0].name });
+  // @ts-expect-error there is no such workflow
+  commons.workflow("reveiw", "1");
+  // @ts-expect-error a post has a title
+  await run.start({ name: "a" });
+  // @ts-expect-error the result has no such field
+  return (await run.result()).name;
+}
+
 export async function mistakes() {
   // @ts-expect-error there is no such table
   await commons.db.read({ table: "app/taks" });

@@ -44,6 +44,13 @@ export async function actors(commons: Commons) {
   await counter.call("state");
 }
 
+export async function workflows(commons: Commons): Promise<number> {
+  await Promise.all([commons.workflow("any", "id").start(), commons.workflow.list({ status: "failed" })]);
+  // @ts-expect-error the input is a text
+  await commons.workflow<string>("count", "id").start(1);
+  return commons.workflow<string, number>("count", "id").result();
+}
+
 export async function mistakes(commons: Commons, file: Blob) {
   // @ts-expect-error a photo has no such field
   (await commons.db.read<Photo>()).records.map((photo) => photo.height);

@@ -37,3 +37,4 @@ mod secret;
 mod shop;
 mod transfers;
 mod versions;
+mod workflows;

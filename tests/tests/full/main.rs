@@ -6,3 +6,4 @@ mod forty_days;
 mod package;
 mod retention;
 mod scrub;
+mod workflows;

@@ -3,6 +3,7 @@
 mod migrations;
 mod round_trip;
 mod safety;
+mod workflows;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

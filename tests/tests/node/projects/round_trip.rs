@@ -42,6 +42,7 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
     first.write("commons.toml", format!("\u{feff}{}", include_str!("everything.toml").replace('\n', "\r\n")))?;
     first.write("greet.ts", "export default (): object => ({ text: process.env.GREETING })")?;
     first.write("counter.js", "export class Counter { state = { n: 0 }; add() { return ++this.state.n } }")?;
+    first.write("welcome.js", "export const welcome = workflow(async (flow) => flow.sleep(1))")?;
     first.write("site/index.html", "<h1>Shop</h1>")?;
     first
         .write("site/img/noise.bin", (0..600_000u64).map(|n| (n.wrapping_pow(5) % 65_521) as u8).collect::<Vec<_>>())?;

@@ -1,0 +1,195 @@
+//! Runs the workflow of `examples/checkout` on three nodes, which are killed in the middle of its steps.
+//!
+//! Each order has a wallet of its own. It must complete, be charged once, be refunded once if it was rejected, have one
+//! record, and reach the carrier at most once.
+
+mod carrier;
+
+use crate::backups::SOON;
+use crate::cli::commons_in;
+use crate::cluster::{Cluster, Size};
+use crate::{binary, wait};
+use anyhow::{Context, Result, ensure};
+use carrier::Carrier;
+use client::Client;
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
+use serde_json::{Value, json};
+use services::wallet::{BalanceRequest, TransactionsRequest};
+use std::path::PathBuf;
+use std::time::Duration;
+
+const FUNDS: i64 = 1000;
+/// It is large enough to need an approval.
+const TOTAL: i64 = 300;
+/// The carrier's own path. A run that is held there is interrupted after the booking has arrived.
+const PARCELS: &str = "parcels";
+/// Each place at which a run can be held, and the status with which the run must end after a kill there.
+const GATES: [(&str, &str); 9] = [
+    ("before-charge", "shipped"),
+    ("after-charge", "shipped"),
+    ("before-ship", "ask_carrier"),
+    (PARCELS, "ask_carrier"),
+    ("after-ship", "ask_carrier"),
+    ("before-refund", "refunded"),
+    ("after-refund", "refunded"),
+    ("before-record", "shipped"),
+    ("after-record", "shipped"),
+];
+
+/// Which nodes are killed.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Victims {
+    /// The node that runs the steps, which stays down.
+    Leader,
+    /// All nodes, which are then restarted.
+    All,
+}
+
+struct Shop {
+    cluster: Cluster,
+    client: Client,
+    carrier: Carrier,
+}
+
+/// Holds one run at each of the [`GATES`] and lets another wait for its approval, and then kills nodes.
+pub async fn killed_at_every_step(victims: Victims) -> Result<()> {
+    // With a single group, one node runs all the steps.
+    let mut shop = Shop::open(if victims == Victims::Leader { 1 } else { 3 }).await?;
+    let waiting = shop.client.workflow("checkout", "waiting");
+    shop.order("waiting", None).await?;
+    let is_waiting = || async { Ok(waiting.status().await?.steps.iter().any(|s| s.status == "waiting").then_some(())) };
+    wait::until("wait for the approval", SOON, is_waiting).await?;
+    for (gate, status) in GATES {
+        shop.carrier.hold(gate, gate);
+        shop.order(gate, Some(status != "refunded")).await?;
+    }
+    shop.until_held(GATES.len(), SOON).await?;
+
+    let mut killed = vec![];
+    for node in 0..3 {
+        if victims == Victims::All || shop.cluster.led_by(node).await?.contains(&1) {
+            killed.push(node);
+        }
+    }
+    killed.iter().try_for_each(|node| shop.cluster.nodes[*node].kill())?;
+    // A step that was on a surviving node would still be connected.
+    shop.until_held(0, Duration::from_secs(5)).await?;
+    if victims == Victims::All {
+        shop.cluster.nodes.iter_mut().try_for_each(|node| node.spawn())?;
+        shop.cluster.settled(SOON).await?;
+    }
+
+    waiting.signal("approval", true).await?;
+    ensure!(shop.audit("waiting").await? == "shipped");
+    for (gate, expected) in GATES {
+        let (status, seen) = (shop.audit(gate).await?, shop.carrier.seen(gate, gate));
+        ensure!(status == expected, "a kill at {gate} ended as {status}");
+        ensure!(seen == if expected == "ask_carrier" { 1 } else { 2 }, "{gate} was reached {seen} times");
+    }
+    ensure!(shop.carrier.seen("before-ship", PARCELS) == 0);
+    let refunded = GATES.iter().filter(|(_, status)| *status == "refunded").count();
+    shop.check_takings(1 + GATES.len() - refunded).await
+}
+
+/// Starts orders and kills a node at a random moment, in each round. That also interrupts calls, turns and reports.
+pub async fn killed_at_random(rounds: usize) -> Result<()> {
+    const ORDERS: usize = 12;
+    let (seed, mut shop) = (crate::seed(), Shop::open(3).await?);
+    println!("seed {seed}");
+    let (mut random, mut paid, mut unknown) = (StdRng::seed_from_u64(seed), 0, 0);
+    for round in 0..rounds {
+        let orders: Vec<(String, bool)> = (0..ORDERS).map(|n| (format!("{round}-{n}"), n % 4 > 0)).collect();
+        let (victim, delay) = (random.random_range(0..3), Duration::from_millis(random.random_range(0..600)));
+        let placing = orders.iter().map(|(id, is_approved)| shop.order(id, Some(*is_approved)));
+        let kill = async {
+            wait::pass(delay).await;
+            crate::signal(shop.cluster.nodes[victim].pid(), "KILL")
+        };
+        tokio::try_join!(futures::future::try_join_all(placing), kill)?;
+        shop.cluster.nodes[victim].kill()?;
+        shop.cluster.nodes[victim].restart().await?;
+        for (id, is_approved) in &orders {
+            let status = shop.audit(id).await.with_context(|| format!("seed {seed}"))?;
+            ensure!((status != "refunded") == *is_approved, "seed {seed}: {id} ended as {status}");
+            (paid, unknown) = (paid + usize::from(*is_approved), unknown + usize::from(status == "ask_carrier"));
+        }
+        shop.cluster.settled(SOON).await?;
+    }
+    println!("{} orders under {rounds} kills, of which {unknown} have an unknown shipment", rounds * ORDERS);
+    shop.check_takings(paid).await
+}
+
+impl Shop {
+    /// Pushes the example, and deploys its workflow again with `gates.js`.
+    async fn open(groups: u16) -> Result<Shop> {
+        let size = Size { nodes: 3, groups };
+        let cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--outbound=private"))).await?;
+        cluster.settled(SOON).await?;
+        let root = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?);
+        let (example, carrier) = (root.join("../examples/checkout"), Carrier::start().await?);
+        let read = std::fs::read_to_string;
+        let source = read(root.join("src/checkout/gates.js"))? + &read(example.join("checkout.js"))?;
+
+        let (address, token) = (cluster.nodes[0].listen().to_string(), cluster.nodes[0].token().context("a token")?);
+        let env = vec![("COMMONS_WASM_CACHE", binary::wasm_cache()?.into())];
+        let pushed = commons_in(env, ["push", &example.to_string_lossy(), "--node", &address, "--token", &token])?;
+        ensure!(pushed.code == Some(0), "{pushed:?}");
+        let deploy = json!({ "source": source, "env_vars": { "CARRIER": carrier.url } });
+        for node in cluster.https(0) {
+            node.call_compiled("/v1/workflow/Deploy", deploy.clone()).await?.done()?;
+        }
+        let client = cluster.client(0).await?;
+        client.call_json("wallet", "Create", &json!({ "id": "shop" })).await?;
+        Ok(Shop { cluster, client, carrier })
+    }
+
+    /// Funds a new wallet, starts its order, and sends the approval if there is one.
+    async fn order(&self, id: &str, approval: Option<bool>) -> Result<()> {
+        self.client.call_json("wallet", "Create", &json!({ "id": id })).await?;
+        self.client.call_json("wallet", "Credit", &json!({ "id": id, "amount": FUNDS, "reference": "funds" })).await?;
+        let run = self.client.workflow("checkout", id);
+        ensure!(run.start(json!({ "user": id, "total": TOTAL, "address": "12 Elm Street" })).await?);
+        if let Some(is_approved) = approval {
+            run.signal("approval", is_approved).await?;
+        }
+        Ok(())
+    }
+
+    async fn until_held(&self, count: usize, within: Duration) -> Result<()> {
+        let what = format!("count of {count} held requests");
+        wait::until(&what, within, || async { Ok((self.carrier.held() == count).then_some(())) }).await
+    }
+
+    /// Waits for an order, checks its effects, and returns its status.
+    async fn audit(&self, id: &str) -> Result<String> {
+        let run = self.client.workflow("checkout", id);
+        let Ok(Ok(result)) = tokio::time::timeout(SOON, run.result::<Value>()).await else {
+            anyhow::bail!("{id} has not completed: {:#?}", run.status().await);
+        };
+        let status = result["status"].as_str().context("a status")?;
+        let request = TransactionsRequest { id: id.into(), include_hidden: true, ..Default::default() };
+        let mut amounts: Vec<_> = self.client.call(request).await?.transactions.iter().map(|one| one.amount).collect();
+        amounts.sort_unstable();
+        let (expected, parcels): (&[i64], _) = match status {
+            "shipped" => (&[-TOTAL, FUNDS], 1..=1),
+            "refunded" => (&[-TOTAL, TOTAL, FUNDS], 0..=0),
+            _ => (&[-TOTAL, FUNDS], 0..=1),
+        };
+        ensure!(amounts == expected, "{id} is {status}, and its wallet has the transactions {amounts:?}");
+        let booked = self.carrier.seen(id, PARCELS);
+        ensure!(parcels.contains(&booked), "{id} is {status}, and the carrier has {booked} bookings");
+        let steps = run.status().await?.steps;
+        let is_unknown = steps.iter().any(|step| step.name == "ship" && step.status == "unknown");
+        ensure!(is_unknown == (status == "ask_carrier"), "{id} is {status}: {steps:#?}");
+        let stored = self.client.call_json("db", "Read", &json!({ "table": "shop/orders", "id": id })).await?;
+        ensure!(stored["records"][0]["status"] == status, "{id} is {status}, and its record is {stored}");
+        Ok(status.into())
+    }
+
+    async fn check_takings(&self, paid: usize) -> Result<()> {
+        let balance = self.client.call(BalanceRequest { id: "shop".into() }).await?.balance;
+        ensure!(balance == TOTAL * paid as i64, "the shop has {balance} for {paid} orders");
+        self.cluster.check_no_panic()
+    }
+}

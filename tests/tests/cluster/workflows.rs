@@ -1,0 +1,180 @@
+//! Tests workflows as their users meet them: a checkout under kills, a long sleep, the clients and the console.
+
+use super::browser::drive;
+use anyhow::{Context, Result, ensure};
+use client::workflow::{RUN_CANCELLED, RUN_FAILED};
+use serde_json::{Value, json};
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+use tests::backups::{operate, restore};
+use tests::checkout::{Victims, killed_at_every_step};
+use tests::faults::FastForward;
+use tests::http::Http;
+use tests::place::Place;
+use tests::python::{Environment, output};
+use tests::{Node, Setup, Verb, wait};
+
+const SOON: Duration = Duration::from_secs(120);
+const DAY: Duration = Duration::from_hours(24);
+const BALLAST: u64 = 32 << 20;
+/// The function needs its `ballast` after the sleep, so a run that stayed in memory would hold all of it.
+const TRIAL: &str = r#"export const trial = workflow(async (flow, { time, ballast = 1 }) => {
+  const bytes = new Uint8Array(ballast).fill(7);
+  const credit = (amount) => commons.call("wallet", "Credit", { amount, reference: flow.id });
+  await flow.step("begin", () => credit(1));
+  await flow.sleep("trial", time);
+  await flow.step("end", () => credit(1000));
+  return bytes.at(-1);
+})"#;
+
+/// Runs the command line against a node, and returns what it printed with single spaces between the words.
+fn run(node: &Node, args: &[&str]) -> Result<String> {
+    let ran = operate(node, args)?;
+    ensure!(ran.code == Some(0), "{args:?}: {ran:?}");
+    Ok(ran.out.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_checkout_goes_on_elsewhere_when_its_node_is_killed_at_any_step() -> Result<()> {
+    killed_at_every_step(Victims::Leader).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_checkout_goes_on_after_all_nodes_are_killed_at_any_step() -> Result<()> {
+    killed_at_every_step(Victims::All).await
+}
+
+/// Returns the resident memory of a process and all its descendants, which include the engine, in bytes.
+fn resident(pid: &str) -> u64 {
+    let read = |path: &Path| std::fs::read_to_string(path).unwrap_or_default();
+    let folder = Path::new("/proc").join(pid);
+    let status = read(&folder.join("status"));
+    let kib = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.split_whitespace().next()?.parse().ok());
+    let threads = std::fs::read_dir(folder.join("task")).into_iter().flatten().flatten();
+    let children: String = threads.map(|thread| read(&thread.path().join("children"))).collect();
+    kib.unwrap_or(0u64) * 1024 + children.split_whitespace().map(resident).sum::<u64>()
+}
+
+/// Waits until a run of `trial` has `completed`, or is `waiting` in its sleep, and returns its state.
+async fn until(http: &Http, id: &str, status: &str) -> Result<Value> {
+    wait::until(&format!("status {status} of {id}"), SOON, || async {
+        // A node is briefly unavailable after its clock has jumped.
+        let run = http.call("/v1/workflow/Status", &json!({ "name": "trial", "id": id })).await?.json()?;
+        let found = if status == "waiting" { &run["steps"][1]["status"] } else { &run["status"] };
+        Ok((found == status).then_some(run))
+    })
+    .await
+}
+
+async fn start(http: &Http, id: &str, input: Value) -> Result<()> {
+    let request = json!({ "name": "trial", "id": id, "input": input });
+    let is_started = || async { Ok(http.call("/v1/workflow/Start", &request).await?.done().ok().map(drop)) };
+    wait::until("start of a run", SOON, is_started).await
+}
+
+async fn balance(http: &Http) -> Result<Value> {
+    Ok(http.call("/v1/wallet/Balance", &json!({})).await?.done()?["balance"].take())
+}
+
+#[tokio::test]
+async fn a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restore_and_an_export() -> Result<()> {
+    let (mut node, place) = (Setup::new(Verb::Start)?.arg("--groups=2").start().await?, Place::new()?);
+    let [store, export] = ["backups", "export"].map(|name| place.path().join(name).display().to_string());
+    let (http, ids) = (node.caller(), Vec::from_iter((0..25).map(|n| n.to_string())));
+    http.call_compiled("/v1/workflow/Deploy", json!({ "source": TRIAL })).await?.done()?;
+    let mut memory = vec![];
+    for id in &ids {
+        start(&http, id, json!({ "time": "30d", "ballast": BALLAST })).await?;
+        until(&http, id, "waiting").await?;
+        memory.push(resident(&node.pid().to_string()));
+    }
+    // The last twenty runs would hold twenty ballasts. The allowance is for an engine that has not yet freed its last.
+    assert!(memory[24] < memory[4] + 3 * BALLAST, "{memory:?}");
+    let has_no_jobs = || async {
+        Ok((http.call("/v1/_/Jobs", &json!({ "service": "actor" })).await?.done()?["jobs"] == json!([])).then_some(()))
+    };
+    wait::until("end of all jobs", SOON, has_no_jobs).await?;
+    let asleep = until(&http, "0", "waiting").await?;
+    node.kill()?;
+    node.restart().await?;
+    run(&node, &["backup", "create", "--to", &store])?;
+
+    let mut clock = FastForward::new()?;
+    let restored = restore(store.as_ref(), &node.path("secret"), clock.install(Setup::new(Verb::Start)?)).await?;
+    run(&restored, &["resume"])?;
+    run(&node, &["export", "--account", "local", &export])?;
+    run(&restored, &["account", "create", "copy"])?;
+    run(&restored, &["import", "--account", "copy", &export])?;
+    node.check_no_panic()?;
+    drop(node);
+    let accounts = [restored.caller(), restored.caller().new_token("copy", &["*"]).await?];
+
+    clock.advance(30 * DAY - Duration::from_hours(1))?;
+    for http in &accounts {
+        // This run shows that timers fire.
+        start(http, "short", json!({ "time": "1ms" })).await?;
+        until(http, "short", "completed").await?;
+        assert_eq!(until(http, "0", "waiting").await?, asleep);
+        assert_eq!(balance(http).await?, "1026");
+    }
+    clock.advance(Duration::from_hours(2))?;
+    for http in &accounts {
+        for id in &ids {
+            assert_eq!(until(http, id, "completed").await?["result"], 7);
+        }
+        assert_eq!(balance(http).await?, "26026");
+    }
+    restored.check_no_panic()
+}
+
+#[tokio::test]
+async fn the_command_line_and_the_three_clients_use_a_workflow() -> Result<()> {
+    let (node, environment) = (Setup::new(Verb::Start)?.arg("--groups=2").start().await?, Environment::new()?);
+    let clients = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?).join("clients");
+    let workflow = |line: &str| run(&node, &[vec!["workflow"], line.split(' ').collect()].concat());
+    let file = clients.join("browser/review.ts").display().to_string();
+    let deployed = run(&node, &["workflow", "deploy", &file, "--scope", "none", "--topic", "posts"])?;
+    assert_eq!(deployed, "deployed review, version 1 scopes none topic posts");
+
+    assert_eq!(workflow(r#"start review a {"title":"Tea"}"#)?, "started review a");
+    assert_eq!(workflow("start review a")?, "review a was started before, and is running");
+    workflow("signal review a verdict false")?;
+    let failed = operate(&node, &["workflow", "result", "review", "a"])?;
+    assert!(failed.code == Some(1) && failed.out.is_empty() && failed.err.contains("rejected"), "{failed:?}");
+    let shown = workflow("status review a")?;
+    assert!(shown.starts_with("review a is failed") && shown.contains("publish step failed 1"), "{shown}");
+    assert!(workflow("list --status failed")?.contains("review a failed"));
+    assert!(workflow("logs review")?.contains("rejected"));
+    run(&node, &["workflow", "deploy", &file, "--env", "LENIENT=yes"])?;
+    workflow("retry review a")?;
+    assert_eq!(workflow("result review a")?, r#"{"title":"TEA"}"#);
+    workflow(r#"start review b {"title":"Jam"}"#)?;
+    assert_eq!(workflow("cancel review b")?, "review b is cancelled");
+    run(&node, &["workflow", "deploy", &file, "--env", "LENIENT="])?;
+
+    let client = node.client().await?;
+    assert!(client.workflow("review", "b").result::<Value>().await.is_err_and(|error| error.is(&RUN_CANCELLED)));
+    assert!(client.workflow("review", "").start(()).await.is_err());
+    let rejected = client.workflow("review", "rust");
+    let input = json!({ "title": "Rust" });
+    assert!(rejected.start(&input).await? && !rejected.start(&input).await?);
+    rejected.signal("verdict", false).await?;
+    assert!(rejected.result::<Value>().await.is_err_and(|error| error.is(&RUN_FAILED)));
+
+    let (url, token) = (format!("http://{}", node.http()), node.token().context("a token")?);
+    let (mut javascript, mut python) = (Command::new("node"), environment.program("workflows.py"));
+    javascript.arg(clients.join("npm/workflows.mjs")).args([&url, &token]);
+    python.env("COMMONS_URLS", url).env("COMMONS_TOKEN", token);
+    for ran in [javascript, python].map(|mut program| tokio::task::spawn_blocking(move || output(&mut program))) {
+        ran.await??;
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn the_console_shows_retries_signals_and_cancels_runs() -> Result<()> {
+    let node = Setup::new(Verb::Dev)?.start().await?;
+    drive("workflows", &node, &[]).await?;
+    node.check_no_panic()
+}

@@ -1,0 +1,50 @@
+//! A project's workflows, with the schedules and topics that start their runs.
+
+use super::*;
+use std::time::Duration;
+use tests::wait;
+
+const FILE: &str = "[workflows.greet]\nfile = \"flows.js\"\n";
+const CODE: &str = "export const greet = workflow(async (flow, { name }) => `${await flow.waitFor('word')} ${name}`);
+export const unnamed = workflow(async () => {});";
+
+#[tokio::test]
+async fn a_push_sets_and_removes_triggers_and_prunes_a_workflow_only_after_its_runs() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "flows").await?;
+    project.write("flows.js", CODE)?;
+    project.write("commons.toml", format!("{FILE}schedule = \"often\"\n[workflows.missing]\nfile = \"flows.js\""))?;
+    assert_has(
+        &project.refused("push")?,
+        &["toml:3: workflows.greet: schedule", "workflows.missing", "nothing was changed"],
+    );
+
+    project.write("commons.toml", format!("{FILE}schedule = \"@yearly\"\ntopic = \"visits\""))?;
+    assert_eq!(project.done("push")?, "create workflows.greet");
+    let deployed = async || anyhow::Ok(project.call("workflow.Workflows", json!({})).await?["workflows"].take());
+    let all = deployed().await?;
+    assert_eq!(json!([all[0]["schedule"], all[0]["scopes"], all[1]]), json!(["@yearly", [], null]));
+    project.call("event.Publish", json!({ "topic": "visits", "message": { "name": "Ada" } })).await?;
+    let find = async |status: &str| {
+        wait::until(status, Duration::from_secs(60), || async {
+            let listed = project.call("workflow.List", json!({ "status": status })).await?;
+            Ok(listed["runs"][0]["id"].as_str().map(String::from))
+        })
+        .await
+    };
+    let id = find("running").await?;
+
+    project.write("commons.toml", FILE)?;
+    assert_has(&project.done("push")?, &["update workflows.greet", "schedule", "topic"]);
+    let all = deployed().await?;
+    assert_eq!(json!([all[0]["schedule"], all[0]["topic"]]), json!(["", ""]));
+
+    project.write("commons.toml", "")?;
+    assert_has(&project.done("push --prune")?, &["keep workflows.greet", "unfinished runs"]);
+    project.call("workflow.Signal", json!({ "name": "greet", "id": id, "signal": "word", "value": "Hello" })).await?;
+    find("completed").await?;
+    assert_eq!(project.done("push --prune")?, "remove workflows.greet");
+    assert_eq!(deployed().await?, json!([]));
+    assert_eq!(project.call("workflow.Status", json!({ "name": "greet", "id": id })).await?["result"], "Hello Ada");
+    node.check_no_panic()
+}
