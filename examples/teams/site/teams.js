@@ -162,7 +162,7 @@ async function deleteFile({ team, file }) {
 }
 
 /**
- * The references delete the task's comments and attachment records with it, but not the files.
+ * The function `clean-up` deletes the task's comments and attachment records, but not the files.
  * @param {Row} task
  */
 async function deleteTask(task) {

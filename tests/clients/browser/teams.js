@@ -181,6 +181,8 @@ withPage(async (olga, refusals) => {
   const [, deleted] = await Promise.all([press(olga, `Delete ${MARKUP}`), olga.waitForResponse((response) => /space\/Delete$/.test(response.url()))]);
   assert.ok(deleted.ok());
   await shows(olga, "tasks", ["Secret fuel", "Afterwards"]);
+  // A function deletes the task's records, and the attachments last.
+  for (let attempt = 0; attempt < 300 && (await first("attachments")); attempt++) await pause(200);
   assert.deepEqual([await first("comments"), await first("attachments"), (await post(token, "space/List")).objects], [undefined, undefined, []]);
   assert.equal((await post(token, "email/Outbox")).mails.length, 1);
   assert.doesNotMatch(frames.get(eve).join(), /Secret|launch|Afterwards|olga/);

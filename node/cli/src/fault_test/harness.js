@@ -16,7 +16,10 @@
 /** @type {Record<string, number>} */
 const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 /** These errors mean that the test itself has a mistake, so `together` and `rejects` do not catch them. */
-const MISTAKES = ["no_such_endpoint", "no_such_service", "unknown_field", "class_not_found", "method_not_found"];
+const MISTAKES = [
+  ...["no_such_endpoint", "no_such_service", "unknown_field", "insufficient_scope"],
+  ...["class_not_found", "method_not_found", "workflow_not_found"],
+];
 /** For how long `result` waits for a workflow, and its longest pause. */
 const [RUN_MS_MAX, POLL_MS_MAX] = [366 * UNIT_MS.d, 7 * UNIT_MS.d];
 const DIFFERENCES_MAX = 10;

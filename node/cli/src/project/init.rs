@@ -6,10 +6,11 @@ use crate::output;
 use clap::Args;
 use std::path::PathBuf;
 
-const TEMPLATE: [(&str, &str); 3] = [
+const TEMPLATE: [(&str, &str); 4] = [
     ("commons.toml", include_str!("template/commons.toml")),
     ("site/index.html", include_str!("template/index.html")),
     ("site/main.js", include_str!("template/main.js.txt")),
+    ("tests/tasks.test.js", include_str!("template/tasks.test.js.txt")),
 ];
 /// The shortest name of an app, and the longest that leaves room for the name of a table.
 const NAME_CHARS: std::ops::RangeInclusive<usize> = 3..=40;
