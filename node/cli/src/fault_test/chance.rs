@@ -26,6 +26,8 @@ pub enum Fault {
     EarlyRetry,
     /// A call, a message, a timer or a fetch is held up for seconds, as during an election.
     Delay,
+    /// A client's call is held up until a timer is due, which it then races.
+    DelayToTimer,
     /// A node dies after a script's call has taken effect.
     CrashAfterCall,
     /// A node dies after a fetch has reached its server.
@@ -37,10 +39,11 @@ pub enum Fault {
 }
 
 /// The kinds of fault, each with how often seeds pick it.
-const WEIGHTS: [(Fault, u32); 8] = [
+const WEIGHTS: [(Fault, u32); 9] = [
     (Fault::LostReply, 2),
     (Fault::EarlyRetry, 2),
     (Fault::Delay, 2),
+    (Fault::DelayToTimer, 3),
     (Fault::CrashAfterCall, 3),
     (Fault::CrashAfterFetch, 2),
     (Fault::CrashInService, 1),
@@ -112,7 +115,11 @@ impl Chance {
         let Switches { repeats, interruptions, fetches } = self.switches;
         let is_on = match fault {
             Fault::LostReply | Fault::EarlyRetry => repeats,
-            Fault::Delay | Fault::CrashAfterCall | Fault::CrashAfterFetch | Fault::CrashInService => interruptions,
+            Fault::Delay
+            | Fault::DelayToTimer
+            | Fault::CrashAfterCall
+            | Fault::CrashAfterFetch
+            | Fault::CrashInService => interruptions,
             Fault::FetchNotSent | Fault::FetchNotAnswered => fetches,
         };
         if is_on == Some(false) {
@@ -133,7 +140,7 @@ impl Chance {
 
     /// Returns a time of up to about the length of a call.
     pub fn jitter(&mut self) -> Duration {
-        self.hop() * self.random.random_range(0..=10)
+        Duration::from_micros(self.random.random_range(0..=self.hop_micros * 10))
     }
 
     /// Returns the length of a [`Fault::Delay`].

@@ -235,11 +235,10 @@ async fn retry<T: Send + 'static>(
     attempt: impl Fn() -> BoxFuture<'static, Result<T>>,
 ) -> Result<T> {
     let (until, mut pause, mut known) = (world.executor.now().plus(RETRY_TIME), FIRST_PAUSE, Outcome::NotRun);
-    let jitter = || {
-        let time = world.chance().jitter();
-        world.executor.sleep(time)
-    };
-    jitter().await;
+    if writes {
+        world.meet_timer().await;
+    }
+    world.jitter().await;
     loop {
         let (node, running) = (world.clone(), attempt());
         let answer = world.executor.spawn(Role::OnNode, &world.executor.label(), async move {
@@ -247,7 +246,7 @@ async fn retry<T: Send + 'static>(
             running.await
         });
         if writes && world.strikes(Fault::EarlyRetry) {
-            jitter().await;
+            world.jitter().await;
             world.note_fault("the connection breaks, and the client retries while the first attempt goes on");
             known = Outcome::Unknown;
             continue;

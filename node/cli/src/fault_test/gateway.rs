@@ -1,6 +1,6 @@
 //! The calls that functions, actors and steps make to services.
 //!
-//! They get no errors from faults, because a node retries a call until the guest's own time has run out.
+//! Faults delay and interrupt them, but cause no errors: a node retries such a call while its group has a quorum.
 
 use super::chance::Fault;
 use super::executor::lock;

@@ -85,6 +85,8 @@ impl World {
             Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_) | Failure::Crashed(_))) => {
                 self.broken.get_or_init(|| failure.to_string());
             }
+            // The test's own failure is reported after the timeline.
+            Err(_) if program.account.is_empty() => {}
             Err(failure) => self.note(&format!("  {}", quote(&failure.to_string()))),
         }
         Ok(Report { result, logs })
@@ -137,6 +139,10 @@ impl World {
         };
         let turn: Value = serde_json::from_slice(&request.body.0).unwrap_or_default();
         let text = |value: &Value| value.as_str().unwrap_or_default().to_string();
+        if let Some(step) = turn["step"]["name"].as_str() {
+            let (name, id, attempt) = (text(&turn["name"]), text(&turn["id"]), &turn["step"]["attempt"]);
+            self.note(&format!("{name} {id} begins the step {step}, attempt {attempt}"));
+        }
         for message in turn["messages"].as_array().into_iter().flatten() {
             let (class, key, method) = (text(&turn["class"]), text(&turn["key"]), text(&message["method"]));
             self.note(&format!("  {class} {key} handles {method} {}", quote(&message["args"].to_string())));

@@ -32,7 +32,7 @@ use crate::output::{self, Format};
 use crate::project::simulated::Project;
 use crate::spinner::Spinner;
 use clap::Args;
-use runner::{Runner, Verdict};
+use runner::{Runner, Seeds, Verdict};
 use serde::Serialize;
 use service_support_guest::engine::Language;
 use session::Script;
@@ -81,7 +81,7 @@ pub fn run(asked: &Test, format: Format) -> Result<(), Failure> {
     let files = if asked.files.is_empty() { find_tests(&folder)? } else { asked.files.clone() };
     let scripts = files.iter().map(|file| read(file).map(Arc::new)).collect::<Result<Vec<_>, _>>()?;
     let mut runner = Runner::new(project, Duration::from_secs(asked.timeout.into()))?;
-    let seeds = asked.seed.map_or(1..=asked.seeds.into(), |seed| seed.into()..=seed.into());
+    let seeds = asked.seed.map_or(Seeds::UpTo(asked.seeds.into()), |seed| Seeds::Only(seed.into()));
     let (mut tests, mut failed) = (0, 0);
     for (file, script) in files.iter().map(|file| file.display().to_string()).zip(&scripts) {
         let spinner = Spinner::start("loading");
@@ -94,7 +94,7 @@ pub fn run(asked: &Test, format: Format) -> Result<(), Failure> {
         drop(spinner);
         for test in &exports.tests {
             let (snapshot, spinner) = (runner.load(&exports.secrets)?, Spinner::start("testing"));
-            let mut verdict = runner.test(&snapshot, script, test, seeds.clone())?;
+            let mut verdict = runner.test(&snapshot, script, test, seeds)?;
             drop(spinner);
             verdict.failure = verdict.failure.map(|why| in_file(&why, &file));
             (tests, failed) = (tests + 1, failed + usize::from(verdict.failure.is_some()));

@@ -12,12 +12,19 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use service_support_guest::engine;
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The real time for one call while the project is loaded. It may have to compile WebAssembly.
 const LOADING_TIME: Duration = Duration::from_secs(900);
+
+#[derive(Clone, Copy)]
+pub enum Seeds {
+    /// The seeds from 1 to this one.
+    UpTo(u64),
+    /// This seed, whose whole timeline is wanted.
+    Only(u64),
+}
 
 /// What a test file exports.
 #[derive(Default, Deserialize)]
@@ -128,7 +135,7 @@ impl Runner {
         snapshot: &Snapshot,
         script: &Arc<Script>,
         name: &str,
-        seeds: RangeInclusive<u64>,
+        seeds: Seeds,
     ) -> Result<Verdict, Failure> {
         let endpoints = self.program.services.values().flat_map(|service| service.endpoints());
         let streams = endpoints.filter(|endpoint| endpoint.kind == wire::Kind::Stream && !endpoint.internal);
@@ -139,7 +146,11 @@ impl Runner {
             let input = json!({ "test": name, "seed": seed, "streams": streams });
             self.run(&client, script, input, self.timeout).map(|result| (client.world, result))
         };
-        let (mut verdict, mut calm, is_single) = (Verdict::default(), Points::new(), seeds.start() == seeds.end());
+        let (mut verdict, mut calm) = (Verdict::default(), Points::new());
+        let (seeds, is_single) = match seeds {
+            Seeds::UpTo(last) => (CALM_SEED..=last, false),
+            Seeds::Only(seed) => (seed..=seed, true),
+        };
         if *seeds.start() != CALM_SEED {
             let (world, _) = run(CALM_SEED, &calm)?;
             calm = world.chance().points.clone();

@@ -11,7 +11,7 @@ use actors::shard::{Now, Shard, Step};
 use futures::channel::{mpsc, oneshot};
 use node_server::ingress::Catalogue;
 use rand::Rng;
-use sdk::runtime::{Envelope, Stamps};
+use sdk::runtime::{Due, Envelope, Stamps};
 use sdk::{Error, Fetch, Fetched, Resources, Service, Time};
 use service_support_guest::engine::SharedEngine;
 use std::collections::BTreeMap;
@@ -32,6 +32,8 @@ const RECOVERY: Duration = Duration::from_secs(30);
 const JOB_RETRY: Duration = Duration::from_secs(2);
 /// Settling gives up after this time, because the application may never be idle.
 const SETTLING_MAX: Duration = Duration::from_secs(120);
+/// The longest that a call is held up to meet a timer. A client waits for longer than this.
+const MEETING_MAX: Duration = Duration::from_secs(5);
 /// The endpoint of the timer that starts a job, or ends its lease.
 const JOB_TIMER: &str = "~Job";
 const TIMER_POLL: Duration = Duration::from_millis(5);
@@ -158,7 +160,7 @@ impl World {
     /// Returns whether `fault` strikes here. The caller must note it.
     pub fn strikes(&self, fault: Fault) -> bool {
         let strikes = self.chance().strikes(fault);
-        if strikes && !matches!(fault, Fault::LostReply | Fault::EarlyRetry | Fault::Delay) {
+        if strikes && !matches!(fault, Fault::LostReply | Fault::EarlyRetry | Fault::Delay | Fault::DelayToTimer) {
             *lock(&self.recovered_at) = self.executor.now().plus(RECOVERY);
         }
         strikes
@@ -168,6 +170,24 @@ impl World {
     pub async fn hop(&self) {
         let time = self.chance().hop();
         self.executor.sleep(time).await;
+    }
+
+    /// Takes up to about as long as a call.
+    pub async fn jitter(&self) {
+        let time = self.chance().jitter();
+        self.executor.sleep(time).await;
+    }
+
+    /// Lets a fault hold a client's call up until a timer that is due soon. Chance alone would seldom make them meet.
+    pub async fn meet_timer(&self) {
+        let now = self.executor.now();
+        let is_ahead = |one: &Due| one.due > now.plus(TIMER_POLL) && one.timer.endpoint != JOB_TIMER;
+        let next = self.first_timer(now.plus(MEETING_MAX), is_ahead);
+        if let Some(due) = next.filter(|_| self.strikes(Fault::DelayToTimer)) {
+            let time = now.until(due);
+            self.note_fault(&format!("the call is held up for {:.1} s, until a timer is due", time.as_secs_f64()));
+            self.executor.sleep(time).await;
+        }
     }
 
     /// Takes a hop that a fault may hold up. `what` is on its way.
@@ -203,11 +223,17 @@ impl World {
     }
 
     fn first_awaited_timer(&self) -> Option<Time> {
-        let (now, shards) = (self.executor.now(), lock(&self.shards));
+        let now = self.executor.now();
         let all_until = now.max(*lock(&self.recovered_at));
-        let timers =
-            shards.stored.used.iter().flat_map(|address| shards.timers(*address, all_until.max(now.plus(JOB_RETRY))));
-        timers.filter(|one| one.due <= all_until || one.timer.endpoint == JOB_TIMER).map(|one| one.due).min()
+        let is_awaited = |one: &Due| one.due <= all_until || one.timer.endpoint == JOB_TIMER;
+        self.first_timer(all_until.max(now.plus(JOB_RETRY)), is_awaited)
+    }
+
+    /// Returns when the first timer that is wanted is due, if that is by `until`.
+    fn first_timer(&self, until: Time, is_wanted: impl Fn(&Due) -> bool) -> Option<Time> {
+        let shards = lock(&self.shards);
+        let timers = shards.stored.used.iter().flat_map(|address| shards.timers(*address, until));
+        timers.filter(is_wanted).map(|one| one.due).min()
     }
 
     /// Lets `act` run a shard, with the time and a source of seeds for commands, and starts the work that follows.
@@ -261,9 +287,13 @@ impl World {
     async fn fire(self, address: Address, time: Time) {
         self.executor.sleep(self.executor.now().until(time)).await;
         let due = lock(&self.shards).timers(address, time);
-        match due.iter().find(|one| one.timer.endpoint != JOB_TIMER) {
-            Some(one) => self.travel(|| format!("a timer of {} {}", address.0, one.entity)).await,
-            None => self.hop().await,
+        if let Some(one) = due.iter().find(|one| one.timer.endpoint != JOB_TIMER) {
+            // A timer is as late as a client's call takes to arrive, so that either may win a race.
+            self.jitter().await;
+            self.jitter().await;
+            self.travel(|| format!("a timer of {} {}", address.0, one.entity)).await;
+        } else {
+            self.hop().await;
         }
         if lock(&self.shards).take_alarm(address, time) {
             self.on_shard(address, |shard, rows, now, seed| {
