@@ -47,6 +47,9 @@ impl ProgramEngine {
         if invocation.entrypoint == "commons:actor" {
             return crate::bank_class::answer(&self.0, &code, request).await;
         }
+        if invocation.entrypoint == "commons:workflow" {
+            return crate::checkout::answer(&self.0, &code, request, host).await;
+        }
         if code == PAY.as_bytes() {
             call(host, "wallet", "Debit", json!({"amount": 1, "reference": request["order"]})).await?;
         } else {
@@ -85,8 +88,8 @@ impl Gateway for RouterGateway {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
         let router = self.router.upgrade().and_then(|slot| slot.get().cloned());
         let endpoint = self.find(&call.service, &call.endpoint).expect("the programs call known endpoints").clone();
-        let loses_reply =
-            call.guest.starts_with("actor:") && self.run_state.is_faulty() && self.run_state.between(0, 4) == 0;
+        let is_retried = call.guest.starts_with("actor:") || call.guest.starts_with("workflow:");
+        let loses_reply = is_retried && self.run_state.is_faulty() && self.run_state.between(0, 4) == 0;
         Box::pin(async move {
             let router = router.ok_or_else(|| reasons::NO_LEADER.refuse("this node is starting"))?;
             let request_id = match Invoker::split(&call.request_id) {

@@ -11,6 +11,7 @@
 //! - A *life*, in field names and traces, is one incarnation of a node: a run of its process from start to crash.
 
 mod bank_class;
+mod checkout;
 pub mod cluster;
 pub mod consensus;
 mod guests;

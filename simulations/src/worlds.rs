@@ -53,6 +53,7 @@ pub static WORLDS: &[World] = &[
     World { name: "services", run: run_services, explain: explain_cluster, slice: 30 },
     World { name: "apps", run: run_apps, explain: explain_cluster, slice: 40 },
     World { name: "actors", run: run_actors, explain: explain_cluster, slice: 10 },
+    World { name: "workflows", run: run_workflows, explain: explain_cluster, slice: 10 },
     World { name: "storm", run: run_storm, explain: explain_storm, slice: 0 },
 ];
 
@@ -109,6 +110,12 @@ fn run_apps(seed: u64, trace: bool) -> Result<RunSummary, String> {
 
 fn run_actors(seed: u64, trace: bool) -> Result<RunSummary, String> {
     let (services, work) = workloads::actors();
+    let report = cluster::run_with(cluster::Plan::of(seed), new_trace(trace), &services, &work)?;
+    RunSummary::new(&report.counts, report.trace_hash, report.virtual_ms)
+}
+
+fn run_workflows(seed: u64, trace: bool) -> Result<RunSummary, String> {
+    let (services, work) = workloads::workflows();
     let report = cluster::run_with(cluster::Plan::of(seed), new_trace(trace), &services, &work)?;
     RunSummary::new(&report.counts, report.trace_hash, report.virtual_ms)
 }

@@ -1,13 +1,17 @@
-//! Mutants of the `actor` service, one for each part of its promise. The bank of actors must detect each.
+//! Mutants of the `actor` service, one for each part of its promise. The bank or the checkouts must detect each.
 
-use crate::cluster::{Plan, run_with};
+use crate::cluster::{Plan, Services, run_with};
 use crate::consensus::Trace;
 use crate::hunt;
+use crate::workload::Workload;
 use service_actor::Mutant;
 
-/// Also checks that the seed passes without the mutant.
 fn found(mutant: Mutant) {
-    let (services, workloads) = super::actors();
+    found_in(super::actors(), mutant);
+}
+
+/// Also checks that the seed passes without the mutant.
+fn found_in((services, workloads): (Services, Vec<Workload>), mutant: Mutant) {
     let run = |seed| run_with(Plan::of(seed), Trace::default(), &services, &workloads);
     let seed = hunt::found(mutant, 30, |seed| mutant.during(|| run(seed)).err());
     run(seed).expect("clean with all rules on");
@@ -56,4 +60,14 @@ fn detects_a_runner_that_keeps_old_code() {
 #[test]
 fn detects_a_lost_runner_that_is_not_replaced() {
     found(Mutant::NeverWake);
+}
+
+#[test]
+fn detects_a_step_whose_calls_get_new_ids() {
+    found_in(super::workflows(), Mutant::RenumberStep);
+}
+
+#[test]
+fn detects_a_once_step_that_is_repeated() {
+    found_in(super::workflows(), Mutant::RepeatOnce);
 }

@@ -35,6 +35,7 @@ mod tables;
 mod tests;
 mod timers;
 mod transactions;
+mod workflows;
 
 use crate::cluster::{Plan, Services};
 use crate::workload::Workload;
@@ -91,6 +92,12 @@ pub(crate) fn actors() -> (Services, Vec<Workload>) {
     // An actor whose runners were lost again and again is woken less often.
     let bank = |name, has_workers| Workload::new(name, move |run| actor_bank::run(run, has_workers)).within_ms(180_000);
     (Arc::new(services), vec![bank("scripts", false), bank("workers", true)])
+}
+
+/// Returns the services and the workload of the world `workflows`.
+pub(crate) fn workflows() -> (Services, Vec<Workload>) {
+    let services = || vec![services::actor::service(), services::wallet::service(), services::workflow::service()];
+    (Arc::new(services), vec![Workload::new("checkouts", workflows::run).within_ms(180_000)])
 }
 
 /// Returns the services that the workloads need: some built-in ones and the probe.

@@ -49,6 +49,16 @@ fn a_bank_of_actors_keeps_its_sum_and_answers_retries_alike() {
 }
 
 #[test]
+fn workflows_end_and_their_steps_take_effect_once() {
+    let (services, workloads) = super::workflows();
+    for seed in 0..if cfg!(feature = "long-tests") { 60 } else { 3 } {
+        if let Err(why) = run_with(Plan::of(seed), Trace::default(), &services, &workloads) {
+            panic!("seed {seed}: {why}\nreplay: cargo xtask simulate --world workflows --seed {seed} --trace");
+        }
+    }
+}
+
+#[test]
 fn transactions_without_their_checks_are_found_not_to_be_serializable() {
     let unchecked = crate::workload::Workload::new("unchecked", |run| super::transactions::run_with_checks(run, false));
     let why =

@@ -1,0 +1,72 @@
+//! A checkout workflow, as the engine's stand-in replays it. The script's text is the number of its version, and odd
+//! versions have one step more.
+
+use crate::run::RunState;
+use serde_json::{Value, json};
+use service_support_guest::engine::{Failure, Host, HostCall};
+use service_support_guest::http::{HttpRequest, HttpResponse};
+use std::time::Duration;
+
+pub const NAME: &str = "checkout";
+pub const PRICE: i64 = 3;
+
+/// Returns the URL at which the carrier is told to ship an order.
+pub fn carrier(order: &str) -> String {
+    format!("https://carrier.example/{order}")
+}
+
+/// Answers a request to the engine.
+pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host) -> Result<HttpResponse, Failure> {
+    if request.is_null() {
+        let workflows = json!([{"name": NAME, "methods": [], "open": [], "state_version": 1}]);
+        return Ok(HttpResponse::json(200, workflows.to_string()));
+    }
+    let policy = json!({"retries": 4, "backoff_seconds": 0.2});
+    let mut steps = vec![
+        json!({"name": "charge", "policy": policy}),
+        json!({"kind": "sleep", "name": "pack", "seconds": 0.5}),
+        json!({"kind": "signal", "name": "approval", "signal": "approval"}),
+        json!({"name": "ship", "policy": {"once": true}}),
+    ];
+    if String::from_utf8_lossy(code).parse::<u64>().is_ok_and(|version| version % 2 == 1) {
+        steps.insert(0, json!({"name": "added", "policy": policy}));
+    }
+    let history = request["history"].as_array().cloned().unwrap_or_default();
+    let mut response = json!({"end": {"result": "shipped"}, "is_missed": true});
+    for step in steps {
+        response = match history.iter().find(|done| done["name"] == step["name"]) {
+            Some(done) if done["error"].is_null() => continue,
+            Some(done) => json!({"end": {"error": done["error"]["message"], "step": step["name"]}, "is_missed": true}),
+            None if step["name"] == request["step"]["name"] => attempt(&request, host).await,
+            None => json!({"open": [step], "is_missed": true}),
+        };
+        break;
+    }
+    // A slow script lets its node be lost after a step's effect, or lets the runner on another node race with it.
+    let ms = if run.is_faulty() && run.between(0, 2) == 0 { run.between(0, 2000) } else { run.between(0, 20) };
+    // tidy: sleep because running a script takes virtual time
+    tokio::time::sleep(Duration::from_millis(ms)).await;
+    if run.is_faulty() && run.between(0, 24) == 0 {
+        return Err(Failure::Crashed("the engine's process ended".into()));
+    }
+    Ok(HttpResponse::json(200, response.to_string()))
+}
+
+async fn attempt(request: &Value, host: &dyn Host) -> Value {
+    let order = request["id"].as_str().unwrap_or_default();
+    let call = match request["step"]["name"].as_str() {
+        Some("charge") => {
+            let json = json!({"id": order, "amount": PRICE, "reference": order}).to_string();
+            HostCall::Call { service: "wallet".into(), endpoint: "Debit".into(), json, key: String::new() }
+        }
+        Some("ship") => HostCall::Fetch(HttpRequest::post_json(carrier(order), "{}".into())),
+        _ => return json!({}),
+    };
+    match host.call(call).await {
+        Ok(_) => json!({}),
+        Err(error) => {
+            let is_unknown = error.outcome == wire::Outcome::Unknown;
+            json!({"error": {"message": error.detail, "code": error.code, "is_unknown": is_unknown}})
+        }
+    }
+}
