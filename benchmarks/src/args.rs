@@ -47,6 +47,9 @@ pub struct Args {
     /// Compare with another build of Commons instead of the other stores, to measure a change
     #[arg(long, value_name = "BINARY")]
     pub before: Option<PathBuf>,
+    /// The build of `--before` is release 0.1.1, against which the cases on records have targets
+    #[arg(long, requires = "before")]
+    pub released: bool,
     /// Start the comparisons of writes on empty stores, which saves the time to write every key once
     #[arg(long = "no-preload", action = clap::ArgAction::SetFalse)]
     pub preload: bool,

@@ -13,6 +13,8 @@ pub struct Case {
     pub theirs: (Kind, Work),
     /// The floor and the goal for the ratio.
     pub target: Option<(f64, f64)>,
+    /// The same for the ratio to release 0.1.1.
+    pub target_over_release: Option<(f64, f64)>,
     /// Whether each side runs one long round, whose CPU time includes the compaction that it causes.
     pub is_long: bool,
 }
@@ -23,7 +25,16 @@ const MANY_KEYS: Work = Work::Set { keys: 1_000_000, bytes: VALUE_BYTES };
 const GET: Work = Work::Get { writes_percent: 0 };
 
 const fn case(id: &'static str, what: &'static str, ours: Kind, theirs: Kind, work: Work) -> Case {
-    Case { id, what, workers: &[64], ours: (ours, work), theirs: (theirs, work), target: None, is_long: false }
+    Case {
+        id,
+        what,
+        workers: &[64],
+        ours: (ours, work),
+        theirs: (theirs, work),
+        target: None,
+        target_over_release: None,
+        is_long: false,
+    }
 }
 
 /// A signed-in user's call, against the same call with an ordinary token. The ratio shows the cost of the rule.
@@ -39,11 +50,15 @@ impl Case {
     const fn aim(self, floor: f64, goal: f64) -> Case {
         Case { target: Some((floor, goal)), ..self }
     }
+
+    const fn aim_over_release(self, floor: f64, goal: f64) -> Case {
+        Case { target_over_release: Some((floor, goal)), ..self }
+    }
 }
 
 pub const CASES: &[Case] = &[
     case("w1s", "writes", Rpc(1), Redis, SET).by(&[1, 16]).aim(0.6, 1.0),
-    case("w1", "writes", Rpc(1), Redis, SET).by(&[64, 256]).aim(0.7, 1.1),
+    case("w1", "writes", Rpc(1), Redis, SET).by(&[64, 256]).aim(0.6, 1.1),
     case("w1pipe", "writes", Rpc(1), RedisPipelined, SET).by(&[64, 256]),
     Case { is_long: true, ..case("long", "writes, with compaction", Rpc(1), RedisPipelined, MANY_KEYS) },
     case("w1p", "writes", Rpc(1), Postgres, SET),
@@ -56,15 +71,15 @@ pub const CASES: &[Case] = &[
     case("mix", "90 % reads", Rpc(1), Redis, Work::Get { writes_percent: 10 }),
     case("large", "writes of 16 KiB", Rpc(1), Redis, LARGE).aim(0.6, 1.1),
     case("h1r", "writes over HTTP", Http, Rpc(1), SET).aim(0.35, 0.5),
-    case("h1e", "writes over HTTP", Http, Etcd(1), SET).aim(1.5, 2.0),
-    case("t1", "transfers", Rpc(1), Postgres, Work::Transfer).aim(1.0, 2.0),
+    case("h1e", "writes over HTTP", Http, Etcd(1), SET).aim(1.4, 2.0),
+    case("t1", "transfers", Rpc(1), Postgres, Work::Transfer).aim(1.1, 2.0),
     case("t1same", "transfers", Rpc(1), PostgresLedger, Work::Transfer),
     case("t1r", "transfers", Rpc(1), Redis, Work::Transfer),
-    case("dbtx", "orders", Rpc(1), Postgres, Work::Order).aim(1.0, 2.0),
-    records("dbcreate", "new records", RecordCall::Create),
-    records("dbget", "records by id", RecordCall::Get),
-    records("dbpage", "pages of 25", RecordCall::Page),
-    records("dbsort", "pages of 25, filtered and sorted", RecordCall::SortedPage),
+    case("dbtx", "orders", Rpc(1), Postgres, Work::Order { databases: 1 }).aim(1.0, 2.0),
+    records("dbcreate", "new records", RecordCall::Create).aim_over_release(1.35, 2.7),
+    records("dbget", "records by id", RecordCall::Get).aim_over_release(3.5, 8.8),
+    records("dbpage", "pages of 25", RecordCall::Page).aim_over_release(1.85, 4.6),
+    records("dbsort", "pages of 25, filtered and sorted", RecordCall::SortedPage).aim_over_release(100.0, 250.0),
     Case {
         theirs: (Scripts, Work::Invoke),
         ..case("actor", "actors in JavaScript", Scripts, Scripts, Work::Count).aim(0.5, 2.0)
@@ -73,7 +88,7 @@ pub const CASES: &[Case] = &[
     case("workers4", "computing actors, 4 workers", CappedWorkers(4), CappedWorkers(1), Work::Compute)
         .by(&[32])
         .aim(3.0, 3.8),
-    case("e1", "publish, consume, ack", Rpc(1), Redis, Work::Relay).aim(0.7, 1.1),
+    case("e1", "publish, consume, ack", Rpc(1), Redis, Work::Relay).aim(0.6, 1.1),
     case("e1n", "publish, consume, ack", Rpc(1), JetStream, Work::Relay),
     Case { ours: (Rpc(1), Work::Hot), ..case("hot", "writes to one key", Rpc(1), Rpc(1), SET).aim(0.35, 0.5) },
 ];

@@ -51,7 +51,9 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> 
                 if case.is_long { long_round(bench, store, load).await } else { round(bench, store, load).await };
             rounds[side].push(round?);
         }
-        let target = case.target.filter(|_| args.before.is_none() && args.rate.is_none());
+        let target =
+            if args.released { case.target_over_release } else { case.target.filter(|_| args.before.is_none()) };
+        let target = target.filter(|_| args.rate.is_none());
         let ranked = theirs.0 != stores::Kind::JetStream;
         compared.push(Comparison { id: case.id, what: case.what, workers, peer: peer.clone(), ranked, target, rounds });
     }

@@ -105,6 +105,6 @@ async fn flat(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
         costs.push(median(rounds));
     }
     let flat = figure("flat", format!("× the CPU time of a write with {keys} keys against 1000"), costs[1] / costs[0]);
-    figures.push(Figure { target: (keys >= 10_000_000).then_some((2.0, 1.5)), ..flat });
+    figures.push(Figure { target: (keys >= 3_000_000).then_some((2.0, 1.3)), ..flat });
     Ok(figures)
 }

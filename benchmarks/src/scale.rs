@@ -1,10 +1,13 @@
 //! Measures how throughput grows with more nodes. Every working node is capped to the same share of a core, so that one
-//! machine simulates several slow ones. The client is not capped, and sends each call directly to the node that runs
-//! it.
+//! machine simulates several slow ones. The client is not capped.
 //!
-//! `scale6` and `scale9` compare durable writes on six and nine nodes with three. `resize2` and `resize4` compare
-//! `image.Resize` on two and four nodes that have `--services image` with one such node. Those clusters also have a
-//! node that runs no service.
+//! `scale6` and `scale9` compare durable writes on six and nine nodes with three, and `dbscale6` and `dbscale9` do so
+//! for transactions on 1,024 databases. Their client sends each call directly to the node that runs it. `hscale6` and
+//! `hscale9` write over HTTP, with the same number of connections to each node, as behind a load balancer. Most of those
+//! calls are forwarded.
+//!
+//! `resize2` and `resize4` compare `image.Resize` on two and four nodes that have `--services image` with one such
+//! node. Those clusters also have a node that runs no service.
 //!
 //! The nodes share a disk and the loopback interface, an idle node already uses part of its cap, and the clusters run
 //! one after another. Without control groups, the rate of a cluster is the number of calls per second of its busiest
@@ -12,16 +15,15 @@
 
 use crate::Bench;
 use crate::cgroup::Cap;
-use crate::load::{self, Load, Round, VALUE_BYTES, Work};
-use crate::machine::CpuTime;
-use crate::report::{Comparison, Figure, figure};
-use crate::stores::{Commons, Node, Rpc, binary};
+use crate::load::{self, Load, Round, VALUE_BYTES, WALLETS, Work};
+use crate::report::{Comparison, Figure, figure, median};
+use crate::stores::{Commons, Http, Node, Rpc, binary};
 use anyhow::Result;
 use futures::future::try_join_all;
 use std::time::{Duration, Instant};
 
 /// The names of these measurements on the command line.
-pub const NAMES: &[&str] = &["scale6", "scale9", "resize2", "resize4"];
+pub const NAMES: &[&str] = &["scale6", "scale9", "hscale6", "hscale9", "dbscale6", "dbscale9", "resize2", "resize4"];
 
 /// Three, six and nine nodes can each lead an equal share of this many groups.
 const GROUPS: u16 = 18;
@@ -33,6 +35,7 @@ const BALANCED_WITHIN: Duration = Duration::from_secs(20);
 struct Series {
     what: &'static str,
     work: Work,
+    over_http: bool,
     workers_per_node: usize,
     /// The CPU cap of each working node, in cores.
     cores: f64,
@@ -47,21 +50,40 @@ struct Size {
     target: Option<(f64, f64)>,
 }
 
-const SERIES: [Series; 2] = [
+const WRITES: Series = Series {
+    what: "writes",
+    work: Work::Set { keys: KEYS, bytes: VALUE_BYTES },
+    over_http: false,
+    workers_per_node: 64,
+    cores: 0.15,
+    base: 3,
+    sizes: [
+        Size { id: "scale6", nodes: 6, target: Some((1.9, 2.0)) },
+        Size { id: "scale9", nodes: 9, target: Some((2.8, 3.0)) },
+    ],
+};
+
+const SERIES: [Series; 4] = [
+    WRITES,
     Series {
-        what: "writes",
-        work: Work::Set { keys: KEYS, bytes: VALUE_BYTES },
-        workers_per_node: 64,
-        cores: 0.15,
-        base: 3,
+        what: "writes over HTTP",
+        over_http: true,
         sizes: [
-            Size { id: "scale6", nodes: 6, target: Some((1.6, 1.9)) },
-            Size { id: "scale9", nodes: 9, target: Some((2.1, 2.8)) },
+            Size { id: "hscale6", nodes: 6, target: Some((1.6, 1.9)) },
+            Size { id: "hscale9", nodes: 9, target: Some((2.2, 2.8)) },
         ],
+        ..WRITES
+    },
+    Series {
+        what: "orders",
+        work: Work::Order { databases: WALLETS },
+        sizes: [Size { id: "dbscale6", nodes: 6, target: None }, Size { id: "dbscale9", nodes: 9, target: None }],
+        ..WRITES
     },
     Series {
         what: "resizes",
         work: Work::Resize,
+        over_http: false,
         workers_per_node: 4,
         cores: 0.3,
         base: 1,
@@ -109,9 +131,18 @@ async fn measure(
     let workers = nodes * series.workers_per_node;
     // All rounds use one client, which learns the topology and connects to every node during the warm-up.
     let client = ours.client(&ours.account_token).await?.with_deadline(Duration::from_secs(60));
-    let writers = || (0..workers).map(|_| Rpc { client: client.clone(), events: None }).collect::<Vec<_>>();
+    let run = async |load| match series.over_http {
+        true => {
+            let connect = |n: usize| Http::connect(working[n % nodes].http, &ours.account_token);
+            load::round(try_join_all((0..workers).map(connect)).await?, load, &ours.pids(), &bench.device).await
+        }
+        false => {
+            let writers = (0..workers).map(|_| Rpc { client: client.clone(), events: None });
+            load::round(writers.collect(), load, &ours.pids(), &bench.device).await
+        }
+    };
     let load = Load { work: series.work, workers, length: 3 * bench.args.round, rate: None };
-    load::round(writers(), Load { length: bench.args.round, ..load }, &ours.pids(), &bench.device).await?;
+    run(Load { length: bench.args.round, ..load }).await?;
 
     let capping = working.iter().filter(|_| wants_caps).map(|node| Cap::new(&node.process, series.cores));
     let caps = capping.collect::<Result<Vec<_>>>().unwrap_or_else(|error| {
@@ -120,15 +151,11 @@ async fn measure(
     });
     let is_capped = !caps.is_empty();
     let (before, mut rounds) = (counters(&ours, working).await?, Vec::new());
-    let mut cpu = vec![Duration::ZERO; nodes];
     for _ in 0..bench.args.rounds {
-        let began = cpu_times(working)?;
-        let mut round = load::round(writers(), load, &ours.pids(), &bench.device).await?;
-        let used: Vec<_> = cpu_times(working)?.into_iter().zip(began).map(|(now, began)| now - began).collect();
-        if let Some(busiest) = used.iter().max().filter(|_| !is_capped) {
-            round.commands_per_second = round.answered as f64 / busiest.as_secs_f64();
+        let mut round = run(load).await?;
+        if !is_capped {
+            round.commands_per_second = round.busiest.as_secs_f64().recip();
         }
-        cpu.iter_mut().zip(used).for_each(|(sum, used)| *sum += used);
         rounds.push(round);
     }
     drop(caps);
@@ -139,8 +166,8 @@ async fn measure(
     let mut report = |what: &str, value: f64| {
         figures.push(figure("scale", format!("{what}: {} on {nodes} nodes", series.what), value));
     };
-    let busiest = cpu.into_iter().max().unwrap_or_default();
-    report("µs of CPU time per call on the busiest node", busiest.as_secs_f64() * 1e6 / calls);
+    let busiest = median(rounds.iter().map(|round| round.busiest.as_secs_f64()).collect());
+    report("µs of CPU time per call on the busiest node", busiest * 1e6);
     if let Work::Set { .. } = series.work {
         report("log bytes per call, the most of any node", most(0) / calls);
         report("Raft frames sent per call, the most of any node", most(1) / calls);
@@ -158,7 +185,9 @@ async fn start(bench: &Bench, work: Work, nodes: usize) -> Result<Commons> {
         return Ok(ours);
     }
     let ours = Commons::start_with(bench, &binary()?, nodes, groups, "").await?;
-    ours.fill(0..KEYS).await?;
+    if let Work::Set { .. } = work {
+        ours.fill(0..KEYS).await?;
+    }
     let began = Instant::now();
     while began.elapsed() < BALANCED_WITHIN {
         let leads = ours.leads().await?;
@@ -169,10 +198,6 @@ async fn start(bench: &Bench, work: Work, nodes: usize) -> Result<Commons> {
     }
     ours.settled().await?;
     Ok(ours)
-}
-
-fn cpu_times(nodes: &[Node]) -> Result<Vec<Duration>> {
-    nodes.iter().map(|node| Ok(CpuTime::of(node.process.pid())?.all())).collect()
 }
 
 /// Returns each node's log bytes, sent Raft frames and number of groups led.

@@ -5,7 +5,7 @@ mod work;
 mod writer;
 
 pub use expected::fill;
-pub use work::{RecordCall, Work, Worker};
+pub use work::{RecordCall, WALLETS, Work, Worker};
 pub use writer::Writer;
 
 use crate::disk::Device;
@@ -35,6 +35,8 @@ pub struct Round {
     /// The CPU time that the store used per command. The next field is the CPU time that the writers used per command.
     pub store: Duration,
     pub writers: Duration,
+    /// The part of `store` that its busiest process used.
+    pub busiest: Duration,
     /// The share of the machine's CPU that other processes used during the round.
     pub others: f64,
 }
@@ -66,7 +68,7 @@ pub async fn round<W: Writer + 'static>(writers: Vec<W>, load: Load, pids: &[u32
     let after = CounterReading::now(pids, device)?;
     let mut done = local.run_until(running).await?.into_iter().collect::<Result<Vec<_>>>()?;
     let owed = try_join_all(done.iter_mut().map(|(worker, ..)| worker.check())).await?;
-    for wallet in 0..work::WALLETS {
+    for wallet in 0..WALLETS {
         let missing: i64 = owed.iter().map(|owed| owed[wallet]).sum();
         ensure!(missing == 0, "LOST: wallet or item {wallet} lacks {missing} of what was acknowledged");
     }
@@ -106,6 +108,7 @@ struct CounterReading {
     at: Instant,
     flushes: Option<u64>,
     store: CpuTime,
+    processes: Vec<CpuTime>,
     own: CpuTime,
     machine: Duration,
 }
@@ -116,6 +119,7 @@ impl CounterReading {
             at: Instant::now(),
             flushes: device.flushes(),
             store: CpuTime::together(pids),
+            processes: pids.iter().map(|&pid| CpuTime::together(&[pid])).collect(),
             own: CpuTime::own()?,
             machine: machine::user_time()?,
         })
@@ -135,6 +139,7 @@ fn summary(
     let percentile = |part: usize| latencies[(commands * part / 100).min(commands - 1)];
     let took = after.at - before.at;
     let (store, own) = (after.store.since(before.store), after.own.since(before.own));
+    let each = after.processes.iter().zip(&before.processes).map(|(after, before)| after.since(*before).all());
     let machine = after.machine.saturating_sub(before.machine);
     let others = machine.saturating_sub(store.user + own.user);
     let flushes = before.flushes.zip(after.flushes).map(|(before, after)| after - before);
@@ -146,6 +151,7 @@ fn summary(
         flushes_per_second: flushes.map(|flushes| flushes as f64 / took.as_secs_f64()),
         store: store.all() / commands as u32,
         writers: own.all() / commands as u32,
+        busiest: each.max().unwrap_or_default() / commands as u32,
         others: others.as_secs_f64() / took.as_secs_f64() / machine::cores() as f64,
     })
 }

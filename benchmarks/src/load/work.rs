@@ -32,7 +32,10 @@ pub enum Work {
     /// Resize a picture, which stores nothing.
     Resize,
     /// Order one of a random item. Items are named and checked like wallets.
-    Order,
+    /// They are spread over this many databases.
+    Order {
+        databases: usize,
+    },
     Records(RecordCall),
     /// Add one to a random actor. Actors are named and checked like wallets.
     Count,
@@ -76,14 +79,14 @@ impl<W: Writer> Worker<W> {
         let (mut wallets, topic) = (Vec::new(), format!("t{tag}-{n}"));
         match work {
             Work::Get { .. } => expected.fill(&mut writer).await?,
-            Work::Transfer | Work::Order => wallets.extend((n..WALLETS).step_by(all)),
+            Work::Transfer | Work::Order { .. } => wallets.extend((n..WALLETS).step_by(all)),
             Work::Relay => writer.subscribe(&topic).await?,
             Work::Count => wallets.extend((n..ACTORS).step_by(all)),
             Work::Set { .. } | Work::Hot | Work::Resize | Work::Records(_) | Work::Compute | Work::Invoke => {}
         }
         for &number in &wallets {
             match work {
-                Work::Order => writer.stock(&wallet(tag, number), FUNDS).await?,
+                Work::Order { databases } => writer.stock(number % databases, &wallet(tag, number), FUNDS).await?,
                 Work::Count => _ = writer.count(&wallet(tag, number), FUNDS).await?,
                 _ => writer.open(&wallet(tag, number), FUNDS).await?,
             }
@@ -121,10 +124,10 @@ impl<W: Writer> Worker<W> {
                 self.writer.transfer(&wallet(self.tag, from), &wallet(self.tag, to)).await
             }
             Work::Relay => self.writer.relay(&self.topic, self.expected.next(0).1).await,
-            Work::Order => {
+            Work::Order { databases } => {
                 let item = chance as usize % WALLETS;
                 self.owed[item] -= 1;
-                self.writer.order(&wallet(self.tag, item)).await
+                self.writer.order(item % databases, &wallet(self.tag, item)).await
             }
             Work::Records(call) => self.writer.call_records(call, chance).await,
             Work::Count => {
@@ -149,7 +152,7 @@ impl<W: Writer> Worker<W> {
         for &number in &self.wallets {
             let name = wallet(self.tag, number);
             let found = match self.work {
-                Work::Order => self.writer.left(&name).await?,
+                Work::Order { databases } => self.writer.left(number % databases, &name).await?,
                 Work::Count => self.writer.count(&name, 0).await?,
                 _ => self.writer.balance(&name).await?,
             };

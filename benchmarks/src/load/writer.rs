@@ -27,17 +27,17 @@ pub trait Writer {
         bail!("this store has no transfers")
     }
 
-    /// Puts an item into the stock.
-    async fn stock(&mut self, _item: &str, _count: i64) -> Result<()> {
+    /// Puts an item into the stock of a shop. Each shop is a database.
+    async fn stock(&mut self, _shop: usize, _item: &str, _count: i64) -> Result<()> {
         bail!("this store has no orders")
     }
 
-    async fn left(&mut self, _item: &str) -> Result<i64> {
+    async fn left(&mut self, _shop: usize, _item: &str) -> Result<i64> {
         bail!("this store has no orders")
     }
 
     /// Takes one of an item from the stock and creates an order for it, in one transaction.
-    async fn order(&mut self, _item: &str) -> Result<()> {
+    async fn order(&mut self, _shop: usize, _item: &str) -> Result<()> {
         bail!("this store has no orders")
     }
 

@@ -124,15 +124,15 @@ impl Writer for Session {
         Ok(self.query(&format!("SELECT balance FROM wallets WHERE id = '{wallet}'")).await?.parse()?)
     }
 
-    async fn stock(&mut self, item: &str, count: i64) -> Result<()> {
+    async fn stock(&mut self, _shop: usize, item: &str, count: i64) -> Result<()> {
         self.query(&format!("INSERT INTO stock VALUES ('{item}', {count})")).await.map(drop)
     }
 
-    async fn left(&mut self, item: &str) -> Result<i64> {
+    async fn left(&mut self, _shop: usize, item: &str) -> Result<i64> {
         Ok(self.query(&format!("SELECT remaining FROM stock WHERE id = '{item}'")).await?.parse()?)
     }
 
-    async fn order(&mut self, item: &str) -> Result<()> {
+    async fn order(&mut self, _shop: usize, item: &str) -> Result<()> {
         self.query(&format!("BEGIN; EXECUTE take('{item}'); EXECUTE place('{item}'); COMMIT")).await.map(drop)
     }
 

@@ -62,26 +62,27 @@ impl Writer for Rpc {
         Ok(())
     }
 
-    async fn stock(&mut self, item: &str, count: i64) -> Result<()> {
+    async fn stock(&mut self, shop: usize, item: &str, count: i64) -> Result<()> {
         let stock =
             json!({"schema": {"required": ["left"], "properties": {"left": {"type": "integer", "minimum": 0}}}});
         let tables = json!({"stock": stock, "orders": {"references": {"item": "stock restrict"}}});
-        self.client.call_json("db", "SetSchema", &json!({"database": "shop", "tables": tables})).await?;
-        let create = json!({"table": "shop/stock", "id": item, "record": {"left": count}});
+        self.client.call_json("db", "SetSchema", &json!({"database": format!("shop{shop}"), "tables": tables})).await?;
+        let create = json!({"table": format!("shop{shop}/stock"), "id": item, "record": {"left": count}});
         Ok(self.client.call_json("db", "Create", &create).await.map(drop)?)
     }
 
-    async fn left(&mut self, item: &str) -> Result<i64> {
-        let page = self.client.call_json("db", "Read", &json!({"table": "shop/stock", "id": item})).await?;
+    async fn left(&mut self, shop: usize, item: &str) -> Result<i64> {
+        let read = json!({"table": format!("shop{shop}/stock"), "id": item});
+        let page = self.client.call_json("db", "Read", &read).await?;
         page["records"][0]["left"].as_i64().context("the item is missing")
     }
 
-    async fn order(&mut self, item: &str) -> Result<()> {
+    async fn order(&mut self, shop: usize, item: &str) -> Result<()> {
         let mut take = db::TableWrite::default().op(db::Op::Update).table("stock".into()).id(item.into());
         let mut place = db::TableWrite::default().table("orders".into());
         take.increment.0.insert("left".into(), json!(-1));
         place.record.0.insert("item".into(), item.into());
-        let request = db::TransactRequest::default().database("shop".into()).writes(vec![take, place]);
+        let request = db::TransactRequest::default().database(format!("shop{shop}")).writes(vec![take, place]);
         let reply = self.client.call(request).await?;
         ensure!(reply.ids.len() == 2, "db.Transact answered {reply:?}");
         Ok(())
