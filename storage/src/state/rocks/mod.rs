@@ -19,6 +19,7 @@ mod garbage;
 mod opening;
 mod options;
 mod pending;
+mod ranges;
 mod row;
 mod row_cache;
 #[cfg(test)]

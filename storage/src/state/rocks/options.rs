@@ -3,6 +3,9 @@
 use super::Presence;
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, LogLevel, LruCacheOptions, Options};
 
+/// A memtable with this many range deletions is flushed, because the first read after each one sorts them all again.
+pub const RANGE_DELETIONS_MAX: usize = 500;
+
 /// The settings that limit the engine's memory, which is the block cache plus at most four write buffers.
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -69,7 +72,7 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     options.set_level_compaction_dynamic_level_bytes(true);
     // The base level is as large as the four flushes that are merged into it. By default each merge rewrites up to 256
     // MiB, however small the flushes are.
-    options.set_max_bytes_for_level_base(32 << 20);
+    options.set_max_bytes_for_level_base(4 * settings.write_buffer_bytes as u64);
     // Small files in the upper levels make short compactions.
     options.set_target_file_size_base(2 << 20);
     options.set_target_file_size_multiplier(2);
@@ -89,6 +92,7 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     options.set_max_log_file_size(4 << 20);
     options.set_stats_dump_period_sec(0);
     // Waits for each of the `bytes_per_sync` writes before starting the next, so that the disk sets the pace. A rate
-    // limiter stalled bursts of large values for 400 ms. The `rocksdb` crate has no setter for this option.
-    options.get_options_from_string("strict_bytes_per_sync=true").expect("an option of the pinned RocksDB")
+    // limiter stalled bursts of large values for 400 ms. The `rocksdb` crate has no setter for these options.
+    let others = format!("strict_bytes_per_sync=true;memtable_max_range_deletions={RANGE_DELETIONS_MAX}");
+    options.get_options_from_string(others).expect("options of the pinned RocksDB")
 }

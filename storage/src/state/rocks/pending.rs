@@ -135,6 +135,7 @@ mod tests {
     use super::WRITES_MAX;
     use crate::disk::Rng;
     use crate::state::rocks::fixture::OnDisk;
+    use crate::state::rocks::ranges::ROWS_MAX;
     use crate::state::suite::Fixture;
     use crate::state::{Batch, Op, Order, View};
     use bytes::Bytes;
@@ -192,7 +193,12 @@ mod tests {
             let writer = threads.spawn(|| {
                 for n in 0..20_000 {
                     let mut ops: Vec<_> = [2 + n % 2, 1].map(|at| Op::Put { key: key(at), value: key(n) }).into();
-                    ops.extend((n % 2 == 1).then(|| Op::DeleteRange { from: key(9), to: key(9) }));
+                    // The range has too many rows to delete them one by one.
+                    let rows = 9..10 + ROWS_MAX as u64;
+                    match n % 2 {
+                        0 => ops.extend(rows.map(|at| Op::Put { key: key(at), value: Bytes::new() })),
+                        _ => ops.push(Op::DeleteRange { from: key(rows.start), to: key(rows.end) }),
+                    }
                     engine.write(Batch { ops }).unwrap();
                 }
             });

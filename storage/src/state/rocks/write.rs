@@ -11,15 +11,17 @@ use std::sync::{Arc, PoisonError};
 
 impl Rocks {
     pub(super) fn write_batch(&self, Batch { ops }: Batch) -> Result<(), Error> {
-        let has_range = ops.iter().any(|op| matches!(op, Op::DeleteRange { .. }));
-        let ops = if has_range { ops } else { last_write_per_key(ops) };
-        let bytes = ops.iter().map(parts).map(|(key, value)| key.len() + value.map_or(0, <[u8]>::len)).sum();
-        let is_buffered = !has_range && Pending::is_worth_buffering(ops.len(), bytes);
+        let is_range = |op: &Op| matches!(op, Op::DeleteRange { .. });
         let mut cached = self.rows.write();
+        let ops =
+            if ops.iter().any(is_range) { self.without_small_ranges(ops, &cached) } else { last_write_per_key(ops) };
+        let bytes = ops.iter().map(parts).map(|(key, value)| key.len() + value.map_or(0, <[u8]>::len)).sum();
+        let is_buffered = !ops.iter().any(is_range) && Pending::is_worth_buffering(ops.len(), bytes);
         if !is_buffered || !self.pending().has_room(ops.len(), bytes) {
             self.empty_pending(&cached)?;
         }
         match is_buffered {
+            true if ops.is_empty() => {}
             true => self.buffer(&ops, &cached),
             false => self.write_through(&ops, bytes, &mut cached)?,
         }
@@ -80,11 +82,10 @@ impl Rocks {
                     batch.delete(key);
                     cached.set(Hashed::of(key), None);
                 }
-                Op::DeleteRange { from, to } if from < to => {
+                Op::DeleteRange { from, to } => {
                     batch.delete_range(&from[..], &to[..]);
                     cached.clear();
                 }
-                Op::DeleteRange { .. } => {}
             }
         }
         self.db.write_opt(batch, &self.unlogged).map_err(|error| self.record_failure(error))
