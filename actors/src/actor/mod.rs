@@ -6,7 +6,7 @@ pub(crate) mod events;
 pub(crate) mod mailbox;
 pub(crate) mod supervisor;
 
-use crate::blocking::{SlowRuns, block_in_place};
+use crate::blocking::{SlowRuns, block_for_shard};
 use crate::clock::{Clock, monotonic_now};
 use crate::driver::{ShardConfig, ShardDriver};
 use crate::env::Env;
@@ -113,7 +113,7 @@ impl Actor for ShardActor {
         let slow_runs = state.slow_runs.clone();
         let work = || slow_runs.timed(|| state.handle(&myself, message));
         if slow_runs.begin() {
-            block_in_place(work)
+            block_for_shard(work).await
         } else {
             work()
         }

@@ -2,7 +2,8 @@
 //!
 //! Work runs on another thread through [`spawn`], under the limits of its kind: [`reads`] for queries and gathers, and
 //! [`compute`] for `cx.compute`. The limits are separate so that a full CPU pool does not delay reads. Work that borrows
-//! its caller's state, such as a shard's batch, cannot move to another thread, and uses [`block_in_place`].
+//! its caller's state, such as a shard's batch, cannot move to another thread, and uses [`block_in_place`] or
+//! [`block_for_shard`].
 //!
 //! Whether a row must come from the disk is not known in advance, and changing threads costs more than reading a cached
 //! row. Work therefore runs in place until it takes long once. The next few runs then leave the async thread.
@@ -14,6 +15,7 @@ use crate::clock::monotonic_now;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 use tokio::runtime::{Handle, RuntimeFlavor};
+use tokio::sync::Semaphore;
 use wire::Error;
 use wire::error::reasons;
 
@@ -21,6 +23,8 @@ use wire::error::reasons;
 const SLOW: Duration = Duration::from_micros(500);
 /// How many runs after a slow one are expected to be slow too.
 const RUNS_AFTER_SLOW: u32 = 8;
+/// How many slow batches of shards may run at the same time. Each takes a thread, and a node has hundreds of shards.
+const SHARD_THREADS: usize = 32;
 
 /// Predicts from the recent runs of one kind of work whether the next will be slow.
 #[derive(Debug, Default)]
@@ -72,6 +76,14 @@ pub(crate) fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     }
 }
 
+/// Like [`block_in_place`], but waits until fewer than [`SHARD_THREADS`] others run. The waiting takes no thread.
+/// `work` must not wait for another shard.
+pub(crate) async fn block_for_shard<T>(work: impl FnOnce() -> T) -> T {
+    static THREADS: Semaphore = Semaphore::const_new(SHARD_THREADS);
+    let _permit = THREADS.acquire().await.expect("the semaphore is never closed");
+    block_in_place(work)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -94,5 +106,23 @@ mod tests {
             block_in_place(|| receiver.recv_timeout(Duration::from_secs(60)))
         });
         assert_eq!(blocked.await.unwrap(), Ok(7));
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn slow_shards_take_a_bounded_number_of_threads_and_all_finish() {
+        let (started, mut starts) = tokio::sync::mpsc::unbounded_channel();
+        let shard = |_| {
+            let ((release, released), started) = (mpsc::channel::<()>(), started.clone());
+            (release, tokio::spawn(block_for_shard(move || started.send(()).is_ok() && released.recv().is_err())))
+        };
+        let (releases, shards): (Vec<_>, Vec<_>) = (0..3 * SHARD_THREADS).map(shard).unzip();
+        for _ in 0..SHARD_THREADS {
+            starts.recv().await.unwrap();
+        }
+        // This task is queued behind all shards, so each of them has started or waits when it has run.
+        tokio::spawn(async {}).await.unwrap();
+        assert!(starts.try_recv().is_err());
+        drop(releases);
+        assert!(futures::future::try_join_all(shards).await.unwrap().into_iter().all(|has_run| has_run));
     }
 }

@@ -18,9 +18,9 @@ use wire::error::reasons;
 pub(crate) const BUDGET_ROWS: usize = 64;
 /// A large row counts against the budget as several rows of this size.
 const BYTES_AS_A_ROW: usize = 4096;
-/// No row counts as more bytes than this, so that a read of one large row and a few small ones stays within the budget.
-/// It would otherwise be read twice.
-const ROW_BYTES_MAX: usize = 40 * BYTES_AS_A_ROW;
+/// No row counts as more bytes than this, so that a read of two large rows and a few small ones stays within the budget.
+/// They would otherwise be read twice.
+const ROW_BYTES_MAX: usize = 26 * BYTES_AS_A_ROW;
 /// How many short reads may wait for the disk at the same time.
 const DISK_THREADS: usize = 32;
 /// Accounts are hashed to this many queues.
@@ -169,8 +169,8 @@ mod tests {
         };
         assert_eq!(scan(Table(BUDGET_ROWS, 10)), Some(BUDGET_ROWS));
         assert_eq!(scan(Table(BUDGET_ROWS + 1, 10)), None);
-        assert_eq!(scan(Table(1, 1 << 20)), Some(1));
-        assert_eq!(scan(Table(2, 1 << 20)), None);
+        assert_eq!(scan(Table(2, 1 << 20)), Some(2));
+        assert_eq!(scan(Table(3, 1 << 20)), None);
         let gets = |count| Budgeted::run(&Table(1, 10), |rows| (0..count).filter(|_| rows.get(b"a").is_ok()).count());
         assert_eq!((gets(BUDGET_ROWS), gets(BUDGET_ROWS + 1)), (Some(BUDGET_ROWS), None));
     }

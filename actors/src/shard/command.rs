@@ -4,7 +4,7 @@ use super::batch::Batch;
 use super::idempotency::{self, CommandResult, IdempotencyRecord};
 use super::incoming::RunContext;
 use super::outgoing::IdGenerator;
-use super::sessions::SessionVerdict;
+use super::sessions::{Place, SessionVerdict};
 use super::{Now, ReplyTo, Shard, saga};
 use crate::call::log_panic;
 use crate::invariants::{never_early, own_rows};
@@ -60,9 +60,17 @@ impl Shard {
         if let Err(error) = self.admit(&command, now) {
             return command.reply.send(Err(error));
         }
-        let once = idempotency::key(&command)
-            .map(|key| IdempotencyKey { hash: idempotency::hash(&command, &self.cipher, self.format), key });
-        if let Some(IdempotencyKey { key, hash }) = &once {
+        let place = match command.request_id {
+            RequestId::Session { client, n, low } => Some(self.sessions.place(&command.account, client, n, low)),
+            RequestId::None | RequestId::Caller(_) => None,
+        };
+        let once = idempotency::key(&command, place).map(|key| IdempotencyKey {
+            hash: idempotency::hash(&command, &self.cipher, self.format),
+            key,
+            place,
+        });
+        // A session's new call has no record. Its slot may still hold that of a released call.
+        if let Some(IdempotencyKey { key, hash, .. }) = once.as_ref().filter(|_| place.is_none_or(|at| at.is_taken)) {
             match self.find_record(&command, key, rows, now) {
                 Ok(None) => {}
                 Ok(Some(record)) => {
@@ -99,13 +107,6 @@ impl Shard {
         rows: &dyn Rows,
         now: Now,
     ) -> Result<Option<IdempotencyRecord>, Error> {
-        if let RequestId::Session { client, n, .. } = command.request_id
-            && !self.sessions.holds(&command.account, client, n)
-        {
-            // The in-memory index lists every record of a session. Nearly every call is new, so checking the index
-            // saves a read.
-            return Ok(None);
-        }
         let staged = Layered { base: rows, delta: &self.staged };
         let own = idempotency::find(&staged, key, now.time)?;
         match (own, idempotency::tombstone_key(command)) {
@@ -241,14 +242,14 @@ impl Shard {
                 Err(error) => return command.reply.send(Err(error)),
             }
         }
-        if let Some(IdempotencyKey { key, hash }) = once {
+        if let Some(IdempotencyKey { key, hash, place }) = once {
             let record = match saga {
                 Some(saga) => IdempotencyRecord::pending(&command, hash, saga),
                 None => IdempotencyRecord::of(&command, &key, hash, &result, &self.cipher, || nonce(seed)),
             };
             // A pending record stays until its saga has ended, however long that takes.
             let due = if saga.is_some() { None } else { idempotency::due(&command, now.time, until) };
-            match idempotency::store(command.endpoint.service, key, &record, due) {
+            match idempotency::store(command.endpoint.service, key, &record.at(place), due) {
                 Ok(rows) if self.mutants.has(Mutant::DeferRequestRow) => {
                     rows.iter().for_each(|op| self.staged.stage(batch.n, op.clone()));
                     self.deferred.extend(rows);
@@ -256,11 +257,10 @@ impl Shard {
                 Ok(rows) => ops.extend(rows),
                 Err(error) => return command.reply.send(Err(error)),
             }
-            if let RequestId::Session { client, n, low } = command.request_id {
-                for old in self.sessions.insert(command.account.clone(), client, n, low, now.time) {
-                    ops.push(Op::Delete {
-                        key: idempotency::session_key(command.endpoint.service, &command.account, client, old),
-                    });
+            if let Some(place) = place {
+                for slot in self.sessions.insert(command.account.clone(), place, self.format, now.time) {
+                    let key = idempotency::session_key(command.endpoint.service, &command.account, place.client, slot);
+                    ops.push(Op::Delete { key });
                 }
             }
         }
@@ -352,4 +352,5 @@ fn size_bytes(op: &Op) -> usize {
 struct IdempotencyKey {
     key: Bytes,
     hash: [u8; 16],
+    place: Option<Place>,
 }

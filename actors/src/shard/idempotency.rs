@@ -5,6 +5,7 @@
 
 use super::Command;
 use super::cipher::ReplyCipher;
+use super::sessions::Place;
 use crate::call_id::CallId;
 use bytes::Bytes;
 use hmac::Mac;
@@ -21,11 +22,13 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128_with_seed};
 const CALLS_MAX: usize = 1_000;
 /// The tag of a session's rows. The other tags are defined in [`keys`].
 const SESSION: u8 = 3;
+/// The version of a row that starts with the number of its call. It exists since format 5.
+const WITH_CALL: u8 = 2;
 
 /// The final result of a command: its reply or its application error.
 pub(crate) type CommandResult = Result<Bytes, Error>;
 
-/// The row that is stored under a caller's id or a session's call number.
+/// The row that is stored under a caller's id or a slot of a session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct IdempotencyRecord {
     /// A hash of the endpoint, entity and payload. A different call under the same id is rejected.
@@ -33,6 +36,9 @@ pub(crate) struct IdempotencyRecord {
     /// The session's lowest outstanding number when this was written; 0 for a caller's id.
     pub(super) low: u64,
     reply: StoredReply,
+    /// The number of a session's call, if its record has overwritten another and so has that one's key.
+    #[serde(skip)]
+    pub(super) call: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,7 +69,6 @@ impl IdempotencyRecord {
         cipher: &ReplyCipher,
         nonce: impl FnOnce() -> [u8; 12],
     ) -> IdempotencyRecord {
-        let low = if let RequestId::Session { low, .. } = command.request_id { low } else { 0 };
         let plain = result.clone().map(|bytes| wire::Bytes(bytes.to_vec()));
         let reply = match command.endpoint.sensitive {
             false => StoredReply::Plain(plain),
@@ -72,17 +77,22 @@ impl IdempotencyRecord {
                 StoredReply::Sealed(wire::Bytes(cipher.seal(key, &plain, nonce())))
             }
         };
-        IdempotencyRecord { hash, low, reply }
+        IdempotencyRecord { hash, low: 0, reply, call: None }
     }
 
     /// The record of a call whose reply is held until `saga` has ended.
     pub(super) fn pending(command: &Command, hash: [u8; 16], saga: u64) -> IdempotencyRecord {
-        let low = if let RequestId::Session { low, .. } = command.request_id { low } else { 0 };
         let reply = match call_id(command).filter(CallId::is_tagged) {
             Some(id) => StoredReply::PendingFor { saga, retention: id.origin().retention() },
             None => StoredReply::Pending(saga),
         };
-        IdempotencyRecord { hash, low, reply }
+        IdempotencyRecord { hash, low: 0, reply, call: None }
+    }
+
+    /// Adds what the record of a session's call needs.
+    pub(super) fn at(self, place: Option<Place>) -> IdempotencyRecord {
+        let Some(Place { n, slot, low, .. }) = place else { return self };
+        IdempotencyRecord { low, call: (n != slot).then_some(n), ..self }
     }
 
     /// Returns the saga that must end before the reply is released, if there is one.
@@ -110,7 +120,7 @@ impl IdempotencyRecord {
 
     /// The tombstone of an id (P6).
     pub(crate) fn never() -> IdempotencyRecord {
-        IdempotencyRecord { hash: [0; 16], low: 0, reply: StoredReply::Never }
+        IdempotencyRecord { hash: [0; 16], low: 0, reply: StoredReply::Never, call: None }
     }
 
     /// The stored result, from the row at `key`. It is `None` for a tombstone or a pending reply. The outer error means
@@ -174,15 +184,12 @@ pub(super) fn hash(command: &Command, cipher: &ReplyCipher, format: Format) -> [
     *whole.first_chunk().expect("SHA-256 has 32 bytes")
 }
 
-/// The key of this command's record, if it has a request id.
-pub(super) fn key(command: &Command) -> Option<Bytes> {
+/// The key of this command's record, if it has a request id. A session's call has a `place`.
+pub(super) fn key(command: &Command, place: Option<Place>) -> Option<Bytes> {
     let (service, account) = (command.endpoint.service, command.account.as_ref());
-    match &command.request_id {
-        RequestId::None => None,
-        RequestId::Caller(id) => {
-            Some(keys::once(account, CallId::parse(id).key(), service, command.endpoint.name, &command.entity))
-        }
-        RequestId::Session { client, n, .. } => Some(session_key(service, account, *client, *n)),
+    match place {
+        Some(Place { client, slot, .. }) => Some(session_key(service, account, client, slot)),
+        None => Some(keys::once(account, call_id(command)?.key(), service, command.endpoint.name, &command.entity)),
     }
 }
 
@@ -211,20 +218,20 @@ pub(crate) fn has_sessions(rows: &dyn Rows, service: &str) -> Result<bool, Error
     Ok(!rows.scan(&from, &keys::successor(&from), Order::Ascending, 1)?.is_empty())
 }
 
-pub(super) fn session_key(service: &str, account: &str, client: u128, n: u64) -> Bytes {
+pub(super) fn session_key(service: &str, account: &str, client: u128, slot: u64) -> Bytes {
     let mut key = session_prefix(service);
     keys::escape(account.as_bytes(), &mut key);
     key.extend_from_slice(&client.to_be_bytes());
-    key.extend_from_slice(&n.to_be_bytes());
+    key.extend_from_slice(&slot.to_be_bytes());
     key.into()
 }
 
-/// The account, client and call number in the key of a session's row.
+/// The account, client and slot in the key of a session's row.
 pub(super) fn parse_session_key(service: &str, key: &[u8]) -> Option<(String, u128, u64)> {
     let (account, rest) = keys::unescape(key.strip_prefix(session_prefix(service).as_slice())?)?;
     let (client, rest) = rest.split_first_chunk::<16>()?;
-    let n = rest.first_chunk::<8>()?;
-    Some((String::from_utf8(account).ok()?, u128::from_be_bytes(*client), u64::from_be_bytes(*n)))
+    let slot = rest.first_chunk::<8>()?;
+    Some((String::from_utf8(account).ok()?, u128::from_be_bytes(*client), u64::from_be_bytes(*slot)))
 }
 
 /// The record at `key`, unless there is none or it has expired.
@@ -234,11 +241,15 @@ pub(super) fn find(rows: &dyn Rows, key: &[u8], now: Time) -> Result<Option<Idem
     if stored.is_due(now.0) {
         return Ok(None);
     }
-    decode(&stored.payload).map(Some)
+    decode(&stored).map(Some)
 }
 
-pub(super) fn decode(payload: &[u8]) -> Result<IdempotencyRecord, Error> {
-    codec::decode(payload).map_err(broken)
+pub(super) fn decode(stored: &Value) -> Result<IdempotencyRecord, Error> {
+    if stored.version != WITH_CALL {
+        return codec::decode(&stored.payload).map_err(broken);
+    }
+    let (call, record) = codec::decode(&stored.payload).map_err(broken)?;
+    Ok(IdempotencyRecord { call: Some(call), ..record })
 }
 
 /// The effects that store `record` in the row `key` of `service`. It expires at `due`, if that is set.
@@ -248,14 +259,17 @@ pub(crate) fn store(
     record: &IdempotencyRecord,
     due: Option<Time>,
 ) -> Result<Vec<Op>, Error> {
-    let payload =
-        codec::encode(record).map_err(|e| reasons::STORAGE.refuse(format!("a reply does not encode: {e}")))?;
+    let (version, payload) = match record.call {
+        Some(call) => (WITH_CALL, codec::encode(&(call, record))),
+        None => (1, codec::encode(record)),
+    };
+    let payload = payload.map_err(|e| reasons::STORAGE.refuse(format!("a reply does not encode: {e}")))?;
     let due_ns = due.map_or(0, |due| due.0);
     let mut ops = Vec::with_capacity(2);
     if due_ns != 0 {
         ops.push(Op::Put { key: keys::due(service, due_ns, &key), value: Bytes::new() });
     }
-    ops.push(Op::Put { key, value: Value::encode(1, due_ns, &payload) });
+    ops.push(Op::Put { key, value: Value::encode(version, due_ns, &payload) });
     Ok(ops)
 }
 
@@ -305,7 +319,8 @@ mod tests {
             let (command, _answer) = TestShard::new().command(&bump("e", 1), id);
             let record = IdempotencyRecord::pending(&command, [0; 16], 1);
             assert_eq!(record.saga(), Some(1));
-            record.settled_due(&key(&command).unwrap(), wire::Rfc3339(0)).map(|due| due.0 / 60_000_000_000)
+            let key = key(&command, None).unwrap_or_else(|| session_key("s", "a", 1, 1));
+            record.settled_due(&key, wire::Rfc3339(0)).map(|due| due.0 / 60_000_000_000)
         };
         let (day, week) = (Some(24 * 60), Some(7 * 24 * 60));
         assert_eq!(["order 17", " job 5 0", "job 5 0"].map(|id| minutes(caller(id))), [day, week, day]);

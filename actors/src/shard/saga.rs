@@ -158,7 +158,7 @@ impl Shard {
             && let Some(row) = staged.get(&once)?
         {
             // A record that belongs to another call is left unchanged.
-            let record = super::idempotency::decode(&Value::decode("~once", row)?.payload)?;
+            let record = super::idempotency::decode(&Value::decode("~once", row)?)?;
             if record.saga() == Some(number) {
                 let due = record.settled_due(&once, now.time);
                 ops.extend(super::idempotency::store(service, once, &record.settled(&result), due)?);

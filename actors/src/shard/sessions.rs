@@ -1,14 +1,19 @@
 //! Sessions of Rust clients: which idempotency records each has in this shard, and when they can be deleted.
 //!
-//! A client numbers its calls 1, 2, 3 and so on, and sends with each the lowest number that it still waits for. Records
-//! below that number are deleted in the next entry, and a session that is idle for ten minutes is deleted entirely. The
-//! state in memory is only an index of the rows, and is loaded whenever the shard opens.
+//! A client numbers its calls 1, 2, 3 and so on, and sends with each the lowest number that it still waits for. That
+//! *releases* the records below it. A session that is idle for ten minutes is deleted entirely. The state in memory is
+//! only an index of the rows, and is loaded whenever the shard opens.
+//!
+//! The key of a record ends with a number, its *slot*. A new slot is the number of its call. Since format 5 a later call
+//! overwrites a released record, which saves deleting it, and a sweep deletes those that no call has overwritten. Such a
+//! record also stores a lowest number above its slot, so the call of that number can never claim the slot again.
 
 use super::idempotency;
 use sdk::runtime::{Op, Order, Rows, keys, value::Value};
 use sdk::{Error, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use wire::Format;
 
 const IDLE_NS: i64 = 10 * 60 * 1_000_000_000;
 /// The most sessions in a shard. Further clients are rejected.
@@ -23,8 +28,32 @@ pub(super) struct Sessions {
 
 struct Session {
     low: u64,
-    rows: BTreeSet<u64>,
+    /// The slots of the records, by the number of their call.
+    rows: BTreeMap<u64, Slot>,
+    /// The slots of released records that can be overwritten.
+    spare: BTreeSet<u64>,
     used: Time,
+}
+
+#[derive(Clone, Copy)]
+struct Slot {
+    number: u64,
+    /// A slot that was loaded is never reused. Splitting a group copies its sessions, and merging the groups again
+    /// would lose one of two different records in the same slot.
+    is_reusable: bool,
+}
+
+/// Where the record of a call is stored, or is going to be.
+#[derive(Clone, Copy)]
+pub(super) struct Place {
+    pub(super) client: u128,
+    pub(super) n: u64,
+    pub(super) slot: u64,
+    /// The lowest number that the client waits for, including what this call says.
+    pub(super) low: u64,
+    /// Whether the call has a record, staged or committed. This is exact, because the index starts with all rows and
+    /// sees every change.
+    pub(super) is_taken: bool,
 }
 
 /// The decision on whether a call may run, based on its sequence number in its session.
@@ -48,9 +77,10 @@ impl Sessions {
             let Some((last, _)) = page.last() else { return Ok(sessions) };
             from = [last, &[0][..]].concat();
             for (key, bytes) in page {
-                let Some((account, client, n)) = idempotency::parse_session_key(service, &key) else { continue };
-                let low = idempotency::decode(&Value::decode("~session", bytes)?.payload)?.low;
-                sessions.insert(account.into(), client, n, low, now);
+                let Some((account, client, slot)) = idempotency::parse_session_key(service, &key) else { continue };
+                let record = idempotency::decode(&Value::decode("~session", bytes)?)?;
+                let session = sessions.touch(account.into(), client, record.low, now);
+                session.rows.insert(record.call.unwrap_or(slot), Slot { number: slot, is_reusable: false });
             }
         }
     }
@@ -67,40 +97,62 @@ impl Sessions {
         }
     }
 
-    /// Whether a record for `n` exists, staged or committed. The answer is exact, because the index starts with all
-    /// rows and sees every change.
-    pub(super) fn holds(&self, account: &Arc<str>, client: u128, n: u64) -> bool {
-        self.sessions.get(&(account.clone(), client)).is_some_and(|session| session.rows.contains(&n))
+    /// Returns the place of call `n`, with which the client says that it waits for nothing below `low`.
+    pub(super) fn place(&self, account: &Arc<str>, client: u128, n: u64, low: u64) -> Place {
+        let Some(session) = self.sessions.get(&(account.clone(), client)) else {
+            return Place { client, n, slot: n, low, is_taken: false };
+        };
+        let (own, low) = (session.rows.get(&n), session.low.max(low));
+        let released = || session.rows.range(..low).map(|(_, slot)| slot).find(|slot| slot.is_reusable);
+        let free = || session.spare.first().copied().or_else(|| Some(released()?.number));
+        Place { client, n, slot: own.map(|slot| slot.number).or_else(free).unwrap_or(n), low, is_taken: own.is_some() }
     }
 
-    /// Adds the record for `n`, and returns the numbers whose records can be deleted in the same entry.
-    pub(super) fn insert(&mut self, account: Arc<str>, client: u128, n: u64, low: u64, now: Time) -> BTreeSet<u64> {
-        let session = self.sessions.entry((account, client)).or_insert_with(|| Session {
-            low: 0,
-            rows: BTreeSet::new(),
-            used: now,
-        });
-        session.used = now;
-        session.rows.insert(n);
-        session.low = session.low.max(low);
-        let remaining = session.rows.split_off(&session.low);
-        std::mem::replace(&mut session.rows, remaining)
+    /// Adds the record at `place`, and returns the slots whose records must be deleted in the same entry.
+    pub(super) fn insert(&mut self, account: Arc<str>, place: Place, format: Format, now: Time) -> Vec<u64> {
+        let session = self.touch(account, place.client, place.low, now);
+        let mut obsolete = session.release();
+        session.spare.remove(&place.slot);
+        session.rows.entry(place.n).or_insert(Slot { number: place.slot, is_reusable: format >= Format::V5 });
+        obsolete.extend(session.release());
+        obsolete
     }
 
-    /// The effects that delete idle sessions, up to `rows_max` rows. A later sweep deletes the rest (P15).
+    fn touch(&mut self, account: Arc<str>, client: u128, low: u64, now: Time) -> &mut Session {
+        let new = || Session { low, rows: BTreeMap::new(), spare: BTreeSet::new(), used: now };
+        let session = self.sessions.entry((account, client)).or_insert_with(new);
+        (session.low, session.used) = (session.low.max(low), now);
+        session
+    }
+
+    /// The effects that delete released records and idle sessions, up to `rows_max` rows. A later sweep deletes the
+    /// rest (P15).
     pub(super) fn sweep(&mut self, service: &str, now: Time, rows_max: usize) -> Vec<Op> {
         let mut ops = Vec::new();
         self.sessions.retain(|(account, client), session| {
-            if now.0 - session.used.0 < IDLE_NS {
-                return true;
-            }
+            let is_idle = now.0 - session.used.0 >= IDLE_NS;
+            let Session { rows, spare, .. } = session;
             while ops.len() < rows_max
-                && let Some(n) = session.rows.pop_first()
+                && let Some(slot) = spare.pop_first().or_else(|| Some(is_idle.then(|| rows.pop_first())??.1.number))
             {
-                ops.push(Op::Delete { key: idempotency::session_key(service, account, *client, n) });
+                ops.push(Op::Delete { key: idempotency::session_key(service, account, *client, slot) });
             }
-            !session.rows.is_empty()
+            !is_idle || !rows.is_empty() || !spare.is_empty()
         });
         ops
+    }
+}
+
+impl Session {
+    /// Forgets the calls below the lowest number, and returns those of their slots that cannot be reused.
+    fn release(&mut self) -> Vec<u64> {
+        let mut obsolete = Vec::new();
+        while let Some(first) = self.rows.first_entry().filter(|first| *first.key() < self.low) {
+            match first.remove() {
+                Slot { number, is_reusable: true } => drop(self.spare.insert(number)),
+                Slot { number, is_reusable: false } => obsolete.push(number),
+            }
+        }
+        obsolete
     }
 }

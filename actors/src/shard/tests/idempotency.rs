@@ -12,7 +12,11 @@ use wire::rpc::RequestId;
 use wire::{Format, Outcome};
 
 /// Runs a call that changes nothing, confirms it, and returns its reply.
-fn repeat<R: wire::Request>(fixture: &mut TestShard, request: &R, id: RequestId) -> Result<R::Response, wire::Error> {
+pub(super) fn repeat<R: wire::Request>(
+    fixture: &mut TestShard,
+    request: &R,
+    id: RequestId,
+) -> Result<R::Response, wire::Error> {
     let (command, answer) = fixture.command(request, id);
     match fixture.run([command]).pop() {
         Some(Step::Confirm { replies, .. }) => replies.finish(Settled::Applied),

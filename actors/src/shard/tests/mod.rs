@@ -8,6 +8,7 @@ mod messaging;
 mod parked;
 mod replies;
 mod sensitive;
+mod sessions;
 mod sweeps;
 mod views;
 

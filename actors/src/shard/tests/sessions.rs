@@ -1,0 +1,106 @@
+//! Tests that the records of a session overwrite released ones, and that every call still runs once (P5).
+
+use super::fixture::{HOUR, Proposed, TestShard, bump, session};
+use super::idempotency::repeat;
+use crate::shard::Step;
+use cluster::group::Settled;
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+use std::collections::BTreeMap;
+use wire::Format;
+use wire::error::reasons;
+
+fn shard(format: Format) -> TestShard {
+    let mut fixture = TestShard::new();
+    fixture.shard.set_format(format);
+    fixture
+}
+
+fn sweep(fixture: &mut TestShard) {
+    if let Some(Step::Propose { entry, replies, .. }) = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap() {
+        fixture.settle(Proposed { entry, replies }, Settled::Applied);
+    }
+}
+
+/// Makes calls that are released eight at a time, and returns the number of row operations.
+fn operations(fixture: &mut TestShard, calls: std::ops::Range<u64>) -> usize {
+    let call = |n| {
+        let (proposed, _) = fixture.propose(&bump("e", 1), session(n, n / 8 * 8));
+        let operations = proposed.entry.ops.len();
+        fixture.settle(proposed, Settled::Applied);
+        operations
+    };
+    calls.map(call).sum()
+}
+
+#[test]
+fn a_write_takes_two_row_operations_since_format_5_and_three_before() {
+    for (format, each) in [(Format::V4, 3), (Format::V5, 2)] {
+        let mut fixture = shard(format);
+        operations(&mut fixture, 8..16);
+        assert_eq!(operations(&mut fixture, 16..96), 80 * each);
+        assert_eq!(fixture.rows.0.len(), 1 + 8);
+        // An earlier release reads only rows of version 1.
+        assert_eq!(fixture.rows.0.values().all(|row| row[1] == 1), format == Format::V4);
+    }
+}
+
+#[test]
+fn the_next_sweep_deletes_released_records_that_no_call_has_overwritten() {
+    let mut fixture = shard(Format::V5);
+    operations(&mut fixture, 8..17);
+    assert_eq!(fixture.rows.0.len(), 1 + 8);
+    sweep(&mut fixture);
+    assert_eq!(fixture.rows.0.len(), 1 + 1);
+    assert_eq!(repeat(&mut fixture, &bump("e", 1), session(16, 16)).unwrap().count, 9);
+}
+
+#[test]
+fn a_record_that_was_loaded_is_never_overwritten() {
+    let mut fixture = shard(Format::V5);
+    operations(&mut fixture, 8..24);
+    let before = fixture.rows.0.clone();
+    fixture.open();
+    operations(&mut fixture, 24..40);
+    assert_eq!(fixture.rows.0.keys().filter(|key| before.contains_key(*key)).count(), 1, "only the count");
+}
+
+/// All calls have the same payload, so a call that got the record of another would get its count.
+#[test]
+fn p5_random_calls_retries_and_changes_of_leader_run_each_call_once() {
+    for seed in 0..30 {
+        let (mut fixture, mut random) = (shard(Format::V5), SmallRng::seed_from_u64(seed));
+        let (mut counts, mut low, mut told) = (BTreeMap::new(), 1, 1);
+        for _ in 0..150 {
+            low += random.random_range(0..4) / 3 * random.random_range(0..5);
+            // The call may be a late copy, which has an old number and an old lowest number.
+            let n = (low + random.random_range(0..12_u64)).saturating_sub(3).max(1);
+            let said = low.min(n).saturating_sub(random.random_range(0..3));
+            let id = session(n, said);
+            if n < told {
+                assert!(repeat(&mut fixture, &bump("e", 1), id).unwrap_err().is(&reasons::ID_REUSED), "seed {seed}");
+            } else if let Some(count) = counts.get(&n) {
+                assert_eq!(repeat(&mut fixture, &bump("e", 1), id).unwrap().count, *count, "seed {seed}");
+            } else if random.random_ratio(1, 20) {
+                let (lost, _) = fixture.propose(&bump("e", 1), id);
+                fixture.settle(lost, Settled::NotRun);
+                fixture.open();
+            } else {
+                counts.insert(n, fixture.call(&bump("e", 1), id).unwrap().count);
+                assert_eq!(counts[&n] as usize, counts.len(), "seed {seed}");
+                told = told.max(said);
+            }
+            match random.random_range(0..20) {
+                0 => {
+                    fixture.open();
+                    fixture.shard.set_format(if random.random_ratio(1, 3) { Format::V4 } else { Format::V5 });
+                }
+                1 => sweep(&mut fixture),
+                _ => {}
+            }
+        }
+        fixture.passes(HOUR);
+        sweep(&mut fixture);
+        assert_eq!(fixture.rows.0.len(), 1, "seed {seed}: a record is left behind");
+    }
+}
