@@ -9,6 +9,7 @@ use super::replica::Replica;
 use super::seed::{Damage, LogHealth, ReplicaSeed};
 use super::settings::Settings;
 use super::view::{GroupView, Role};
+use super::windows;
 use crate::group::LogSlice;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -45,11 +46,22 @@ pub struct Core {
     /// Destroyed replicas whose logs this turn's batch will delete.
     destroyed: Vec<ReplicaId>,
     next_tick: Duration,
+    /// Until then the archive may not have renewed its holds after a restart.
+    limit_windows_from: Duration,
     rolled_back: Option<Damage>,
     /// The end of the node's lease, if it needs one (P29).
     active_until: Option<Duration>,
     /// The lease has ended. No replica leads, campaigns or handles messages.
     suspended: bool,
+}
+
+impl ReplicaEntry {
+    fn live_mut(&mut self) -> Option<&mut Replica> {
+        match self {
+            ReplicaEntry::Live(replica) => Some(replica),
+            ReplicaEntry::Damaged(_) => None,
+        }
+    }
 }
 
 impl Core {
@@ -58,6 +70,7 @@ impl Core {
     pub fn open(settings: Settings, seeds: Vec<ReplicaSeed>, now: Duration) -> Result<Core, Damage> {
         let mut core = Core {
             next_tick: now + settings.tick,
+            limit_windows_from: now + settings.archive_start_hold,
             settings: Arc::new(settings),
             groups: BTreeMap::new(),
             touched: BTreeSet::new(),
@@ -323,11 +336,10 @@ impl Core {
                 self.touched.insert(*group);
             }
         }
-        let live = self.groups.values_mut().filter_map(|slot| match slot {
-            ReplicaEntry::Live(replica) => Some(&mut **replica),
-            ReplicaEntry::Damaged(_) => None,
-        });
-        archive::limit_holds(live, &self.settings);
+        archive::limit_holds(self.groups.values_mut().filter_map(ReplicaEntry::live_mut), &self.settings);
+        if now >= self.limit_windows_from {
+            windows::limit(self.groups.values_mut().filter_map(ReplicaEntry::live_mut), &self.settings, out);
+        }
     }
 
     /// Handles synced batches in queue order: first the hard state, then the readies, then their messages (Raft §1.6).

@@ -43,6 +43,7 @@ mod step;
 mod tests;
 mod unsynced;
 mod view;
+mod windows;
 
 pub use self::core::Core;
 pub use effect::{BatchId, ChangeRejection, Committed, Effect, EntryPayload, Outcome, Sync};

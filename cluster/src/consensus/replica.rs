@@ -199,20 +199,37 @@ impl Replica {
         if self.node.store().bytes() <= settings.window_bytes_max || self.installing() {
             return;
         }
-        let safe = if settings.mutants.has(Mutant::PurgeToApplied) { self.applied } else { self.flushed };
         // A log that is long only for the archive's sake must not cost a peer its hold.
         if self.node.store().bytes() > settings.held_bytes_max && self.archive_hold.is_none() {
             self.outgoing.release_holds();
         }
-        let archived = self.archive_hold.map_or(u64::MAX, |hold| hold.after);
-        let limit = safe.min(archived).min(self.outgoing.hold().unwrap_or(u64::MAX));
-        if let Some(point) = self.node.store().purge_point(settings.window_bytes_max / 2, limit) {
+        self.purge(settings.window_bytes_max / 2, settings);
+        if self.node.store().bytes() > settings.window_bytes_max && self.awaits_flush() {
+            self.request_flush(out);
+        }
+    }
+
+    /// Purges the log down to `keep` bytes, as far as its entries are flushed and not held.
+    pub(super) fn purge(&mut self, keep: usize, settings: &Settings) {
+        let safe = if settings.mutants.has(Mutant::PurgeToApplied) { self.applied } else { self.flushed };
+        let limit = safe.min(self.archived()).min(self.outgoing.hold().unwrap_or(u64::MAX));
+        if let Some(point) = self.node.store().purge_point(keep, limit) {
             self.node.mut_store().purge(point);
             self.append.get_or_insert_with(|| empty_append(self.id)).purge = Some(point);
         }
-        let still_full = self.node.store().bytes() > settings.window_bytes_max;
-        if still_full && self.flushed < self.applied.min(archived) && !self.flush_requested {
-            self.flush_requested = true;
+    }
+
+    fn archived(&self) -> u64 {
+        self.archive_hold.map_or(u64::MAX, |hold| hold.after)
+    }
+
+    /// Returns whether a flush would allow more entries to be purged.
+    pub(super) fn awaits_flush(&self) -> bool {
+        self.flushed < self.applied.min(self.archived())
+    }
+
+    pub(super) fn request_flush(&mut self, out: &mut Vec<Effect>) {
+        if !std::mem::replace(&mut self.flush_requested, true) {
             out.push(Effect::Flush { group: self.group });
         }
     }

@@ -94,6 +94,8 @@ impl NodeProcess {
             boot: node.0 << 32 | number,
             seed: plan.seed,
             window_bytes_max: plan.window_bytes_max,
+            // Every third seed has less room than its replicas' windows would take.
+            all_windows_bytes_max: if plan.seed % 3 == 2 { plan.window_bytes_max } else { usize::MAX },
             held_bytes_max: plan.window_bytes_max * 4,
             archive_bytes_max: plan.window_bytes_max * 10,
             uncommitted_bytes_max: 16 << 10,

@@ -13,3 +13,4 @@ mod rollback;
 mod snapshots;
 mod sole_voter;
 mod transfer;
+mod windows;

@@ -1,0 +1,68 @@
+//! Tests of the budget for the logs of all replicas of a node (Raft §3).
+
+use super::harness::{GROUP, Harness};
+use crate::consensus::*;
+use std::time::Duration;
+use wire::ids::Index;
+
+const BUDGET: usize = 3_000;
+const FLOOR: usize = 1_000;
+
+fn elected(archive_start_hold: Duration) -> Harness {
+    let (window_bytes_max, all_windows_bytes_max) = (64 * FLOOR, BUDGET);
+    let settings = Settings { window_bytes_max, all_windows_bytes_max, archive_start_hold, ..Settings::default() };
+    let mut harness = Harness::with(3, settings);
+    harness.elect(1);
+    harness
+}
+
+fn write(harness: &mut Harness, entries: usize) {
+    for _ in 0..entries {
+        harness.propose(1, "some text that fills the log");
+        harness.run();
+    }
+}
+
+#[test]
+fn logs_shrink_to_the_budget_and_no_further() {
+    let mut harness = elected(Duration::ZERO);
+    write(&mut harness, 60);
+    assert!(harness.view(1).log_bytes > 2 * BUDGET);
+    harness.ticks(20);
+    for id in 1..=3 {
+        let bytes = harness.view(id).log_bytes;
+        assert!((BUDGET / 2..=BUDGET + FLOOR).contains(&bytes), "{bytes}");
+    }
+}
+
+#[test]
+fn the_budget_asks_for_a_flush_and_purges_only_flushed_entries() {
+    let mut harness = elected(Duration::ZERO);
+    harness.at(1).holds_applies = true;
+    write(&mut harness, 60);
+    let GroupView { last, log_bytes, .. } = harness.view(1);
+    harness.give(1, Input::Applied { group: GROUP, index: last });
+    harness.ticks(5);
+    assert!(harness.view(1).log_bytes > log_bytes - 500);
+    assert_eq!(harness.at(1).effects.iter().filter(|effect| matches!(effect, Effect::Flush { .. })).count(), 1);
+    harness.give(1, Input::Flushed { group: GROUP, index: last });
+    harness.ticks(20);
+    assert!(harness.view(1).log_bytes <= BUDGET + FLOOR);
+}
+
+#[test]
+fn the_budget_purges_no_entry_that_the_archive_holds_even_across_a_restart() {
+    let mut harness = elected(Duration::from_secs(30));
+    harness.now += Duration::from_secs(31);
+    harness.give(1, Input::HoldLog { group: GROUP, after: Index(0) });
+    write(&mut harness, 60);
+    let before = harness.view(1).log_bytes;
+    harness.ticks(10);
+    assert!(harness.view(1).log_bytes >= before && harness.view(2).log_bytes < before);
+    harness.restart(1);
+    harness.ticks(10);
+    assert!(harness.view(1).log_bytes >= before);
+    harness.now += Duration::from_secs(31);
+    harness.ticks(20);
+    assert!(harness.view(1).log_bytes <= BUDGET + FLOOR);
+}

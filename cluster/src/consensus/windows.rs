@@ -1,0 +1,37 @@
+//! Keeps the in-memory logs of all replicas of a node within one budget (Raft §3).
+//!
+//! When the budget is exceeded, every replica purges the same fraction of its log. Busy groups therefore keep long logs,
+//! from which a slow follower can catch up, and idle ones keep little. Equal shares would make a busy group flush the
+//! node's state far too often.
+
+use super::effect::Effect;
+use super::replica::Replica;
+use super::settings::Settings;
+
+/// The budget never makes a log shorter than this fraction of its window.
+const FLOOR_DIVISOR: usize = 64;
+
+/// Purges a quarter of each log if all together exceed the budget, and requests a flush if that is not enough.
+pub(super) fn limit<'a>(replicas: impl Iterator<Item = &'a mut Replica>, settings: &Settings, out: &mut Vec<Effect>) {
+    let floor = settings.window_bytes_max / FLOOR_DIVISOR;
+    // Entries beyond the window are held for a peer or for the archive, which have limits of their own.
+    let bytes = |replica: &Replica| replica.node.store().bytes().min(settings.window_bytes_max);
+    let mut replicas: Vec<_> = replicas.filter(|replica| bytes(replica) > floor && !replica.installing()).collect();
+    let is_over = |replicas: &[&mut Replica]| {
+        replicas.iter().map(|replica| bytes(replica).saturating_sub(floor)).sum::<usize>()
+            > settings.all_windows_bytes_max
+    };
+    if !is_over(&replicas) {
+        return;
+    }
+    for replica in &mut replicas {
+        let keep = floor.max(bytes(replica) / 4 * 3);
+        replica.purge(keep, settings);
+    }
+    // A flush serves all replicas. It does not help those whose entries are held.
+    if is_over(&replicas)
+        && let Some(longest) = replicas.into_iter().filter(|replica| replica.awaits_flush()).max_by_key(|r| bytes(r))
+    {
+        longest.request_flush(out);
+    }
+}
