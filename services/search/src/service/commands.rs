@@ -1,13 +1,13 @@
 //! The rows of an index, and the commands that write records together with their postings.
 
 use super::analyzer::{Analyzer, language_name};
-use super::reindex;
 use super::terms::{FieldId, Terms, flatten};
+use super::{counts, reindex};
 use crate::api::*;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_query::sort_key::SortKey;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub static HEAD: Row<Head> = Row::new("head");
 pub static RECORDS: Table<String, JsonObject> = Table::new("records").large();
@@ -131,6 +131,7 @@ pub fn index_many(tx: &mut Tx, req: IndexManyRequest) -> Result<IndexManyRespons
         reindex::note_legacy_terms(tx)?;
     }
     let (mut head, mut ids, mut term_count) = (tx.get_or_default(&HEAD)?, vec![], 0);
+    let mut sampled = BTreeSet::new();
     for (Record { id, data }, terms) in req.records.into_iter().zip(analyzed) {
         if data.0.is_empty() {
             return Err(MISSING.because("Missing data"));
@@ -149,9 +150,11 @@ pub fn index_many(tx: &mut Tx, req: IndexManyRequest) -> Result<IndexManyRespons
             Some(_) => return Err(ALREADY_EXISTS.because(format!("Record {id} already exists"))),
             None => {}
         }
+        sampled.extend(counts::sample(tx, &head, &terms));
         insert(tx, &mut head, &id, &data, terms)?;
         ids.push(id);
     }
+    counts::start(tx, sampled)?;
     tx.put(&HEAD, &head).map(|()| IndexManyResponse { ids })
 }
 
@@ -217,11 +220,13 @@ pub fn remove_terms(tx: &mut Tx, id: &str, receipt: &Receipt) -> Result<()> {
     count_words(tx, receipt, -1)
 }
 
-fn posting_key(term: &SortKey, id: &str) -> SortKey {
+pub fn posting_key(term: &SortKey, id: &str) -> SortKey {
     SortKey([&term.0, id.as_bytes()].concat())
 }
 
-fn count_words(tx: &mut Tx, receipt: &Receipt, sign: i64) -> Result<()> {
+fn count_words(tx: &mut Tx, receipt: &Receipt, sign: i32) -> Result<()> {
+    counts::adjust(tx, &receipt.terms, sign)?;
+    let sign = i64::from(sign);
     for (field, length) in &receipt.lengths {
         let (records, words) = tx.get_at(&LENGTHS, field)?.unwrap_or_default();
         match records + sign {

@@ -1,8 +1,9 @@
 //! Finds and scores the records that match a query. It reads postings term by term and scores words with BM25.
 
 use super::analyzer::Kind;
-use super::commands::{LENGTHS, POSTINGS, Posting, size_bytes};
+use super::commands::{LENGTHS, POSTINGS, Posting, posting_key, size_bytes};
 use super::query::{Likeness, Query, Slot, Test};
+use super::shortcuts::Shortcuts;
 use super::terms::{FieldId, flatten};
 use super::{any_item, page};
 use crate::api::TOO_BROAD;
@@ -29,9 +30,14 @@ const STEM_WEIGHT: f64 = 0.5;
 /// The score of each matching record, by id.
 pub type Scores = BTreeMap<String, f64>;
 
+/// The sorted ids of the only records that can still match, if they are known. A function that is given candidates may
+/// return other records too, with wrong scores, and its caller drops those.
+type Candidates<'c> = Option<&'c [&'c str]>;
+
 pub struct Matcher<'a> {
     view: &'a View<'a>,
-    reads: usize,
+    pub reads: usize,
+    pub shortcuts: Shortcuts<'a>,
     /// For a search by an end user, the records that the user may see.
     visible: Option<Scores>,
     /// The terms to highlight. In scripts without spaces between words, a pair of adjacent characters is listed as one
@@ -47,8 +53,8 @@ struct Occurrence {
 }
 
 impl<'a> Matcher<'a> {
-    pub fn new(view: &'a View<'a>) -> Matcher<'a> {
-        Matcher { view, reads: 0, visible: None, sought: BTreeSet::new() }
+    pub fn new(view: &'a View<'a>) -> Result<Matcher<'a>> {
+        Ok(Matcher { view, reads: 0, shortcuts: Shortcuts::new(view)?, visible: None, sought: BTreeSet::new() })
     }
 
     /// Hides the records that do not match `rule`. They then have no effect on matches, scores or counts.
@@ -58,11 +64,20 @@ impl<'a> Matcher<'a> {
     }
 
     pub fn matches(&mut self, query: &Query) -> Result<Scores> {
+        self.evaluate(query, None, true)
+    }
+
+    /// `is_required` says that the search finds nothing unless `query` matches.
+    fn evaluate(&mut self, query: &Query, among: Candidates, is_required: bool) -> Result<Scores> {
         match query {
-            Expr::All(parts) => self.all(parts),
-            Expr::Not(_) => self.all(std::slice::from_ref(query)),
-            Expr::Any(parts) => parts.iter().try_fold(Scores::new(), |sum, part| Ok(added(sum, self.matches(part)?))),
-            Expr::Is((field, test)) => self.test(*field, test),
+            // The parts of an alternative are highlighted up to the first one that leaves no match. That must depend
+            // neither on candidates nor on an order that we choose.
+            Expr::All(parts) => self.all(parts, among.filter(|_| is_required), is_required),
+            Expr::Not(_) => self.all(std::slice::from_ref(query), among, false),
+            Expr::Any(parts) => parts.iter().try_fold(Scores::new(), |sum, part| {
+                Ok(added(sum, self.evaluate(part, among, is_required && parts.len() == 1)?))
+            }),
+            Expr::Is((field, test)) => self.test(*field, test, among),
             Expr::AnyItem(path, condition) => self.any_item(path, condition),
         }
     }
@@ -82,20 +97,33 @@ impl<'a> Matcher<'a> {
 
     /// Returns the records that match all `parts`. Negations are applied last and only remove records, so all records
     /// are read only if every part is a negation.
-    fn all(&mut self, parts: &[Query]) -> Result<Scores> {
-        let mut wanted = parts.iter().filter(|part| !matches!(part, Expr::Not(_)));
-        let mut scores = match wanted.next() {
-            Some(first) => self.matches(first)?,
-            None => self.having([Span::under(FieldId::ROOT.object())])?,
+    fn all(&mut self, parts: &[Query], among: Candidates, is_required: bool) -> Result<Scores> {
+        let wanted: Vec<_> = parts.iter().filter(|part| !matches!(part, Expr::Not(_))).collect();
+        let order = if is_required { self.shortcuts.order(&wanted)? } else { (0..wanted.len()).collect() };
+        let (mut found, mut previous) = (vec![Scores::new(); wanted.len()], None);
+        for at in order {
+            let narrowed = previous.map(|previous: usize| ids(&found[previous]));
+            let among = narrowed.as_deref().or(among);
+            let mut more = self.evaluate(wanted[at], among, is_required)?;
+            more.retain(|id, _| among.is_none_or(|among| among.binary_search(&id.as_str()).is_ok()));
+            (found[at], previous) = (more, Some(at));
+            if found[at].is_empty() {
+                break;
+            }
+        }
+        // The scores are added in the written order, because the last bit of a sum depends on it.
+        let mut found = found.into_iter();
+        let mut scores = match found.next() {
+            Some(first) => first,
+            None => self.having([Span::under(FieldId::ROOT.object())], among)?,
         };
-        while let Some(part) = wanted.next().filter(|_| !scores.is_empty()) {
-            let more = self.matches(part)?;
+        for more in found {
             scores.retain(|id, score| more.get(id).map(|more| *score += more).is_some());
         }
         let sought = std::mem::take(&mut self.sought);
         for part in parts {
             if let Expr::Not(unwanted) = part {
-                let unwanted = self.matches(unwanted)?;
+                let unwanted = self.evaluate(unwanted, Some(&ids(&scores)), false)?;
                 scores.retain(|id, _| !unwanted.contains_key(id));
             }
         }
@@ -103,32 +131,55 @@ impl<'a> Matcher<'a> {
         Ok(scores)
     }
 
-    fn test(&mut self, field: FieldId, test: &Test) -> Result<Scores> {
+    fn test(&mut self, field: FieldId, test: &Test, among: Candidates) -> Result<Scores> {
         match test {
-            Test::Exists => self.having([Span::values().within(&field.values()), Span::under(field.object())]),
-            Test::Within(spans) => self.having(spans.iter().map(|span| span.within(&field.values()))),
-            Test::Phrase(slots) => self.phrase(field, slots),
+            Test::Exists => self.having([Span::values().within(&field.values()), Span::under(field.object())], among),
+            Test::Within(spans) => self.having(spans.iter().map(|span| span.within(&field.values())), among),
+            Test::Phrase(slots) => self.phrase(field, slots, among),
             Test::Bigrams(slots) => self.bigrams(field, slots),
             Test::Like(kind, likeness) => self.like(field, *kind, likeness),
         }
     }
 
-    fn having(&mut self, spans: impl IntoIterator<Item = Span>) -> Result<Scores> {
+    fn having(&mut self, spans: impl IntoIterator<Item = Span>, among: Candidates) -> Result<Scores> {
         let mut found = vec![];
         for span in spans {
-            self.postings(span, &mut |_, id, _| found.push((id.to_string(), 1.0)))?;
+            self.terms(span, among, &mut |_, id| found.push((id.to_string(), 1.0)))?;
         }
         Ok(found.into_iter().collect())
     }
 
-    /// The occurrences of one term, in the order of the ids.
-    fn word(&mut self, field: FieldId, term: SortKey) -> Result<Vec<Occurrence>> {
+    /// Returns the postings of a word in the order of their ids, and the number of visible records that have the word.
+    fn word_postings(&mut self, term: SortKey, among: Candidates) -> Result<(Vec<(String, Posting)>, usize)> {
+        // An end user's scores depend on all visible records that have the word, and on no others.
+        let needed = self.visible.as_ref().map(Scores::len).or(among.map(<[_]>::len));
+        let count = if needed.is_some() { self.shortcuts.count(&term)? } else { None };
         let mut found = vec![];
-        self.postings(Span::under(term), &mut |_, id, posting| found.push((id.to_string(), posting)))?;
+        let Some(count) = count.filter(|count| needed.is_some_and(|needed| needed * SEEK_READS < *count)) else {
+            self.postings(Span::under(term), &mut |_, id, posting| found.push((id.to_string(), posting)))?;
+            let count = found.len();
+            return Ok((found, count));
+        };
+        let needed: Vec<String> = match &self.visible {
+            Some(visible) => visible.keys().cloned().collect(),
+            None => among.unwrap_or_default().iter().map(|id| id.to_string()).collect(),
+        };
+        for id in needed {
+            let posting = self.view.get_at(&POSTINGS, &posting_key(&term, &id))?;
+            self.spend(SEEK_READS + posting.as_ref().map_or(0, |posting| posting.positions.len() / POSITIONS_A_READ))?;
+            found.extend(posting.map(|posting| (id, posting)));
+        }
+        let count = if self.visible.is_some() { found.len() } else { count };
+        Ok((found, count))
+    }
+
+    /// The occurrences of one term, in the order of the ids.
+    fn word(&mut self, field: FieldId, term: SortKey, among: Candidates) -> Result<Vec<Occurrence>> {
+        let (found, count) = self.word_postings(term, among)?;
         if found.is_empty() {
             return Ok(vec![]);
         }
-        let with_word = found.len() as f64;
+        let with_word = count as f64;
         let (records, usual_length) = match &self.visible {
             // The totals of the index include hidden records, so the average length is computed from the records that
             // were found instead.
@@ -153,14 +204,14 @@ impl<'a> Matcher<'a> {
     }
 
     /// The occurrences of a slot's word and of the other words with its stem, in the order of the ids.
-    fn slot(&mut self, field: FieldId, slot: &Slot) -> Result<Vec<Occurrence>> {
-        let exact = self.word(field, field.word(slot.kind, &slot.word))?;
+    fn slot(&mut self, field: FieldId, slot: &Slot, among: Candidates) -> Result<Vec<Occurrence>> {
+        let exact = self.word(field, field.word(slot.kind, &slot.word), among)?;
         if slot.stem.is_none() {
             return Ok(exact);
         }
         let mut by_id: BTreeMap<_, _> = exact.into_iter().map(|found| (found.id.clone(), found)).collect();
-        for term in stem_terms(field, slot) {
-            for Occurrence { id, score, positions } in self.word(field, term)? {
+        for term in slot.stem_terms(field) {
+            for Occurrence { id, score, positions } in self.word(field, term, among)? {
                 let merged = by_id.entry(id.clone()).or_insert(Occurrence { id, score: 0.0, positions: vec![] });
                 merged.score += score * STEM_WEIGHT;
                 merged.positions.extend(positions);
@@ -170,27 +221,39 @@ impl<'a> Matcher<'a> {
         Ok(by_id.into_values().collect())
     }
 
-    fn phrase(&mut self, field: FieldId, slots: &[Slot]) -> Result<Scores> {
-        let Some((first, rest)) = slots.split_first() else { return Ok(Scores::new()) };
+    fn phrase(&mut self, field: FieldId, slots: &[Slot], among: Candidates) -> Result<Scores> {
+        let Some(first) = slots.first() else { return Ok(Scores::new()) };
         self.note_sought(field, slots);
-        let mut begun = self.slot(field, first)?;
-        for slot in rest {
-            if begun.is_empty() {
-                break;
-            }
-            keep_followed(&mut begun, &self.slot(field, slot)?, slot.position - first.position);
+        let rarest = self.shortcuts.rarest(field, slots)?;
+        let mut of_rarest = self.slot(field, &slots[rarest], among)?;
+        of_rarest.retain(|found| among.is_none_or(|among| among.binary_search(&found.id.as_str()).is_ok()));
+        let mut begun = match rarest {
+            0 => std::mem::take(&mut of_rarest),
+            _ => self.slot_in(field, first, &of_rarest)?,
+        };
+        for (at, slot) in slots.iter().enumerate().skip(1) {
+            let next = if at == rarest { std::mem::take(&mut of_rarest) } else { self.slot_in(field, slot, &begun)? };
+            keep_followed(&mut begun, &next, slot.position - first.position);
         }
         Ok(begun.into_iter().map(|found| (found.id, found.score)).collect())
+    }
+
+    /// The occurrences of a slot in the records of `others`.
+    fn slot_in(&mut self, field: FieldId, slot: &Slot, others: &[Occurrence]) -> Result<Vec<Occurrence>> {
+        let among: Vec<&str> = others.iter().map(|found| found.id.as_str()).collect();
+        let mut found = if among.is_empty() { vec![] } else { self.slot(field, slot, Some(&among))? };
+        found.retain(|found| among.binary_search(&found.id.as_str()).is_ok());
+        Ok(found)
     }
 
     /// The records in which each slot is part of at least one pair of neighbouring slots that matches.
     fn bigrams(&mut self, field: FieldId, slots: &[Slot]) -> Result<Scores> {
         let mut pairs = slots.windows(2);
         let Some(first) = pairs.next() else { return Ok(Scores::new()) };
-        let mut previous = self.phrase(field, first)?;
+        let mut previous = self.phrase(field, first, None)?;
         let mut scores = previous.clone();
         while let Some(pair) = pairs.next().filter(|_| !scores.is_empty()) {
-            let next = self.phrase(field, pair)?;
+            let next = self.phrase(field, pair, None)?;
             scores.retain(|id, score| {
                 *score += next.get(id).unwrap_or(&0.0);
                 previous.contains_key(id) || next.contains_key(id)
@@ -207,7 +270,7 @@ impl<'a> Matcher<'a> {
         let are_joined = |a: &Slot, b: &Slot| a.is_unspaced && b.is_unspaced && a.position + 1 == b.position;
         for run in slots.chunk_by(are_joined) {
             if let [slot] = run {
-                self.sought.extend([field.word(slot.kind, &slot.word)].into_iter().chain(stem_terms(field, slot)));
+                self.sought.extend([field.word(slot.kind, &slot.word)].into_iter().chain(slot.stem_terms(field)));
             }
             self.sought.extend(
                 run.windows(2).map(|pair| field.word(Kind::Word, &format!("{}{}", pair[0].word, pair[1].word))),
@@ -239,8 +302,19 @@ impl<'a> Matcher<'a> {
         Ok(scores)
     }
 
+    /// Calls `visit` with the term and the record id of each row in `span` that belongs to a candidate.
+    pub fn terms(&mut self, span: Span, among: Candidates, visit: &mut dyn FnMut(&[u8], &str)) -> Result<()> {
+        if let Some(ids) = among
+            && let Some(terms) = self.shortcuts.terms_of(ids, &span)?
+        {
+            terms.into_iter().for_each(|(term, id)| visit(&term.0, id));
+            return Ok(());
+        }
+        self.postings(span, &mut |term, id, _| visit(term, id))
+    }
+
     /// Calls `visit` with the term, the record id and the posting of each row in `span` whose record is visible.
-    pub fn postings(&mut self, span: Span, visit: &mut Visit) -> Result<()> {
+    fn postings(&mut self, span: Span, visit: &mut Visit) -> Result<()> {
         self.spend(SEEK_READS)?;
         let walked = span.walk(self.view, &POSTINGS, Direction::Ascending, POSTINGS_AT_ONCE, &mut |key, posting| {
             self.spend(1 + posting.positions.len() / POSITIONS_A_READ)?;
@@ -267,11 +341,8 @@ impl<'a> Matcher<'a> {
 
 type Visit<'v> = dyn FnMut(&[u8], &str, Posting) + 'v;
 
-/// The terms of the other words that have the slot's stem.
-fn stem_terms(field: FieldId, slot: &Slot) -> Vec<SortKey> {
-    let Some(stem) = &slot.stem else { return vec![] };
-    let as_word = (*stem != slot.word).then(|| field.word(Kind::Word, stem));
-    [field.word(Kind::Stem, stem)].into_iter().chain(as_word).collect()
+pub fn ids(scores: &Scores) -> Vec<&str> {
+    scores.keys().map(String::as_str).collect()
 }
 
 /// Keeps only the partial phrase matches whose start is followed by an occurrence from `next` exactly `distance`

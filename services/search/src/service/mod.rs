@@ -3,12 +3,14 @@
 mod analyzer;
 mod any_item;
 mod commands;
+mod counts;
 mod highlight;
 mod matcher;
 mod page;
 mod query;
 mod reindex;
 mod rules;
+mod shortcuts;
 mod terms;
 #[cfg(test)]
 mod tests;
@@ -37,6 +39,7 @@ pub fn service() -> Service {
         .table(&RECEIPTS)
         .table(&POSTINGS)
         .table(&LENGTHS)
+        .table(&counts::COUNTS)
         .row(&reindex::ANALYSIS)
         .row(&rules::READ_RULE)
         .command(commands::index)

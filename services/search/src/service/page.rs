@@ -2,7 +2,7 @@
 
 use super::commands::{LENGTHS, RECORDS, head, size_bytes};
 use super::highlight::highlights;
-use super::matcher::{Matcher, Scores};
+use super::matcher::{Matcher, Scores, ids};
 use super::terms::{FieldId, flatten};
 use super::{query, reindex, rules};
 use crate::api::{inner::*, *};
@@ -25,7 +25,7 @@ const TEXT_FIELDS_MAX: usize = 1000;
 pub fn search(view: &View, req: SearchRequest) -> Result<SearchResponse> {
     let SearchRequest { index, query, limit, cursor, sort, order, facets, highlight } = req;
     let req = SearchV2Request { index, query, limit, cursor, sort, order, facets, highlight, ..Default::default() };
-    run(view, req, Matcher::new(view))
+    run(view, req, &mut Matcher::new(view)?)
 }
 
 /// This is a handler so that a search can start the re-indexing of an index that nobody writes to. A JSON
@@ -49,16 +49,16 @@ async fn find_and_reindex(cx: &Cx, req: FindRequest) -> Result<SearchResponse> {
 }
 
 pub fn find(view: &View, req: FindRequest) -> Result<FindResponse> {
-    let mut matcher = Matcher::new(view);
+    let mut matcher = Matcher::new(view)?;
     if let Some(user) = &req.user
         && let Some(rule) = rules::for_user(view, user)?
     {
         matcher.restrict(&rule)?;
     }
-    Ok(FindResponse { page: run(view, req.search, matcher)?, needs_reindexing: reindex::needs_start(view)? })
+    Ok(FindResponse { page: run(view, req.search, &mut matcher)?, needs_reindexing: reindex::needs_start(view)? })
 }
 
-fn run(view: &View, req: SearchV2Request, mut matcher: Matcher) -> Result<SearchResponse> {
+pub fn run(view: &View, req: SearchV2Request, matcher: &mut Matcher) -> Result<SearchResponse> {
     if req.query.is_empty() && req.text.is_empty() {
         return Err(MISSING.because("Missing query param"));
     }
@@ -76,9 +76,9 @@ fn run(view: &View, req: SearchV2Request, mut matcher: Matcher) -> Result<Search
     let scores = matcher.matches(&query)?;
     let mut reply = SearchResponse { total: scores.len() as i32, ..Default::default() };
     for field in &req.facets {
-        reply.facets.extend(facets(view, &mut matcher, &scores, field)?);
+        reply.facets.extend(facets(view, matcher, &scores, field)?);
     }
-    let mut ranked = ranked(&mut matcher, &scores, &req.sort, direction)?;
+    let mut ranked = ranked(matcher, &scores, &req.sort, direction)?;
     ranked.retain(|(key, _)| *key > after);
     ranked.sort_unstable();
     let (limit, mut bytes) = (if req.limit == 0 { LIMIT_DEFAULT } else { req.limit as usize }, 0);
@@ -125,7 +125,7 @@ fn ranked<'s>(
     let mut values: BTreeMap<&String, SortKey> = BTreeMap::new();
     if !sort.is_empty() {
         let field = FieldId::of(sort).values();
-        matcher.postings(Span::values().within(&field), &mut |term, id, _| {
+        matcher.terms(Span::values().within(&field), Some(&ids(scores)), &mut |term, id| {
             if let Some((id, _)) = scores.get_key_value(id)
                 && (direction == Direction::Descending || !values.contains_key(id))
             {
@@ -149,7 +149,7 @@ fn facets(view: &View, matcher: &mut Matcher, scores: &Scores, name: &str) -> Re
     // Each entry holds a term, its count, and the id of a record to read the value from, because a key cannot be
     // decoded into its value.
     let mut counted: Vec<(Vec<u8>, i32, &String)> = vec![];
-    matcher.postings(Span::values().within(&field.values()), &mut |term, id, _| {
+    matcher.terms(Span::values().within(&field.values()), Some(&ids(scores)), &mut |term, id| {
         let Some((id, _)) = scores.get_key_value(id) else { return };
         match counted.last_mut() {
             Some((last, count, _)) if last == term => *count += 1,

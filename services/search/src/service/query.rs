@@ -52,6 +52,15 @@ pub struct Slot {
     pub is_unspaced: bool,
 }
 
+impl Slot {
+    /// The terms of the other words that have the slot's stem.
+    pub fn stem_terms(&self, field: FieldId) -> Vec<SortKey> {
+        let Some(stem) = &self.stem else { return vec![] };
+        let as_word = (*stem != self.word).then(|| field.word(Kind::Word, stem));
+        [field.word(Kind::Stem, stem)].into_iter().chain(as_word).collect()
+    }
+}
+
 /// A wildcard pattern or a fuzzy word, which expands to the matching words of a field.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Likeness {

@@ -46,6 +46,11 @@ impl FieldId {
         self.words(kind, word).then(&SortKey(vec![0]))
     }
 
+    /// Returns whether a term is that of a word, and not of a value or an object.
+    pub fn is_word(term: &SortKey) -> bool {
+        !matches!(term.0[size_of::<u64>()], b'v' | b'o')
+    }
+
     /// Extracts the word from a term that [`FieldId::word`] returned.
     pub fn word_in(term: &[u8]) -> String {
         String::from_utf8_lossy(&term[size_of::<u64>() + 1..term.len() - 1]).into()

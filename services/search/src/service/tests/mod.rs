@@ -1,5 +1,6 @@
 mod end_users;
 mod model;
+mod selective;
 mod text;
 
 use super::*;
