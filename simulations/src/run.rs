@@ -24,6 +24,7 @@ pub struct RunState {
     outbound_requests: Mutex<Vec<OutboundRequest>>,
     faulty: AtomicBool,
     leapt: AtomicBool,
+    full_disks: AtomicUsize,
     /// The number of workloads that are still running, not counting invariant checks.
     running_workloads: AtomicUsize,
 }
@@ -44,6 +45,7 @@ impl RunState {
             outbound_requests: Mutex::default(),
             faulty: true.into(),
             leapt: false.into(),
+            full_disks: 0.into(),
             running_workloads: 0.into(),
         }
     }
@@ -58,6 +60,10 @@ impl RunState {
 
     pub fn leaps(&self) {
         self.leapt.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn count_full_disk(&self) {
+        self.full_disks.fetch_add(1, Ordering::Relaxed);
     }
 
     pub fn works(&self, many: usize) {
@@ -116,6 +122,11 @@ impl Run {
     /// scheduled since then may be due that much later.
     pub fn leapt(&self) -> bool {
         self.run_state.leapt.load(Ordering::Relaxed)
+    }
+
+    /// Returns how often a leader has found that a group has no disk space for new rows.
+    pub(crate) fn full_disks(&self) -> usize {
+        self.run_state.full_disks.load(Ordering::Relaxed)
     }
 
     /// Waits until faults have stopped and every other workload has ended.

@@ -98,6 +98,10 @@ impl World {
         });
         drop(life);
         self.hang_up(machine);
+        // Every third crash is a loss of power, after which the machine refuses nothing.
+        if !self.counts.crashes.is_multiple_of(3) {
+            self.report_down(machine);
+        }
         self.trace.line(self.now, format_args!("machine {machine} CRASHES {fate:?}, down for {} ms", down_us / MS));
         self.at(down_us, Event::Start(machine));
     }

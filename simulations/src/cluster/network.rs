@@ -9,6 +9,7 @@ use actors::peers::PeerError;
 use bytes::Bytes;
 use cluster::consensus::Input;
 use cluster::meta::request::{MetaRequest, MetaResponse};
+use cluster::runtime::{LoopRequest, node_down};
 use std::time::Duration;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
@@ -22,6 +23,8 @@ pub enum Arrival {
         from: usize,
         messages: Vec<Input>,
     },
+    /// The connections with this node have closed, and a new one was refused.
+    Down(NodeId),
     Ask {
         from: usize,
         life: u64,
@@ -102,6 +105,17 @@ impl World {
         self.at(usual + late, Event::Arrive(to, arrival));
     }
 
+    /// Lets the machines that can reach `machine` notice that its process has ended, once its last frames have arrived.
+    pub(super) fn report_down(&mut self, machine: usize) {
+        let Some(node) = self.machines[machine].node else { return };
+        for other in (0..self.machines.len()).filter(|other| *other != machine) {
+            if !self.wires.is_cut(machine, other, self.now) && !self.wires.is_cut(other, machine, self.now) {
+                let delay = self.plan.delay_us.1 + self.delay(self.plan.delay_us);
+                self.at(delay, Event::Arrive(other, Arrival::Down(node)));
+            }
+        }
+    }
+
     pub(super) fn arrive(&mut self, machine: usize, arrival: Arrival) -> Result<(), String> {
         if let Arrival::Frame { from, .. } | Arrival::Ask { from, .. } | Arrival::Answer { from, .. } = arrival
             && let Some(life) = &mut self.machines[machine].life
@@ -112,9 +126,13 @@ impl World {
             Arrival::Frame { from, .. } | Arrival::Answer { from, .. } if self.has_evicted(machine, from) => {}
             Arrival::Frame { messages, .. } => {
                 if let Some(life) = &self.machines[machine].life {
-                    messages
-                        .into_iter()
-                        .for_each(|message| life.asks.put(cluster::runtime::LoopRequest::Input(message)));
+                    messages.into_iter().for_each(|message| life.asks.put(LoopRequest::Input(message)));
+                }
+            }
+            Arrival::Down(node) => {
+                if let Machine { life: Some(life), meta: Some(meta), .. } = &self.machines[machine] {
+                    let reports = node_down(&meta.topology, node);
+                    reports.into_iter().for_each(|report| life.asks.put(LoopRequest::Input(report)));
                 }
             }
             Arrival::Ask { from, life, call, ask } => self.serve(machine, (from, life, call), ask)?,

@@ -6,6 +6,7 @@ use super::process::NodeProcess;
 use crate::consensus::Rng;
 use crate::node::Queue;
 use crate::outside::MockOutbound;
+use crate::run::RunState;
 use crate::traffic::{ClientCall, ClientEvent};
 use actors::call::{Answer, Call, Dispatch};
 use actors::env::Env;
@@ -245,7 +246,8 @@ impl NodeProcess {
         let (sender, meta) = watch::channel(meta.clone());
         tasks.meta = Some(sender);
         let (out, slot, env) = (tasks.out.clone(), tasks.router.clone(), tasks.machine.clone());
-        let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), room, standing: tasks.standing.clone() });
+        let (standing, run_state) = (tasks.standing.clone(), way.0.clone());
+        let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), room, standing, run_state });
         tasks.agent = tasks.backups.map(|mode| mode.agent(&mut groups, meta.clone(), peers.clone(), env.clone()));
         if let Some((archiver, agent)) = tasks.archiver.as_ref().zip(tasks.agent.clone()) {
             tasks.runtime.spawn(archiver(agent, self.handles[&GroupId::META].clone()));
@@ -267,6 +269,7 @@ struct SimulatedPeers {
     out: Arc<Queue<TaskOutput>>,
     room: DiskPressure,
     standing: Arc<ClusterView>,
+    run_state: Arc<RunState>,
 }
 
 impl Peers for SimulatedPeers {
@@ -300,7 +303,10 @@ impl Peers for SimulatedPeers {
     }
 
     fn disk_full(&self, group: GroupId) -> Option<Error> {
-        let refuses = self.room.refuses(group);
-        refuses.then(|| reasons::DISK_FULL.refuse("a disk is full").retry_after_ms(5000))
+        if !self.room.refuses(group) {
+            return None;
+        }
+        self.run_state.count_full_disk();
+        Some(reasons::DISK_FULL.refuse("a disk is full").retry_after_ms(5000))
     }
 }

@@ -1,8 +1,13 @@
-//! The faults of the consensus world: crashes, pauses and network partitions.
+//! The faults of the consensus world: crashes, pauses, network partitions and wrong reports that a node is down.
 
+use super::node::Item;
 use super::plan::Sabotage;
 use super::world::{Event, MS, World};
+use cluster::consensus::{FailedDial, Input};
 use wire::ids::GroupId;
+
+/// How a dial to a node fails after its process has ended.
+pub(super) const REFUSED: FailedDial = FailedDial { is_refused: true, has_inbound: false };
 
 /// A kind of fault that recurs at random times.
 #[derive(Clone, Copy)]
@@ -49,6 +54,27 @@ impl World {
             }
             Fault::Cut => self.partition_randomly(node),
             Fault::Blackout => (0..self.nodes.len()).for_each(|node| self.crash_for_a_while(node)),
+        }
+        // After a pause or a partition these reports are wrong, which must be safe (P37).
+        if self.rng.chance(500) {
+            for other in (0..self.nodes.len()).filter(|other| *other != node) {
+                if self.rng.chance(800) {
+                    let when = self.now + self.rng.below(100) * MS;
+                    self.dial_fails(other, node, REFUSED, when);
+                }
+            }
+        }
+    }
+
+    /// Makes a dial from `from` to `to` fail at the time `when`. As in production, the kind of failure decides whether
+    /// the replicas of `to` are reported as down.
+    pub(super) fn dial_fails(&mut self, from: usize, to: usize, dial: FailedDial, when: u64) {
+        if !dial.means_down(self.plan.mutants) {
+            return;
+        }
+        let replicas: Vec<_> = self.nodes[to].places.iter().map(|(group, place)| (*group, place.replica)).collect();
+        for (group, replica) in replicas {
+            self.at(when, Event::Arrive { node: from, item: Item::Input(Input::Down { group, replica }) });
         }
     }
 

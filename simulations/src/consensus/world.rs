@@ -94,6 +94,8 @@ pub struct World {
     pub installs: u64,
     pub changes: u64,
     pub turns: u64,
+    /// The Raft messages that were sent, whether or not they arrived.
+    pub messages: u64,
     /// Whether the sender never notices a lost snapshot stream.
     pub silent_losses: bool,
 }
@@ -122,6 +124,7 @@ impl World {
             installs: 0,
             changes: 0,
             turns: 0,
+            messages: 0,
             silent_losses: false,
             plan,
         };
@@ -302,6 +305,7 @@ impl World {
         self.trace.line(self.now, format_args!("n{node}   {}", brief(&effect)));
         match effect {
             Effect::Send { group, to, bytes } => {
+                self.messages += 1;
                 let Some(home) = self.homes.get(&to).copied() else { return Ok(()) };
                 for when in self.network.deliveries(node, home, self.now, &self.plan, &mut self.rng) {
                     let item = Item::Input(Input::Message { group, to, bytes: bytes.clone() });

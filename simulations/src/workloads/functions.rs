@@ -1,5 +1,6 @@
 //! Callers and events run functions that write and sometimes fail. Each invocation takes effect once however often it is
-//! attempted, and all successful attempts return the same response.
+//! attempted, and all successful attempts return the same response. The exception is a response that was returned while
+//! a disk was full, because it may not have been stored.
 
 use super::{broken, sure};
 use crate::guests::{COUNT, PAY};
@@ -69,9 +70,11 @@ async fn pay(run: &Run, client: &Client) -> Result<Vec<String>, String> {
     while run.goes_on() || orders.is_empty() {
         let order = format!("call {}", orders.len());
         let attempt = || invoke(run, client, PAY, &order);
+        let full_disks = run.full_disks();
         let (first, second) = try_join(attempt(), attempt()).await?;
+        let is_stored = run.full_disks() == full_disks;
         let third = attempt().await?;
-        if first != second || first != third {
+        if is_stored && (first != second || first != third) {
             return broken(format!("{order} was answered with {first:?}, {second:?} and {third:?}"));
         }
         orders.push(order);
@@ -97,8 +100,10 @@ async fn publish(run: &Run, client: &Client) -> Result<Vec<String>, String> {
 async fn count(run: &Run, client: &Client) -> Result<(), String> {
     for n in (1..u64::MAX).take_while(|n| *n == 1 || run.goes_on()) {
         let order = format!("count {n}");
+        let full_disks = run.full_disks();
         let first = invoke(run, client, COUNT, &order).await?;
-        if first.is_some() && invoke(run, client, COUNT, &order).await? != first {
+        let is_stored = run.full_disks() == full_disks;
+        if first.is_some() && invoke(run, client, COUNT, &order).await? != first && is_stored {
             return broken(format!("the retry of {order} did not return {first:?}"));
         }
         let counted = sure("a read", client.call(cache::GetRequest { key: COUNT.into() }).await)?.value;

@@ -12,6 +12,7 @@ mod determinism;
 mod directed;
 mod disks;
 mod duties;
+mod failover;
 #[cfg(feature = "long-tests")]
 mod lost_messages;
 mod lost_money;

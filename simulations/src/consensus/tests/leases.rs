@@ -3,6 +3,7 @@
 
 use super::scenario::{GROUP, quiet, run_scenario};
 use crate::consensus::checkers::Violation;
+use crate::consensus::faults::REFUSED;
 use crate::consensus::{Kind, Plan, Sabotage, World};
 use cluster::consensus::{Input, Mutant};
 
@@ -157,6 +158,24 @@ fn a_resumed_leader_trusts_a_clock_reading_from_before_its_pause() {
             world.partition(0, 1);
             world.partition(0, 2);
             world.race(0, pause + 300)
+        },
+    );
+}
+
+/// Both followers take a leader for dead that is only cut off from them.
+#[test]
+fn followers_that_forget_their_leader_elect_another_inside_its_lease() {
+    assert_finds_stale_read(
+        |plan| plan.with_mutant(Mutant::ForgetUnderLease),
+        |world| {
+            world.lead(0)?;
+            world.run_for_ms(500)?;
+            world.renew(0)?;
+            for follower in [1, 2] {
+                world.partition(0, follower);
+                world.dial_fails(follower, 0, REFUSED, world.in_ms(5));
+            }
+            world.race(0, 900)
         },
     );
 }

@@ -2,6 +2,7 @@
 
 mod determinism;
 mod directed;
+mod failover;
 mod leases;
 #[cfg(feature = "mutants")]
 mod mutants;
