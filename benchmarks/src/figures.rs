@@ -5,6 +5,7 @@
 
 use crate::load::{self, Load, VALUE_BYTES, Work, Writer};
 use crate::machine::CpuTime;
+use crate::processes::{anonymous_mib, until};
 use crate::report::{Figure, figure, median};
 use crate::stores::{Commons, Store};
 use crate::{Bench, compare, curves, database, flood, functions, restore, sizes, stall, timers};
@@ -95,7 +96,11 @@ async fn flat(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     for keys in [1000, keys] {
         let ours = Commons::start(bench, binary, 1).await?;
         ours.fill(0..keys).await?;
-        figures.push(figure("memory", format!("MiB resident with {keys} keys"), ours.nodes[0].process.resident_mib()?));
+        // The compaction that the fill causes is not a cost of the writes that are measured.
+        until(async || ours.ensure_compacted().await).await?;
+        let node = &ours.nodes[0].process;
+        figures.push(figure("memory", format!("MiB resident with {keys} keys"), node.resident_mib()?));
+        figures.push(figure("memory", format!("MiB anonymous with {keys} keys"), anonymous_mib(node.pid())?));
         let load =
             Load { work: Work::Set { keys, bytes: VALUE_BYTES }, workers: 64, length: bench.args.round, rate: None };
         let (store, mut rounds) = (Store::Rpc(ours), Vec::new());

@@ -140,9 +140,18 @@ impl Process {
 }
 
 pub fn resident_mib(pid: u32) -> Result<f64> {
+    memory_mib(pid, "VmRSS:")
+}
+
+/// Returns the resident memory without mapped files, such as the binary.
+pub fn anonymous_mib(pid: u32) -> Result<f64> {
+    memory_mib(pid, "RssAnon:")
+}
+
+fn memory_mib(pid: u32, name: &str) -> Result<f64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let kib = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.strip_suffix("kB"));
-    Ok(kib.context("no VmRSS")?.trim().parse::<f64>()? / 1024.0)
+    let kib = status.lines().find_map(|line| line.strip_prefix(name)?.strip_suffix("kB"));
+    Ok(kib.with_context(|| format!("the status has no {name}"))?.trim().parse::<f64>()? / 1024.0)
 }
 
 impl Drop for Process {

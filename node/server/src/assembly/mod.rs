@@ -155,11 +155,11 @@ impl Opened {
     /// Recovers the engines' data, or creates a single-node cluster in them. A new cluster is on disk when this
     /// returns.
     pub fn new(node_parts: NodeParts) -> Result<Opened, AssemblyError> {
-        Opened::within(node_parts, Settings::default().archive_bytes_max)
+        Opened::within(node_parts, Settings::default())
     }
 
-    /// Like [`Opened::new`], with a limit on the memory of log entries that wait for the log archive.
-    pub(crate) fn within(node_parts: NodeParts, archive_bytes_max: usize) -> Result<Opened, AssemblyError> {
+    /// Like [`Opened::new`], with the given limits on the memory of log entries.
+    pub(crate) fn within(node_parts: NodeParts, limits: Settings) -> Result<Opened, AssemblyError> {
         let mut random = StdRng::from_os_rng();
         // Check ownership first, because opening the log writes to it.
         storage::replica::claim(&*node_parts.engine, node_parts.cluster, node_parts.node, node_parts.is_new)?;
@@ -169,9 +169,8 @@ impl Opened {
             boot: node_parts.incarnation.0,
             seed: random.random(),
             window_bytes_max: WINDOW_BYTES_MAX,
-            archive_bytes_max,
             archive_start_hold: std::time::Duration::from_secs(30),
-            ..Settings::default()
+            ..limits
         };
         let started = Instant::now();
         let origin = match &node_parts.kept {

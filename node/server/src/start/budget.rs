@@ -1,12 +1,14 @@
 //! Derives the limits of a node's parts from the memory and the open files that the process may use.
 //!
 //! Caches and queues shrink with a small memory budget, and stop growing at sizes that are enough for a large node.
-//! More than a third of the budget is left for what has no limit of its own: code, logs, copies and the allocator.
+//! The state engine uses more than its defaults only with a budget of several GiB.
+//! About a third of the budget is left for what has no limit of its own: code, replies, copies and the allocator.
 
 use super::open_files::{self, CONNECTIONS_MAX, Shares};
 use super::{Options, memory};
 use crate::ingress::{http, rpc};
 use crate::limiter::Bounds;
+use cluster::consensus;
 use sdk::Resources;
 use sdk::provider::Providers;
 use service_support_memory::WorkMemory;
@@ -53,13 +55,23 @@ impl Budget {
 
     pub fn engine(&self) -> rocks::Settings {
         let usual = rocks::Settings::default();
-        let block_cache_bytes = self.share(32, 4 * MIB, usual.block_cache_bytes);
-        rocks::Settings { block_cache_bytes, open_files: self.files.engine as u64, ..usual }
+        let small_cache = self.share(32, 4 * MIB, usual.block_cache_bytes);
+        rocks::Settings {
+            block_cache_bytes: self.share(256, small_cache as u64, 1 << 30),
+            // The log windows cause a flush before a larger buffer would be full.
+            write_buffer_bytes: self.share(256, usual.write_buffer_bytes as u64, 32 << 20),
+            open_files: self.files.engine as u64,
+        }
     }
 
-    /// Returns the most memory for log entries that wait for the log archive.
-    pub fn archive_bytes(&self) -> usize {
-        self.share(8, 64 * MIB, cluster::consensus::Settings::default().archive_bytes_max)
+    /// Returns the limits on the log entries that are kept in memory, for followers and for the log archive.
+    pub fn consensus(&self) -> consensus::Settings {
+        let usual = consensus::Settings::default();
+        consensus::Settings {
+            all_windows_bytes_max: self.share(16, 32 * MIB, usual.all_windows_bytes_max),
+            archive_bytes_max: self.share(8, 64 * MIB, usual.archive_bytes_max),
+            ..usual
+        }
     }
 
     pub fn admission(&self) -> Bounds {
@@ -93,5 +105,21 @@ impl Budget {
 
     pub fn rpc(&self) -> rpc::Limits {
         rpc::Limits { connections: self.connections(self.files.rpc), spare: self.files.excess, ..Default::default() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cache_the_write_buffer_and_the_logs_grow_with_the_budget() {
+        let mib = |budget: u64| {
+            let budget = Budget { memory_bytes: budget * MIB, files: Shares::of(1024) };
+            let (engine, logs) = (budget.engine(), budget.consensus().all_windows_bytes_max);
+            [engine.block_cache_bytes, engine.write_buffer_bytes, logs].map(|bytes| bytes >> 20)
+        };
+        let expected = [[16, 8, 32], [32, 8, 128], [32, 32, 256], [256, 32, 256], [1024, 32, 256]];
+        assert_eq!([512, 2 << 10, 8 << 10, 64 << 10, 1 << 20].map(mib), expected);
     }
 }

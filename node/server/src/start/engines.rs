@@ -104,7 +104,7 @@ fn open(
         move_rate: config.move_rate,
         keyring,
     };
-    let opened = Opened::within(parts, budget.archive_bytes())?;
+    let opened = Opened::within(parts, budget.consensus())?;
     // The engines now exist on disk. From here on, a missing engine means lost data and is never created anew.
     folder.complete()?;
     Ok(opened)

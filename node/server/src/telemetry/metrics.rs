@@ -236,6 +236,7 @@ fn process(sheet: &mut Sheet) {
     if let Some(usage) = process::usage() {
         sheet.0.register("cpu_seconds", "Processor time, user and system", ConstCounter::new(usage.cpu.as_secs_f64()));
         sheet.gauge("resident_memory_bytes", "Resident memory", usage.resident_bytes);
+        sheet.gauge("anonymous_memory_bytes", "Resident memory without mapped files", usage.anonymous_bytes);
         sheet.gauge("threads", "Operating system threads", usage.threads);
     }
     if let Some(open) = process::open_files() {

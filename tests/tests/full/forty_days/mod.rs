@@ -21,7 +21,9 @@ const SIZE: Size = Size { nodes: 3, groups: 2 };
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn disk_memory_and_cpu_time_level_off() -> Result<()> {
     let mut clock = FastForward::new()?;
-    let cluster = Cluster::start_with(SIZE, None, |_, setup| Ok(clock.install(setup))).await?;
+    // Caches grow with the memory budget. On a large machine they would still be filling after forty days.
+    let cluster =
+        Cluster::start_with(SIZE, None, |_, setup| Ok(clock.install(setup).arg("--memory").arg("2GiB"))).await?;
     cluster.settled(SOON).await?;
     let shop = Shop::open(&cluster).await?;
     let (mut curves, started) = (Curves::new(&cluster)?, Instant::now());
