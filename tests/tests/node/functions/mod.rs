@@ -7,6 +7,7 @@ mod platform;
 mod retries;
 mod streams;
 mod transactions;
+mod workflows;
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};

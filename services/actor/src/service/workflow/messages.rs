@@ -252,3 +252,25 @@ impl Journal {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_result_or_a_signal_fails_its_step_when_the_run_has_no_room_for_it() {
+        let text = |bytes: usize| Json(json!("x".repeat(bytes - 2)));
+        let steps = [
+            StoredStep { result: text((2 << 20) - 100), order: 1, ..Default::default() },
+            StoredStep { status: StepStatus::Running, attempt: "a".into(), ..Default::default() },
+            StoredStep { kind: Kind::Signal, signal: "go".into(), ..Default::default() },
+        ];
+        let mut journal = Journal::default();
+        journal.steps.extend(["0", "1", "2"].map(String::from).into_iter().zip(steps));
+        journal.record("a", Report { result: text(101), ..Report::default() });
+        journal.add_signal("go".into(), text(101)).unwrap();
+        for step in journal.steps.values().skip(1) {
+            assert!(step.has_failed() && step.error.as_ref().unwrap().message.contains("2 MiB in total"), "{step:?}");
+        }
+    }
+}

@@ -71,7 +71,8 @@ impl World {
                 .map(|name| json!({"name": name, "methods": [], "open": [], "state_version": 1}))
                 .collect();
         }
-        let history = request["history"].as_array().unwrap();
+        let history = request["history"].as_array().unwrap().iter();
+        let history: BTreeMap<_, _> = history.map(|done| (done["name"].as_str(), done)).collect();
         if code == REVIEW {
             let wait = json!({"open": [{"kind": "signal", "name": "approval", "signal": "approval"}]});
             return if history.is_empty() { wait } else { json!({"end": {"error": "rejected"}}) };
@@ -83,7 +84,7 @@ impl World {
                 if step["name"] == request["step"]["name"] {
                     return self.step(&step, host).await;
                 }
-                let Some(done) = history.iter().find(|done| done["name"] == step["name"]) else {
+                let Some(done) = history.get(&step["name"].as_str()) else {
                     step["after"] = after.into();
                     open.push(step);
                     continue;

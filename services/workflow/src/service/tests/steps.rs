@@ -168,10 +168,3 @@ fn a_run_past_a_limit_fails_with_a_clear_error() {
         assert!(run.error.starts_with(error), "{}", run.error);
     }
 }
-
-#[test]
-fn the_results_of_a_run_are_limited_in_total() {
-    let test = Test::started((0..40).map(|n| json!([wait(&format!("item {n}"), None)])).collect());
-    let sent = (0..40).take_while(|_| test.signal("item", json!("x".repeat(55 << 10))).is_ok()).count();
-    assert_eq!((sent, test.run().error.as_str()), (38, "the results and signals of a run may have 2 MiB in total"));
-}
