@@ -9,6 +9,7 @@
 //! says what it was waiting for when its deadline passes.
 
 pub mod accounts;
+pub mod applications;
 pub mod archive;
 pub mod backups;
 pub mod bank;

@@ -1,6 +1,7 @@
 //! Black-box tests that need the release binary or take long. Only `cargo xtask test --full` runs them.
 
 mod actors;
+mod applications;
 mod backups;
 mod forty_days;
 mod package;

@@ -1,0 +1,58 @@
+//! Runs `commons test` on the examples, and on the applications with a planted bug in `tests/applications`.
+
+use crate::binary;
+use crate::cli::Ran;
+use crate::place::{self, Place};
+use anyhow::{Result, ensure};
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// Returns the path of a file or folder of the repository.
+pub fn path(relative: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(relative)
+}
+
+/// Runs `commons test` in a project's folder. The command ends a seed that hangs, so it needs no time limit here.
+pub fn run(project: &Path, args: &[&str]) -> Result<Ran> {
+    let mut command = Command::new(binary::commons()?);
+    command.arg("test").args(args).current_dir(project).stdin(Stdio::null());
+    command.env("COMMONS_WASM_CACHE", binary::wasm_cache()?).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
+    Ok(command.env("COMMONS_CONFIG", "/dev/null").output()?.into())
+}
+
+/// Returns the result of each test that ran, and checks that the exit code agrees with them.
+pub fn results(project: &Path, args: &[&str]) -> Result<Vec<Value>> {
+    let ran = run(project, &[args, &["-o", "json"]].concat())?;
+    let results: Vec<Value> = serde_json::Deserializer::from_str(&ran.out).into_iter().collect::<Result<_, _>>()?;
+    let has_failed = results.iter().any(|result| !result["failure"].is_null());
+    ensure!(!results.is_empty() && ran.code == Some(has_failed.into()), "{}: {ran:#?}", project.display());
+    Ok(results)
+}
+
+/// Checks that every test of a project passes under this many seeds.
+pub fn check_passes(project: &Path, seeds: u32) -> Result<()> {
+    for result in results(project, &["--seeds", &seeds.to_string()])? {
+        ensure!(result["failure"].is_null() && result["seeds"] == seeds, "{}: {result:#}", project.display());
+    }
+    Ok(())
+}
+
+/// Checks the tests of every example that is a project.
+pub fn check_examples_pass(seeds: u32) -> Result<()> {
+    let mut projects = vec![];
+    for entry in std::fs::read_dir(path("examples"))? {
+        projects.extend(Some(entry?.path()).filter(|folder| folder.join("commons.toml").is_file()));
+    }
+    ensure!(!projects.is_empty(), "no example was found");
+    projects.sort();
+    projects.iter().try_for_each(|project| check_passes(project, seeds))
+}
+
+/// Returns a copy of an application in which the files of its folder `corrected` have replaced its own.
+pub fn corrected(name: &str) -> Result<Place> {
+    let (original, copy) = (path("tests/applications").join(name), Place::new()?);
+    place::copy(&original, copy.path())?;
+    place::copy(&original.join("corrected"), copy.path())?;
+    Ok(copy)
+}

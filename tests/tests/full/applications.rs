@@ -1,0 +1,17 @@
+//! Checks that `commons test` finds no bug in correct applications, under many seeds.
+
+use anyhow::Result;
+use tests::applications::{check_examples_pass, check_passes, corrected};
+
+const SEEDS: u32 = 1000;
+
+#[test]
+fn the_corrected_applications_pass_a_thousand_seeds() -> Result<()> {
+    let names = ["fundraiser", "top-up", "trial", "wiki", "rewards"];
+    names.into_iter().try_for_each(|name| check_passes(corrected(name)?.path(), SEEDS))
+}
+
+#[test]
+fn the_examples_pass_a_thousand_seeds() -> Result<()> {
+    check_examples_pass(SEEDS)
+}

@@ -1,0 +1,84 @@
+//! Checks that `commons test` finds the bugs that are planted in `tests/applications`, and what the object `t` does.
+//! The `full` tests run the correct applications under many more seeds.
+
+use anyhow::{Context, Result, ensure};
+use tests::applications::{check_examples_pass, check_passes, corrected, path, results, run};
+
+const SEEDS: u32 = 5;
+/// The project whose tests use every member of `t`.
+const HARNESS: &str = "tests/tests/node/applications/harness";
+
+/// `causes` are what the timeline must show, so that the test has failed because of the planted bug.
+fn check_finds(name: &str, message: &str, causes: &[&str]) -> Result<()> {
+    let project = path("tests/applications").join(name);
+    let found = results(&project, &["--seeds", "200"])?.remove(0);
+    ensure!(found["failure"].as_str().is_some_and(|failure| failure.contains(message)), "{found:#}");
+
+    let seed = found["seed"].to_string();
+    let [first, second] = [run(&project, &["--seed", &seed])?, run(&project, &["--seed", &seed])?];
+    ensure!(first.code == Some(1) && first.out.contains(message), "{first:#?}");
+    ensure!(first.out == second.out, "one seed has two timelines:\n{}\n{}", first.out, second.out);
+    causes
+        .iter()
+        .try_fold(first.out.as_str(), |rest, cause| Some(rest.split_once(cause)?.1))
+        .with_context(|| format!("the timeline lacks {causes:?}, in this order:\n{}", first.out))?;
+
+    let fixed = corrected(name)?;
+    let again = run(fixed.path(), &["--seed", &seed])?;
+    ensure!(again.code == Some(0), "{again:#?}");
+    check_passes(fixed.path(), SEEDS)
+}
+
+#[test]
+fn a_lost_update_is_found() -> Result<()> {
+    check_finds("fundraiser", "the campaign's total: expected 35", &[r#""raised":0}]"#, r#""raised":0}]"#])
+}
+
+#[test]
+fn a_double_charge_on_a_retry_is_found() -> Result<()> {
+    check_finds("top-up", "the card was charged", &["FAULT", "fetch POST"])
+}
+
+#[test]
+fn a_timer_that_races_a_cancellation_is_found() -> Result<()> {
+    check_finds("trial", "the balance after a cancellation", &["handles cancel", "handles endTrial"])
+}
+
+#[test]
+fn a_rule_that_lets_a_removed_member_write_is_found() -> Result<()> {
+    check_finds("wiki", "an edit by a removed member", &["olga calls db.Delete", "bob calls db.Update"])
+}
+
+#[test]
+fn a_step_that_is_not_safe_to_repeat_is_found() -> Result<()> {
+    check_finds("rewards", "gift cards were ordered", &["card-1", "FAULT", "card-2"])
+}
+
+#[test]
+fn the_examples_pass_their_tests() -> Result<()> {
+    check_examples_pass(2)
+}
+
+#[test]
+fn the_members_of_t_work_as_the_guide_says() -> Result<()> {
+    for result in results(&path(HARNESS), &["passing.test.js", "--seeds", "2"])? {
+        ensure!(result["failure"].is_null(), "{result:#}");
+    }
+    Ok(())
+}
+
+#[test]
+fn wrong_tests_fail_with_a_message_that_names_the_cause() -> Result<()> {
+    let source = std::fs::read_to_string(path(HARNESS).join("failing.test.js"))?;
+    let results = results(&path(HARNESS), &["failing.test.js", "--seeds", "1"])?;
+    let cases: Vec<&str> = source.split("\n\n").filter(|case| case.contains("export ")).collect();
+    ensure!(cases.len() == results.len(), "{} of {} tests ran", results.len(), cases.len());
+    for result in results {
+        let name = format!(" {} =", result["test"].as_str().context("a name")?);
+        let case = cases.iter().find(|case| case.contains(&name)).context(name)?;
+        let failure = result["failure"].as_str().with_context(|| format!("it passed: {case}"))?;
+        let mut expected = case.lines().filter_map(|line| line.strip_prefix("// "));
+        ensure!(expected.all(|part| failure.contains(part)), "{case}\nfailed with:\n{failure}");
+    }
+    Ok(())
+}
