@@ -6,17 +6,26 @@ use crate::consensus::Trace;
 use cluster::meta::{DesiredState, controller, desired_state};
 use wire::ids::NodeId;
 
+/// Requests a state for the node. As in production the request is repeated, because another update of meta, such as the
+/// lease of a worker number, can fence it off.
 fn want(world: &mut World, node: u64, wanted: Option<DesiredState>) {
-    until(world, |world| (0..world.machines.len()).any(|at| world.leads_meta(at)));
-    let asked = world.script(move |meta| {
-        desired_state::set(meta, NodeId(node), wanted, false)?;
-        controller::plan(meta)
-    });
-    assert!(asked);
-    until(world, move |world| {
+    let is_recorded = move |world: &World| {
         let meta = world.newest().expect("founded");
         meta.duties.get(&NodeId(node)).copied() == wanted || meta.removed.contains(&NodeId(node))
-    });
+    };
+    for _ in 0..3 {
+        until(world, |world| (0..world.machines.len()).any(|at| world.leads_meta(at)));
+        let asked = world.script(move |meta| {
+            desired_state::set(meta, NodeId(node), wanted, false)?;
+            controller::plan(meta)
+        });
+        assert!(asked);
+        world.run_until(world.now + 1_000_000, is_recorded).expect("nothing is violated");
+        if is_recorded(world) {
+            return;
+        }
+    }
+    panic!("{wanted:?} was not recorded for node {node}");
 }
 
 fn replicas(world: &World, node: u64) -> usize {

@@ -123,10 +123,12 @@ fn a_split_vote_is_repeated_before_the_election_timeout() {
     });
 }
 
+/// The election takes longer than a round of turns. It still fits in the election timeout if reordered messages cost
+/// the voter a second fsync.
 #[test]
 fn an_election_on_slow_disks_is_not_interrupted() {
     assert_detects(Mutant::InterruptElections, Kind::Three, |world| {
-        world.plan.sync_us = (220_000, 230_000);
+        world.plan.sync_us = (130_000, 140_000);
         world.holds_elections(1, |world| {
             world.kill(0);
             world.serves_within(1_200)
