@@ -3,7 +3,7 @@ export default async (t) => {
   const [ann, bob] = [await t.createUser("ann"), await t.createUser("bob")];
   const pledge = (user, amount) => t.as(user).function.call({ name: "pledge", request: { campaign: "roof", amount } });
 
-  await Promise.all([pledge(ann, 10), pledge(bob, 25)]);
+  await t.together([pledge(ann, 10), pledge(bob, 25)]);
 
   const { records } = await t.as(null).db.read({ table: "app/campaigns", id: "roof" });
   t.equal(records[0].raised, 35, "the campaign's total");
