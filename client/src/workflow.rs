@@ -101,8 +101,8 @@ impl Run {
             let Status { status, result, error, .. } = self.status().await?;
             match status.as_str() {
                 "completed" => return from_json(result),
-                "failed" => return Err(Error::Answered(RUN_FAILED.because(error))),
-                "cancelled" => return Err(Error::Answered(RUN_CANCELLED.because("the run was cancelled"))),
+                "failed" => return Err(ended(RUN_FAILED, &error)),
+                "cancelled" => return Err(ended(RUN_CANCELLED, "the run was cancelled")),
                 // tidy: sleep because a run can last for months, and no connection is held open for it
                 _ => tokio::time::sleep(pause).await,
             }
@@ -120,6 +120,10 @@ impl Run {
         (fields["name"], fields["id"]) = (self.name.as_str().into(), self.id.as_str().into());
         Ok(fields)
     }
+}
+
+fn ended(reason: Reason, detail: &str) -> Error {
+    Error::Answered(reason.because(detail).at("workflow.status"))
 }
 
 fn to_json(value: impl Serialize) -> Result<Value, Error> {

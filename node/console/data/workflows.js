@@ -112,6 +112,15 @@ function oneWorkflow(signal, name) {
 }
 
 /** @type {Column[]} */
+const RUN_COLUMNS = [
+  ["Status", (run) => statusBadge(run.status)],
+  ["Started", (run) => moment(run.created)],
+  ["Updated", (run) => moment(run.updated)],
+  ["Kept until", (run) => moment(run.expires)],
+  ["Unused signals", (run) => cell(run.signals.join(", ") || undefined)],
+];
+
+/** @type {Column[]} */
 const STEP_COLUMNS = [
   ["Step", (step) => [h("div", cell(step.name)), step.kind !== "step" && h("small", step.kind)]],
   ["Status", (step) => [h("div", statusBadge(step.status)), step.error && firstLine(step.error)], "wrap"],
@@ -154,14 +163,11 @@ function oneRun(signal, address) {
     if (run.status === "failed") actions.unshift(["Retry", retry]);
     // The key keeps a focused button from turning into another when the status changes.
     const buttons = actions.map(([label, onclick]) => h("button", { type: "button", onclick, "data-key": label }, label));
-    const times = [`Started ${moment(run.created)}`, `updated ${moment(run.updated)}`, run.expires && `kept until ${moment(run.expires)}`];
+    const summary = table({ label: "Status", rows: [run], columns: RUN_COLUMNS, key: undefined, none: "" });
     const steps = table({ label: "Steps", rows: run.steps, columns: STEP_COLUMNS, key: (/** @type {Row} */ step) => step.name, none: "No step has begun." });
     return [
-      card("Status", h("div.stack",
-        h("div.row", statusBadge(run.status), h("small", times.filter(Boolean).join(", "))),
-        run.error && codeBlock(run.error),
-        run.signals.length > 0 && h("p", `Signals that have come early: ${run.signals.join(", ")}`),
-      ), buttons),
+      card("Run", h("div.grid", summary), buttons),
+      run.error && card("Error", codeBlock(run.error)),
       card("Steps", h("div.grid", steps)),
       h("div.columns.even",
         card("Input", codeBlock(json(run.input ?? null))),
