@@ -26,6 +26,16 @@ impl World {
         self
     }
 
+    /// Returns the fields of a call that its endpoint does not have, if there are any.
+    fn ignored_fields(&self, call: &GuestCall) -> Option<Vec<String>> {
+        let found = self.program.catalogue.find(&call.service, &call.endpoint).ok()?;
+        let compile = || self.program.services.get(found.endpoint.service)?.versions(found.endpoint.name);
+        let mut schemas = lock(&self.program.schemas);
+        let schema = schemas.entry(found.id.clone()).or_insert_with(compile).as_ref()?;
+        let ignored = schema.unknown_fields(&serde_json::from_str(&call.json).ok()?, Strictness::Lenient);
+        ignored.ok().filter(|fields| !fields.is_empty())
+    }
+
     fn request_of(&self, call: GuestCall) -> simulated::Request {
         let GuestCall { scopes, depth, service, endpoint, json, request_id, time, .. } = call;
         let (request_id, now, time) = (simulated::guest_request_id(&request_id), self.instant(), time_for(Some(time)));
@@ -37,10 +47,9 @@ impl World {
 impl Gateway for World {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String>> {
         let (world, name) = (self.clone(), format!("{}.{}", call.service, call.endpoint));
-        let (line, writes) = (
-            format!("  {} calls {name} {}", call.guest, quote(&call.json)),
-            self.writes(&call.service, &call.endpoint),
-        );
+        let ignored = self.ignored_fields(&call).map(|fields| format!(" (ignored: {})", fields.join(", ")));
+        let line = format!("  {} calls {name} {}{}", call.guest, quote(&call.json), ignored.unwrap_or_default());
+        let writes = self.writes(&call.service, &call.endpoint);
         let request = self.request_of(call);
         Box::pin(async move {
             // The node makes this call for each variable that names a secret.

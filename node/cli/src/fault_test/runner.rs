@@ -64,7 +64,7 @@ impl Runner {
         let services = services.into_iter().chain([node_server::accounts::service()]);
         let services = services.map(|service| (service.name(), Arc::new(service))).collect();
         let (engine, runtime) = simulated::engine()?;
-        let program = Arc::new(Program { services, catalogue, engine, runtime });
+        let program = Arc::new(Program { services, catalogue, schemas: Default::default(), engine, runtime });
         Ok(Runner { program, project, timeout, loaded: BTreeMap::new() })
     }
 

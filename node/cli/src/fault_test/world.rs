@@ -19,6 +19,7 @@ use std::ops::Deref;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
+use wire::extension::Versions;
 use wire::rpc::RequestId;
 
 /// The clock starts at 2030-01-01T00:00:00Z.
@@ -42,6 +43,8 @@ const TIMER_POLL: Duration = Duration::from_millis(5);
 pub struct Program {
     pub services: BTreeMap<&'static str, Arc<Service>>,
     pub catalogue: Catalogue,
+    /// The compiled schemas of the endpoints that guests have called, by their ids.
+    pub schemas: Mutex<BTreeMap<String, Option<Versions>>>,
     pub engine: SharedEngine,
     /// The runtime on which the engine talks to its process.
     pub runtime: Arc<tokio::runtime::Runtime>,
