@@ -44,7 +44,7 @@ pub enum Verb {
     Push(push::Push),
     /// Write commons.toml from the account's set-up
     Pull(pull::Pull),
-    /// Print TypeScript types for the project's tables, actors and workflows
+    /// Print TypeScript types for tables, actors and workflows
     Types(types::Types),
 }
 
