@@ -9,7 +9,7 @@ use crate::processes::{anonymous_mib, until};
 use crate::report::{Figure, figure, median};
 use crate::stores::{Commons, Store};
 use crate::{Bench, compare, curves, database, flood, functions, restore, sizes, stall, timers};
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use futures::future::try_join_all;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -84,6 +84,14 @@ async fn fail(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
         ours.nodes[round % 3].process.kill();
         write().await?;
         longest = longest.max(killed.elapsed());
+        // The node's last report counts for a while, and makes the cluster look settled. The next round would then kill
+        // a second node before this one is back.
+        until(async || {
+            let leading = ours.leads().await?.into_iter().filter(|leads| *leads > 0).count();
+            ensure!(leading < 3, "the killed node still counts as a leader");
+            Ok(())
+        })
+        .await?;
         ours.nodes[round % 3].process.restart()?;
         ours.settled().await?;
     }
