@@ -3508,6 +3508,82 @@ example!(wordle_delete_1, "wordle", "Delete", r#"{"player":"ada"}"#, |client| {
     }).await?;
 });
 
+example!(workflow_deploy_1, "workflow", "Deploy", r#"{"source":"export const review = workflow(async (flow, { title }) => { if (!await flow.waitFor('approval')) throw 'rejected'; return title })","runtime":"","name":"","env_vars":{},"scopes":["none"],"timeout":0,"memory":0,"schedule":null,"topic":null}"#, |client| {
+    let reply = client.call(workflow::DeployRequest::default()
+        .source("export const review = workflow(async (flow, { title }) => { if (!await flow.waitFor('approval')) throw 'rejected'; return title })".into())
+        .scopes(vec!["none".into()])).await?;
+});
+
+example!(workflow_start_1, "workflow", "Start", r#"{"name":"review","id":"post-1","input":{"title":"Hello"}}"#, |client| {
+    let reply = client.call(workflow::StartRequest::default()
+        .name("review".into())
+        .id("post-1".into())
+        .input(wire::Json(serde_json::json!({"title":"Hello"})))).await?;
+});
+
+example!(workflow_start_2, "workflow", "Start", r#"{"name":"review","id":"post-2","input":{"title":"Hello"}}"#, |client| {
+    let reply = client.call(workflow::StartRequest::default()
+        .name("review".into())
+        .id("post-2".into())
+        .input(wire::Json(serde_json::json!({"title":"Hello"})))).await?;
+});
+
+example!(workflow_signal_1, "workflow", "Signal", r#"{"name":"review","id":"post-1","signal":"approval","value":false}"#, |client| {
+    let reply = client.call(workflow::SignalRequest::default()
+        .name("review".into())
+        .id("post-1".into())
+        .signal("approval".into())).await?;
+});
+
+example!(workflow_status_1, "workflow", "Status", r#"{"name":"review","id":"post-1"}"#, |client| {
+    let reply = client.call(workflow::StatusRequest::default()
+        .name("review".into())
+        .id("post-1".into())).await?;
+});
+
+example!(workflow_list_1, "workflow", "List", r#"{"name":"review","status":"failed","limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(workflow::ListRequest::default()
+        .name("review".into())
+        .status("failed".into())).await?;
+});
+
+example!(workflow_cancel_1, "workflow", "Cancel", r#"{"name":"review","id":"post-2"}"#, |client| {
+    let reply = client.call(workflow::CancelRequest::default()
+        .name("review".into())
+        .id("post-2".into())).await?;
+});
+
+example!(workflow_retry_1, "workflow", "Retry", r#"{"name":"review","id":"post-1","force":false}"#, |client| {
+    let reply = client.call(workflow::RetryRequest::default()
+        .name("review".into())
+        .id("post-1".into())).await?;
+});
+
+example!(workflow_delete_1, "workflow", "Delete", r#"{"name":"review","id":"post-1"}"#, |client| {
+    let reply = client.call(workflow::DeleteRequest::default()
+        .name("review".into())
+        .id("post-1".into())).await?;
+});
+
+example!(workflow_workflows_1, "workflow", "Workflows", r#"{"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(workflow::WorkflowsRequest::default()).await?;
+});
+
+example!(workflow_describe_1, "workflow", "Describe", r#"{"name":"review"}"#, |client| {
+    let reply = client.call(workflow::DescribeRequest::default()
+        .name("review".into())).await?;
+});
+
+example!(workflow_logs_1, "workflow", "Logs", r#"{"name":"review"}"#, |client| {
+    let reply = client.call(workflow::LogsRequest::default()
+        .name("review".into())).await?;
+});
+
+example!(workflow_deleteworkflow_1, "workflow", "DeleteWorkflow", r#"{"name":"review"}"#, |client| {
+    let reply = client.call(workflow::DeleteWorkflowRequest::default()
+        .name("review".into())).await?;
+});
+
 example!(youtube_search_1, "youtube", "Search", r#"{"query":"donuts"}"#, |client| {
     let reply = client.call(youtube::SearchRequest::default()
         .query("donuts".into())).await?;
