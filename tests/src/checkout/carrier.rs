@@ -59,6 +59,11 @@ impl Carrier {
         self.requests.lock().held
     }
 
+    /// Returns the number of all requests so far.
+    pub fn total(&self) -> usize {
+        self.requests.lock().seen.values().sum()
+    }
+
     /// Returns the number of the order's requests to this path.
     pub fn seen(&self, order: &str, path: &str) -> usize {
         self.requests.lock().seen.get(&(order.into(), path.into())).copied().unwrap_or(0)

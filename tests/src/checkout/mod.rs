@@ -6,9 +6,8 @@
 mod carrier;
 
 use crate::backups::SOON;
-use crate::cli::commons_in;
 use crate::cluster::{Cluster, Size};
-use crate::{binary, wait};
+use crate::wait;
 use anyhow::{Context, Result, ensure};
 use carrier::Carrier;
 use client::Client;
@@ -100,10 +99,11 @@ pub async fn killed_at_random(rounds: usize) -> Result<()> {
     let (mut random, mut paid, mut unknown) = (StdRng::seed_from_u64(seed), 0, 0);
     for round in 0..rounds {
         let orders: Vec<(String, bool)> = (0..ORDERS).map(|n| (format!("{round}-{n}"), n % 4 > 0)).collect();
-        let (victim, delay) = (random.random_range(0..3), Duration::from_millis(random.random_range(0..600)));
+        // Each order makes at least six requests, so the kill comes while steps are running, however slow the machine.
+        let (victim, requests) = (random.random_range(0..3), shop.carrier.total() + random.random_range(1..5 * ORDERS));
         let placing = orders.iter().map(|(id, is_approved)| shop.order(id, Some(*is_approved)));
         let kill = async {
-            wait::pass(delay).await;
+            wait::until("progress", SOON, || async { Ok((shop.carrier.total() >= requests).then_some(())) }).await?;
             crate::signal(shop.cluster.nodes[victim].pid(), "KILL")
         };
         tokio::try_join!(futures::future::try_join_all(placing), kill)?;
@@ -121,7 +121,7 @@ pub async fn killed_at_random(rounds: usize) -> Result<()> {
 }
 
 impl Shop {
-    /// Pushes the example, and deploys its workflow again with `gates.js`.
+    /// Deploys the example's workflow with `gates.js`, through each node so that all have compiled the engine.
     async fn open(groups: u16) -> Result<Shop> {
         let size = Size { nodes: 3, groups };
         let cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--outbound=private"))).await?;
@@ -131,15 +131,13 @@ impl Shop {
         let read = std::fs::read_to_string;
         let source = read(root.join("src/checkout/gates.js"))? + &read(example.join("checkout.js"))?;
 
-        let (address, token) = (cluster.nodes[0].listen().to_string(), cluster.nodes[0].token().context("a token")?);
-        let env = vec![("COMMONS_WASM_CACHE", binary::wasm_cache()?.into())];
-        let pushed = commons_in(env, ["push", &example.to_string_lossy(), "--node", &address, "--token", &token])?;
-        ensure!(pushed.code == Some(0), "{pushed:?}");
-        let deploy = json!({ "source": source, "env_vars": { "CARRIER": carrier.url } });
+        let scopes = ["wallet:Transfer", "db:Create"];
+        let deploy = json!({ "source": source, "scopes": scopes, "env_vars": { "CARRIER": carrier.url } });
         for node in cluster.https(0) {
             node.call_compiled("/v1/workflow/Deploy", deploy.clone()).await?.done()?;
         }
         let client = cluster.client(0).await?;
+        client.call_json("db", "SetSchema", &json!({ "database": "shop", "tables": { "orders": {} } })).await?;
         client.call_json("wallet", "Create", &json!({ "id": "shop" })).await?;
         Ok(Shop { cluster, client, carrier })
     }

@@ -134,6 +134,8 @@ async fn the_command_line_and_the_three_clients_use_a_workflow() -> Result<()> {
     let clients = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?).join("clients");
     let workflow = |line: &str| run(&node, &[vec!["workflow"], line.split(' ').collect()].concat());
     let file = clients.join("browser/review.ts").display().to_string();
+    // This waits until the node has compiled its engine.
+    node.caller().call_compiled("/v1/workflow/Deploy", json!({ "source": TRIAL })).await?.done()?;
     let deployed = run(&node, &["workflow", "deploy", &file, "--scope", "none", "--topic", "posts"])?;
     assert_eq!(deployed, "deployed review, version 1 scopes none topic posts");
 
