@@ -209,7 +209,9 @@ class Replay {
     const [duration, name] = args.reverse();
     const isDate = duration instanceof Date;
     const end = isDate ? { until: duration.getTime() } : { seconds: secondsOf(duration, "flow.sleep") };
-    const shown = isDate ? duration.toISOString() : typeof duration === "number" ? `${duration}s` : duration;
+    if (isDate && Number.isNaN(duration.getTime())) throw new RangeError("flow.sleep: the date is invalid");
+    // A date cannot be the name, because a deploy that adds an earlier step moves the time from which it was computed.
+    const shown = isDate ? "until" : typeof duration === "number" ? `${duration}s` : duration;
     return this.#ask("sleep", this.#numbered("sleep", nameOf(name ?? shown, "flow.sleep")), end);
   }
 
@@ -294,7 +296,8 @@ async function runStep(work, { key, attempt }) {
       message: textOf(error),
       reason: textOf(reason),
       code: [code, status, 500].find((number) => Number.isInteger(number) && number >= 100 && number < 600),
-      is_unknown: isReused || chain.some((cause) => cause.outcome === "unknown" || /^(Timeout|Abort)Error$/.test(cause.name)),
+      // A step whose result cannot be stored has done its work.
+      is_unknown: hasReturned || isReused || chain.some((cause) => cause.outcome === "unknown" || /^(Timeout|Abort)Error$/.test(cause.name)),
       is_final: hasReturned || isRefusal || isReused || error instanceof StepMistake,
     };
     return JSON.stringify({ error: failure });

@@ -20,6 +20,8 @@ const MISTAKES = [
   ...["no_such_endpoint", "no_such_service", "unknown_field", "insufficient_scope"],
   ...["class_not_found", "method_not_found", "workflow_not_found"],
 ];
+/** The errors of calls to functions that do not exist, whose reason is too common for that list. @type {WeakSet<object>} */
+const misspelt = new WeakSet();
 /** For how long `result` waits for a workflow, and its longest pause. */
 const [RUN_MS_MAX, POLL_MS_MAX] = [366 * UNIT_MS.d, 7 * UNIT_MS.d];
 const DIFFERENCES_MAX = 10;
@@ -34,6 +36,12 @@ class Run {
   assertions = 0;
   /** How many calls have not been answered. */
   calls = 0;
+  /** The first assertion that failed. It fails the test even if the test catches it. @type {Error | undefined} */
+  failure;
+  /** The sleeps that have not ended. @type {Set<Promise<void>>} */
+  sleeps = new Set();
+  /** The errors to report for the calls of `advance` and `settle` that have not ended. @type {Set<Error>} */
+  waits = new Set();
   /** The handlers of `onFetch` by the start of their URLs. @type {Map<string, FetchHandler>} */
   handlers = new Map();
   /** Which call each error came from. @type {WeakMap<object, string>} */
@@ -59,10 +67,41 @@ class Run {
       return isStream ? this.#items(reply.stream) : reply;
     } catch (error) {
       this.origins.set(Object.assign(/** @type {Error} */ (error), { stack }), `${service}.${endpoint}`);
+      if (service === "function" && endpoint === "Call" && Object(error).reason === "not_found") misspelt.add(Object(error));
       throw error;
     } finally {
       this.calls--;
     }
+  }
+
+  /** @param {Error} error @returns {never} */
+  fail(error) {
+    this.failure ??= error;
+    throw error;
+  }
+
+  /** @param {"advance" | "settle"} operation @param {object} args */
+  async wait(operation, args) {
+    const unawaited = new Error(`the test ended before t.${operation} did: add await`);
+    this.waits.add(unawaited);
+    await this.host.request(operation, args).finally(() => this.waits.delete(unawaited));
+  }
+
+  /** @param {number} ms */
+  sleep(ms) {
+    /** @type {Promise<void>} */
+    const sleeping = sleep(ms).then(() => void this.sleeps.delete(sleeping));
+    this.sleeps.add(sleeping);
+    return sleeping;
+  }
+
+  /** Waits for what the test did not await, because it may still fail or break an assertion. */
+  async finish() {
+    const [unawaited] = this.waits;
+    if (unawaited) throw unawaited;
+    if (this.sleeps.size) await Promise.all(this.sleeps).then(() => sleep(1));
+    if (this.calls) await this.host.request("settle", {});
+    if (this.failure) throw this.failure;
   }
 
   /** @param {unknown} stream @returns {AsyncIterableIterator<Fields>} */
@@ -323,7 +362,7 @@ function* differences(actual, expected, path = "") {
 }
 
 /** @param {any} error Whether the application refused or failed a call, as opposed to a mistake of the test. */
-const isRefusal = (error) => error?.name === "CommonsError" && !MISTAKES.includes(error.reason);
+const isRefusal = (error) => error?.name === "CommonsError" && !MISTAKES.includes(error.reason) && !misspelt.has(error);
 
 /** @param {unknown} work A promise, or a function that returns one. */
 async function outcomeOf(work) {
@@ -347,7 +386,7 @@ function assertionsOf(run) {
       const lines = [...differences(actual, expected)];
       const more = lines.splice(DIFFERENCES_MAX).length;
       if (more) lines.push(`and ${more} more`);
-      if (lines.length) throw new AssertionError(labelled(message, lines.join("\n")));
+      if (lines.length) run.fail(new AssertionError(labelled(message, lines.join("\n"))));
     },
 
     /** @param {unknown} condition @param {string} [message] */
@@ -355,7 +394,7 @@ function assertionsOf(run) {
       run.assertions++;
       if (condition instanceof Promise) throw new TypeError("the condition is a promise: add await");
       if (typeof condition === "function") throw new TypeError("the condition is a function: call it");
-      if (!condition) throw new AssertionError(message ?? `expected a true value, but got ${show(condition)}`);
+      if (!condition) run.fail(new AssertionError(message ?? `expected a true value, but got ${show(condition)}`));
     },
 
     /** @param {unknown} work @param {string} reason @param {string} [message] */
@@ -367,7 +406,7 @@ function assertionsOf(run) {
       const { ok, value, error } = await outcomeOf(work).catch((error) => (error?.reason === reason ? { error } : Promise.reject(error)));
       if (error?.reason === reason) return error;
       const found = ok ? `the call succeeded with ${show(value)}` : `got ${error.code} ${error.reason}: ${error.message}`;
-      throw Object.assign(failure, { message: labelled(message, `expected the error ${reason}, but ${found}`) });
+      run.fail(Object.assign(failure, { message: labelled(message, `expected the error ${reason}, but ${found}`) }));
     },
   };
 }
@@ -401,12 +440,12 @@ function testOf(run) {
     },
 
     /** @param {string} duration */
-    advance: async (duration) => void (await host.request("advance", { ms: milliseconds(duration) })),
+    advance: async (duration) => run.wait("advance", { ms: milliseconds(duration) }),
 
     /** @param {string} duration */
-    sleep: (duration) => sleep(milliseconds(duration)),
+    sleep: (duration) => run.sleep(milliseconds(duration)),
 
-    settle: async () => void (await host.request("settle", {})),
+    settle: () => run.wait("settle", {}),
 
     /** @param {string} prefix @param {FetchHandler} handler */
     onFetch(prefix, handler) {
@@ -438,8 +477,7 @@ export default async function run(exports, host, input) {
   const one = new Run(host, input.streams ?? []);
   const finish = async (/** @type {string} */ name) => {
     await tests[name](testOf(one));
-    // A call that the test did not await may still fail, or break an assertion.
-    if (one.calls) await host.request("settle", {});
+    await one.finish();
   };
   try {
     await Promise.race([one.answerFetches(), finish(input.test)]);

@@ -96,3 +96,5 @@ export const outerCall = caught((flow) => wallet("Create", flow));
 export const outerFetch = caught(() => fetch(process.env.CARRIER));
 export const outerTimer = caught(() => pause(1));
 export const outerRandom = caught(() => crypto.randomUUID());
+
+export const unstored = workflow((flow) => flow.step("ship", () => "x".repeat(60_000), { once: true }).catch((error) => error.outcome));

@@ -178,6 +178,11 @@ impl StepError {
         StepError { message, reason: reason.word.into(), code, is_unknown: false, is_final: true }
     }
 
+    /// Returns the error of an attempt that has done its work, but whose result cannot be stored.
+    pub fn unstored(message: impl Into<String>) -> StepError {
+        StepError { is_unknown: true, ..StepError::of(crate::api::LIMIT_EXCEEDED, message) }
+    }
+
     /// Returns the error of an attempt that was cut off.
     pub fn unknown(message: impl Into<String>) -> StepError {
         let unknown = StepError::of(Reason::internal("interrupted"), message);

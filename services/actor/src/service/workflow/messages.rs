@@ -178,7 +178,7 @@ impl Journal {
     /// Records how an attempt has ended, even if the run has been cancelled meanwhile.
     fn record(&mut self, attempt: &str, mut report: Report) {
         if let Err(why) = self.check_room(&report.result) {
-            report.error.get_or_insert(StepError::of(LIMIT_EXCEEDED, why));
+            report.error.get_or_insert(StepError::unstored(why));
         }
         let (is_running, state) = (self.is_running(), &mut self.state);
         let is_meant = |step: &&mut StoredStep| step.status == StepStatus::Running && step.attempt == attempt;

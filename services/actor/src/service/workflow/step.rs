@@ -105,14 +105,14 @@ async fn execute(
     let ran = Guest { label, settings, digest, code: &read }.run_recording(job, &context, request, &effects).await;
     lines.extend(ran.logs.into_iter().map(|line| (line.level, line.text)));
     let mut report: Report = match ran.result {
-        Ok(response) => script::parse(&response).unwrap_or_else(|why| failed(StepError::of(LIMIT_EXCEEDED, why))),
+        Ok(response) => script::parse(&response).unwrap_or_else(|why| failed(StepError::unstored(why))),
         Err(error) if error.outcome == wire::Outcome::NotRun => return Err(error),
         // The next replay meets the same error, and fails the run.
         Err(error) if error.is(&BAD_ENV) || error.is(&BAD_CODE) => Report { is_missed: true, ..Report::default() },
         Err(error) => failed(StepError { reason: error.reason.into(), ..StepError::unknown(error.detail) }),
     };
     if let Err(why) = check_result(&report.result) {
-        report = failed(StepError::of(LIMIT_EXCEEDED, why));
+        report = failed(StepError::unstored(why));
     }
     let Some(mut error) = report.error else { return Ok(Report { refused: vec![], ..report }) };
     error.message = cut(error.message);

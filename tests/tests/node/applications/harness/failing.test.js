@@ -51,3 +51,15 @@ export const numberAsDuration = (t) => t.advance(60);
 
 // t.as needs null, or a user
 export const unawaitedUser = (t) => t.as(t.createUser("ann"));
+
+// expected 2, but got 1
+export const caughtAssertion = (t) => Promise.allSettled([(async () => t.equal(1, 2))()]);
+
+// expected 2, but got 1
+export const assertionAfterUnawaitedSleep = (t) => (t.ok(true), void t.sleep("1s").then(() => t.equal(1, 2)));
+
+// the test ended before t.advance did
+export const unawaitedAdvance = (t) => (t.ok(true), void t.advance("1h"));
+
+// not_found
+export const misspeltFunction = (t) => (t.ok(true), t.together([t.owner.function.call({ name: "rely" })]));
