@@ -13,5 +13,6 @@ export default async (t) => {
 
   t.ok(charges.length <= 1, `the card was charged ${charges.length} times`);
   const { balance } = await t.owner.wallet.balance({ id: ann.id });
-  t.equal(balance, topUp.ok ? "20" : "0", "the wallet");
+  // A retry can fail after the first attempt has credited the wallet, so an error does not mean that nothing happened.
+  if (topUp.ok || balance !== "0") t.equal([balance, charges.length], ["20", 1], "the wallet and the charges");
 };
