@@ -3508,9 +3508,9 @@ example!(wordle_delete_1, "wordle", "Delete", r#"{"player":"ada"}"#, |client| {
     }).await?;
 });
 
-example!(workflow_deploy_1, "workflow", "Deploy", r#"{"source":"export const review = workflow(async (flow, { title }) => { if (!await flow.waitFor('approval')) throw 'rejected'; return title })","runtime":"","name":"","env_vars":{},"scopes":["none"],"timeout":0,"memory":0,"schedule":null,"topic":null}"#, |client| {
+example!(workflow_deploy_1, "workflow", "Deploy", r#"{"source":"export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })","runtime":"","name":"","env_vars":{},"scopes":["none"],"timeout":0,"memory":0,"schedule":null,"topic":null}"#, |client| {
     let reply = client.call(workflow::DeployRequest::default()
-        .source("export const review = workflow(async (flow, { title }) => { if (!await flow.waitFor('approval')) throw 'rejected'; return title })".into())
+        .source("export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })".into())
         .scopes(vec!["none".into()])).await?;
 });
 
@@ -3528,11 +3528,12 @@ example!(workflow_start_2, "workflow", "Start", r#"{"name":"review","id":"post-2
         .input(wire::Json(serde_json::json!({"title":"Hello"})))).await?;
 });
 
-example!(workflow_signal_1, "workflow", "Signal", r#"{"name":"review","id":"post-1","signal":"approval","value":false}"#, |client| {
+example!(workflow_signal_1, "workflow", "Signal", r#"{"name":"review","id":"post-1","signal":"approval","value":"no"}"#, |client| {
     let reply = client.call(workflow::SignalRequest::default()
         .name("review".into())
         .id("post-1".into())
-        .signal("approval".into())).await?;
+        .signal("approval".into())
+        .value(wire::Json(serde_json::json!("no")))).await?;
 });
 
 example!(workflow_status_1, "workflow", "Status", r#"{"name":"review","id":"post-1"}"#, |client| {

@@ -7,7 +7,7 @@ use service_support_guest::code::digest;
 use std::time::Duration;
 
 pub const REVIEW: &str = "export const review = workflow(async (flow, { title }) => { \
-    if (!await flow.waitFor('approval')) throw 'rejected'; return title })";
+    if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })";
 
 pub fn add(service: Service) -> Service {
     let (name, first, second) = (|| "review".to_string(), || "post-1".to_string(), || "post-2".to_string());
@@ -32,7 +32,7 @@ pub fn add(service: Service) -> Service {
         )
         .example(
             "Send it a signal",
-            SignalRequest::default().name(name()).id(first()).signal("approval".into()).value(Json(json!(false))),
+            SignalRequest::default().name(name()).id(first()).signal("approval".into()).value(Json(json!("no"))),
             SignalResponse {},
         )
         .example(
