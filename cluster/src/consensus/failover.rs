@@ -43,7 +43,7 @@ pub(super) struct Failover {
 }
 
 struct NextCampaign {
-    /// The campaign is cancelled if the replica leaves this term, because an election is then under way.
+    /// The campaign is cancelled if the replica leaves this term, because an election is then in progress.
     term: u64,
     ticks_left: usize,
     /// The ticks in which every voter has one turn.

@@ -63,7 +63,7 @@ pub enum Mutant {
     CampaignForEver,
     /// Early campaigns continue after a message from the leader (Raft §11).
     CampaignDespiteLeader,
-    /// Early campaigns continue while an election is under way (Raft §11).
+    /// Early campaigns continue while an election is in progress (Raft §11).
     InterruptElections,
     /// A candidate waits for its election timeout after a split vote (Raft §11).
     WaitAfterSplitVote,
