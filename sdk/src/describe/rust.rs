@@ -184,9 +184,11 @@ impl Writer<'_> {
     /// Returns whether the value is its type's default, which an example leaves out.
     fn is_zero(&self, schema: &Value, value: &Value) -> bool {
         let may_be_null = schema["anyOf"].is_array() || schema["type"].is_array();
+        // The default of a field that takes any JSON is null, so `false`, `0` and `""` have to be written out.
+        let takes_any_json = schema["type"].is_null() && schema["$ref"].is_null();
         match value {
             Value::Null => true,
-            _ if may_be_null => false,
+            _ if may_be_null || takes_any_json => false,
             Value::Bool(value) => !value,
             Value::Number(n) => n.as_f64() == Some(0.0),
             Value::String(text) => text.is_empty(),
