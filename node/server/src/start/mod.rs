@@ -42,6 +42,7 @@ use budget::Budget;
 use cluster::gossip::Gossip;
 use cluster::runtime::threads::OnFatal;
 use cluster::trust::Keyring;
+use futures::future::BoxFuture;
 use sdk::Service;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -83,6 +84,29 @@ pub async fn run(config: Config, services: Vec<Service>, stop: Stop, ready: OnRe
 
 /// Like [`run`], with optional settings.
 pub async fn run_with(
+    config: Config,
+    options: Options,
+    services: Vec<Service>,
+    stop: Stop,
+    ready: OnReady,
+) -> Result<(), StartError> {
+    boxed_stages(config, options, services, stop, ready).await
+}
+
+/// The body of an `async fn` is compiled in the crate that awaits it. Boxing the future here keeps the node's loops in
+/// this crate, and out of the command line's, which is optimised for size.
+#[inline(never)]
+fn boxed_stages(
+    config: Config,
+    options: Options,
+    services: Vec<Service>,
+    stop: Stop,
+    ready: OnReady,
+) -> BoxFuture<'static, Result<(), StartError>> {
+    Box::pin(stages(config, options, services, stop, ready))
+}
+
+async fn stages(
     mut config: Config,
     options: Options,
     services: Vec<Service>,
