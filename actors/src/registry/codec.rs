@@ -13,6 +13,11 @@ use wire::coerce::{Coercer, Origin};
 use wire::error::reasons;
 use wire::rpc::Body;
 
+/// The objects in which the server may put the field `context`: a request, and the request inside an end user's call.
+/// The field is not in the schema, so that callers cannot set it, and coercion therefore drops it.
+const CONTEXT_PARENTS: [&str; 2] = ["", "/request"];
+const CONTEXT: &str = "context";
+
 /// The encoding of a body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Codec {
@@ -41,8 +46,8 @@ impl ServiceEntry {
                 Err(reasons::OTHER_SCHEMA.refuse("this node's types are of another version: send JSON"))
             }
             Body::Json(text) => {
-                let body = (endpoint.request_from_json)(coerce(endpoint.request, &text.0)?)?;
-                Ok((body.into(), Codec::Json))
+                let (request, _) = coerce_request(endpoint, parse(&text.0)?)?;
+                Ok(((endpoint.request_from_json)(request)?.into(), Codec::Json))
             }
         }
     }
@@ -59,7 +64,7 @@ impl ServiceEntry {
             // A binary reply uses the same type versions as the request, which are those of this binary.
             Body::Binary { bytes, .. } => Ok(bytes.0.into()),
             Body::Json(text) => {
-                let json = coerce(endpoint.response, &text.0).map_err(ran)?;
+                let json = parse(&text.0).and_then(|json| coerce(endpoint.response, json)).map_err(ran)?;
                 (endpoint.response_from_json)(json).map(Bytes::from).map_err(ran)
             }
         }
@@ -103,9 +108,33 @@ fn to_json(schema: fn() -> Value, strict: Value) -> Body {
     Body::Json(wire::Bytes(wire::exact::print(Coercer::of(&schema()).render(strict).to_string()).into_bytes()))
 }
 
-fn coerce(schema: fn() -> Value, text: &[u8]) -> Result<Value, Error> {
+/// Returns whether a request has a `context` outside its schema.
+pub(crate) fn has_context(endpoint: &Endpoint, body: &Bytes) -> Result<bool, Error> {
+    Ok(coerce_request(endpoint, (endpoint.request_to_json)(body)?)?.1)
+}
+
+/// Coerces a request and keeps its `context`. It also returns whether there was one.
+fn coerce_request(endpoint: &Endpoint, json: Value) -> Result<(Value, bool), Error> {
+    let contexts = CONTEXT_PARENTS.map(|parent| json.pointer(parent).and_then(|object| object.get(CONTEXT)).cloned());
+    let (mut request, mut has_context) = (coerce(endpoint.request, json)?, false);
+    for (parent, context) in CONTEXT_PARENTS.into_iter().zip(contexts) {
+        if let (Some(Value::Object(fields)), Some(context)) = (request.pointer_mut(parent), context)
+            && !context.is_null()
+            && !fields.contains_key(CONTEXT)
+        {
+            fields.insert(CONTEXT.into(), context);
+            has_context = true;
+        }
+    }
+    Ok((request, has_context))
+}
+
+fn parse(text: &[u8]) -> Result<Value, Error> {
     let text = std::str::from_utf8(text).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
-    let mut json = wire::exact::parse(text).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
+    wire::exact::parse(text).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))
+}
+
+fn coerce(schema: fn() -> Value, mut json: Value) -> Result<Value, Error> {
     let coercer = Coercer::of(&schema());
     wire::exact::restrict(&mut json, &coercer, wire::Formats::KNOWN.newest);
     coercer.coerce(json, Origin::Json).map_err(Error::from)

@@ -11,7 +11,7 @@ use crate::groups::view::ClusterView;
 use crate::peers::PeerError;
 use crate::protocol::{self, CallHeader, CallRequest, PeerReply, PeerRequest, PeerResponse};
 use crate::registry::ServiceEntry;
-use crate::registry::codec::Codec;
+use crate::registry::codec::{Codec, has_context};
 use crate::system::account_data::ACCOUNT_SERVICE;
 use sdk::Error;
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use wire::error::reasons;
 use wire::ids::NodeId;
 use wire::rpc::RequestId;
-use wire::{Kind, Outcome};
+use wire::{Format, Kind, Outcome};
 
 /// A node that failed to respond is the last choice for this long afterwards.
 const AVOID_TIME: Duration = Duration::from_secs(2);
@@ -140,7 +140,10 @@ impl Forwarder {
             };
             match result {
                 Ok(answer) => return Ok(answer),
-                Err(error) if error.is(&reasons::OTHER_SCHEMA) && codec == Codec::Binary => codec = Codec::Json,
+                Err(error) if error.is(&reasons::OTHER_SCHEMA) && codec == Codec::Binary => {
+                    self.check_json_is_safe(call, node)?;
+                    codec = Codec::Json;
+                }
                 Err(error) => {
                     let retryable = error.outcome == Outcome::NotRun
                         && [reasons::NOT_RUN, reasons::STOPPING, reasons::OVERLOADED].iter().any(|r| error.is(r));
@@ -148,6 +151,18 @@ impl Forwarder {
                 }
             }
         }
+    }
+
+    /// A node from before format 5 drops the `context` of a JSON request. A function would then run without its request
+    /// id, and a retry would repeat its writes. Such a call is left to a node that has been upgraded.
+    fn check_json_is_safe(&self, call: &Call, node: NodeId) -> Result<(), Failure> {
+        let is_upgraded = self.cluster.meta().active >= Format::V5;
+        if is_upgraded || !has_context(&call.endpoint, &call.body).map_err(Failure::fatal)? {
+            return Ok(());
+        }
+        let service = call.endpoint.service;
+        let detail = format!("{node} runs {service} with an earlier release: upgrade a node that runs {service}");
+        Err(Failure { error: reasons::UPGRADE_PENDING.refuse(detail), leader_hint: None, retryable: true, free: true })
     }
 
     fn nodes_running(&self, service: &str) -> Vec<NodeId> {

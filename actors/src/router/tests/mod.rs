@@ -2,6 +2,7 @@
 
 mod batching;
 mod cluster;
+mod context;
 mod failing;
 mod fixture;
 mod formats;
