@@ -15,7 +15,7 @@ mod tests;
 use crate::api::*;
 use access::{checked, rules};
 use database::routing;
-use handlers::{groups, indexes, reads, search, writes};
+use handlers::{earlier, groups, indexes, reads, search, writes};
 use index::{arrays, instants, postings};
 use live::{feed, history, watch};
 use sdk::end_user::NOT_ALLOWED;
@@ -318,6 +318,7 @@ fn open_to_end_users(service: Service) -> Service {
         .user_handler(Audience::Anybody, reads::user_read)
         .user_handler(Audience::Anybody, reads::user_count)
         .user_handler(Audience::Anybody, groups::user_aggregate)
+        .handler(earlier::user_aggregate)
         .user_handler(Audience::Anybody, search::user_search)
         .user_stream(Audience::Anybody, watch::user_watch)
 }

@@ -2,6 +2,7 @@
 //! the entities of a table.
 
 pub mod calls;
+pub mod earlier;
 pub mod groups;
 pub mod indexes;
 pub mod reads;

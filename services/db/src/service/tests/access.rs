@@ -44,6 +44,15 @@ fn a_table_without_rules_looks_like_one_that_does_not_exist() {
 }
 
 #[test]
+fn an_aggregate_that_release_0_1_1_forwards_is_answered_under_the_read_rule() {
+    let request = AggregateV2Request::default().field("n".into());
+    let forwarded = crate::service::handlers::earlier::UserAggregateRequest { user: end_user("ann"), request };
+    let sandbox = holding(0, json!([{"owner": "ann", "n": 1}, {"owner": "bob", "n": 2}]));
+    set_rules(&sandbox, "owner == $user");
+    assert_eq!(sandbox.call(forwarded).unwrap().count, 1);
+}
+
+#[test]
 fn only_the_record_endpoints_are_open_to_end_users() {
     let service = service();
     let public = service.endpoints().filter(|endpoint| !endpoint.internal && endpoint.extends.is_none());
