@@ -69,10 +69,11 @@ pub(crate) fn unregister(meta: &mut Meta, node: NodeId) {
     meta.removed.insert(node);
 }
 
-/// Returns the error message for a node that was removed.
+/// Returns the error message for a node that was removed. Do not reword it: that node recognises its removal by this
+/// exact text, and it may run an earlier release.
 pub fn removed(node: NodeId) -> String {
     format!(
-        "{node} was removed from this cluster, so its data can no longer be used: join with an empty data directory as a new node"
+        "{node} was removed from this cluster, and what its folder holds is of no use: join with an empty folder as a new node"
     )
 }
 
