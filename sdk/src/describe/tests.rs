@@ -211,6 +211,13 @@ fn rust_examples_write_every_kind_of_field_with_its_type() {
 }
 
 #[test]
+fn rust_examples_keep_false_in_a_field_that_takes_any_json() {
+    let request = serde_json::json!({"flag": false, "free": false});
+    let code = super::rust::call("odd", wire::Kind::Command, &put().request, &request);
+    assert!(code.contains("free: wire::Json(serde_json::json!(false))") && !code.contains("flag"), "{code}");
+}
+
+#[test]
 fn shell_examples_omit_fields_with_default_values() {
     let little = &put().examples[1];
     assert_eq!(little.cli, "commons call odd Put --id a");
