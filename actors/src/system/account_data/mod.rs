@@ -126,7 +126,16 @@ impl<'a> AccountTasks<'a> {
     }
 
     async fn export(&self, request: &ExportRequest) -> Result<ExportResponse, Error> {
-        portable_service(self.system, &request.service)?;
+        let public = portable_service(self.system, &request.service)?.definition.endpoints().filter(|it| !it.internal);
+        let is_pending = public.map(|endpoint| endpoint.since).min() > Some(self.system.cluster.meta().active);
+        match self.export_page(request).await {
+            // A node of the previous release lacks the service, which cannot have rows before its format is active.
+            Err(error) if is_pending && error.is(&reasons::NO_SUCH_SERVICE) => Ok(ExportResponse::default()),
+            page => page,
+        }
+    }
+
+    async fn export_page(&self, request: &ExportRequest) -> Result<ExportResponse, Error> {
         let groups: Vec<GroupId> = self.system.cluster.data_groups().collect();
         let (mut nth, mut from): (usize, Bytes) = match request.cursor.as_str() {
             "" => Default::default(),
