@@ -200,8 +200,13 @@ impl Replica {
             return;
         }
         // A log that is long only for the archive's sake must not cost a peer its hold.
-        if self.node.store().bytes() > settings.held_bytes_max && self.archive_hold.is_none() {
-            self.outgoing.release_holds();
+        let is_too_long = self.node.store().bytes() > settings.held_bytes_max && self.archive_hold.is_none();
+        if is_too_long && self.outgoing.release_holds() {
+            tracing::warn!(
+                group = %self.group,
+                limit_mib = settings.held_bytes_max >> 20,
+                "a replica's move will start again, because too much was written during it: write less, or raise --memory"
+            );
         }
         self.purge(settings.window_bytes_max / 2, settings);
         if self.node.store().bytes() > settings.window_bytes_max && self.awaits_flush() {

@@ -48,6 +48,9 @@ impl SnapshotCache {
     }
 }
 
+/// A retained log of this size has the highest pressure, even if the node has the memory for a longer one.
+const FULL_PRESSURE_BYTES: usize = 128 << 20;
+
 /// A peer that is catching up from a snapshot. It is tracked until it has nearly the whole log.
 struct PeerTransfer {
     /// The log after this index is retained for the peer. It starts at the snapshot's index and follows the peer's
@@ -78,11 +81,12 @@ impl Outgoing {
         self.streams.values().filter_map(|stream| stream.hold).min()
     }
 
-    /// Stops retaining the log for peers, because it has grown too long.
-    pub(super) fn release_holds(&mut self) {
-        for stream in self.streams.values_mut() {
-            self.outrun |= stream.hold.take().is_some();
-        }
+    /// Stops retaining the log for peers, because it has grown too long. Returns whether it was retained for any.
+    pub(super) fn release_holds(&mut self) -> bool {
+        let was_held = self.hold().is_some();
+        self.streams.values_mut().for_each(|stream| stream.hold = None);
+        self.outrun |= was_held;
+        was_held
     }
 
     pub(super) fn moved(&mut self, to: ReplicaId, deadline: Duration) {
@@ -100,7 +104,7 @@ impl Outgoing {
         match (self.streams.is_empty(), self.outrun) {
             (true, _) => 0,
             (false, true) => 8,
-            (false, false) => (log_bytes * 8 / settings.held_bytes_max.max(1)).min(8) as u8,
+            (false, false) => (log_bytes * 8 / settings.held_bytes_max.clamp(1, FULL_PRESSURE_BYTES)).min(8) as u8,
         }
     }
 }

@@ -170,7 +170,8 @@ impl Receiver {
     fn fits(&self, head: &SnapshotHead) -> Result<(), ReceiveError> {
         let free = self.disk.free_bytes();
         match self.disk.level() {
-            DiskLevel::Fine => Ok(()),
+            // The free space is 0 until it has been measured.
+            DiskLevel::Fine if free == 0 || head.bytes < free => Ok(()),
             DiskLevel::Low if head.bytes < free / 2 => Ok(()),
             _ => Err(ReceiveError::NoDiskSpace { bytes: head.bytes, free }),
         }

@@ -69,6 +69,7 @@ impl Budget {
         let usual = consensus::Settings::default();
         consensus::Settings {
             all_windows_bytes_max: self.share(16, 32 * MIB, usual.all_windows_bytes_max),
+            held_bytes_max: self.share(32, usual.held_bytes_max as u64, 1 << 30),
             archive_bytes_max: self.share(8, 64 * MIB, usual.archive_bytes_max),
             ..usual
         }
@@ -116,10 +117,12 @@ mod tests {
     fn the_cache_the_write_buffer_and_the_logs_grow_with_the_budget() {
         let mib = |budget: u64| {
             let budget = Budget { memory_bytes: budget * MIB, files: Shares::of(1024) };
-            let (engine, logs) = (budget.engine(), budget.consensus().all_windows_bytes_max);
-            [engine.block_cache_bytes, engine.write_buffer_bytes, logs].map(|bytes| bytes >> 20)
+            let (engine, logs) = (budget.engine(), budget.consensus());
+            [engine.block_cache_bytes, engine.write_buffer_bytes, logs.all_windows_bytes_max, logs.held_bytes_max]
+                .map(|bytes| bytes >> 20)
         };
-        let expected = [[16, 8, 32], [32, 8, 128], [32, 32, 256], [256, 32, 256], [1024, 32, 256]];
+        let expected =
+            [[16, 8, 32, 128], [32, 8, 128, 128], [32, 32, 256, 256], [256, 32, 256, 1024], [1024, 32, 256, 1024]];
         assert_eq!([512, 2 << 10, 8 << 10, 64 << 10, 1 << 20].map(mib), expected);
     }
 }
