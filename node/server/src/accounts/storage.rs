@@ -19,6 +19,8 @@ const KEPT: &str = "~replies";
 const REST_MIN: Duration = Duration::from_secs(1);
 /// Measuring reads every row, so a node then pauses for this multiple of the time that it took.
 const REST_FACTOR: u32 = 50;
+/// One measurement may take much longer than a call, or the quota of an account with very many rows would not hold.
+const MEASURING_MAX: Duration = Duration::from_secs(3600);
 
 /// Returns whether the account has reached this storage quota, according to the last measurement.
 pub fn is_full(account: &Account, quota: &Quota) -> bool {
@@ -44,7 +46,7 @@ pub async fn watch(tenant: &Tenant) {
 }
 
 async fn measure(inside: &dyn Dispatch, account: &Account) -> Result<(), Error> {
-    let deadline = Instant::now() + DEADLINE_MAX;
+    let deadline = Instant::now() + MEASURING_MAX;
     let told = ask(inside, &StoredRequest { account: account.account.clone() }, deadline).await?;
     let kept = (told.kept_bytes > 0).then(|| Stored { service: KEPT.into(), bytes: told.kept_bytes as i64 });
     let stored: Vec<_> = told
