@@ -21,6 +21,9 @@ pub static DELETIONS: Table<String, Deletion> = Table::new("deletions").large();
 
 /// The most records that one step changes. Tests use few, so that small deletions take many steps.
 const STEP_RECORDS: usize = if cfg!(test) { 8 } else { 200 };
+/// After this many deletions, the rest are found by a scan. A search starts from the beginning in every step, and the
+/// storage engine has to skip all that was deleted so far.
+const SEARCHED_MAX: i64 = if cfg!(test) { 16 } else { 50_000 };
 /// The pause between steps, in which the shard serves other calls.
 pub const STEP_PAUSE: Duration = Duration::from_millis(2);
 const RUNNING_MAX: usize = 10;
@@ -180,7 +183,7 @@ impl<'a> Step<'a> {
     /// Returns the next records that may match, and whether no others can.
     fn candidates(&mut self, rows: &View, query: &Query) -> Result<(Vec<Record>, bool)> {
         let until = self.deletion.until;
-        if self.deletion.scanned.is_none() {
+        if self.deletion.scanned.is_none() && self.deletion.status.deleted < SEARCHED_MAX {
             match find::records(rows, &Part::load(rows)?, query, STEP_RECORDS, &mut { READ_BUDGET }) {
                 Ok(found) if found.len() < STEP_RECORDS || found.iter().any(|record| record.created <= until) => {
                     let is_last = found.len() < STEP_RECORDS;
