@@ -153,6 +153,35 @@ async fn a_failed_message_and_a_watch_leave_nothing_behind() {
 }
 
 #[tokio::test]
+async fn a_watch_that_returns_false_keeps_the_user_out() {
+    #[derive(Default, Serialize, Deserialize)]
+    struct Room;
+    #[derive(Deserialize)]
+    struct MayWatch {}
+    impl Class for Room {
+        const NAME: &str = "Room";
+    }
+    impl Message<Room> for MayWatch {
+        const METHOD: &str = "watch";
+        type Reply = bool;
+    }
+    impl Actor for Room {
+        fn methods() -> Methods<Self> {
+            Methods::new().open::<MayWatch>()
+        }
+    }
+    impl Handle<MayWatch> for Room {
+        async fn handle(&mut self, _: MayWatch, _: &mut Context<Self>) -> Result<bool, Failure> {
+            Ok(false)
+        }
+    }
+    let turn = json!({"key": "k", "messages": [{"id": "m", "method": "watch", "args": {}}]});
+    let reader: Reader = Arc::new(|request| Box::pin(std::future::ready(stored_rows(&request))));
+    let commit = turn::run(&Room::methods(), serde_json::from_value(turn).unwrap(), reader).await;
+    assert_eq!(commit["outcomes"], json!([{"id": "m", "result": false}]));
+}
+
+#[tokio::test]
 async fn old_state_is_upgraded_once_and_filled_from_the_default() {
     let commit = run(json!({"total": 5}), 1, &[step(""), step("")]).await;
     assert_eq!((&commit["state"], &commit["state_version"]), (&json!({"count": 7.0, "step": 1.0}), &json!(2)));

@@ -45,6 +45,8 @@ pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Read
         }
         let mut outcome = json!({"id": cx.envelope.id});
         match cx.failure.take().map_or(handled, Err) {
+            // A watch has no effects, and its result matters only if it keeps the user out.
+            Ok((Value::Bool(false), _)) if cx.envelope.method == WATCH => outcome["result"] = false.into(),
             Ok(_) if cx.envelope.method == WATCH => {}
             Ok((result, new_state)) => {
                 (outcome["result"], state, state_version) = (result, new_state, A::STATE_VERSION);
