@@ -6,7 +6,7 @@ use super::simulated::Simulated;
 use crate::lock;
 use rand::RngCore;
 use rustix::time::{ClockId, clock_gettime};
-use service_support_guest::engine::{Failure, Limits};
+use service_support_guest::engine::{Failure, Limits, MEMORY_IN_USE};
 use service_support_guest::http::{HEADERS_MAX, Header};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -108,7 +108,10 @@ impl Call {
             return Err(Failure::Limit(format!("the function needs more than its {mib} MiB of memory")).into());
         }
         if !self.running.as_mut().is_some_and(|running| running.reserve(bytes as u64, self.shared_memory_bytes)) {
-            let why = "the functions that are running on this node have used up the memory that they share";
+            let why = match self.memory_bytes as u64 > self.shared_memory_bytes / 2 {
+                true => "the function needs more memory than this node has for the functions of one account",
+                false => MEMORY_IN_USE,
+            };
             return Err(Failure::Limit(why.into()).into());
         }
         Ok(true)

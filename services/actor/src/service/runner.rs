@@ -19,6 +19,8 @@ use wire::Outcome as CallOutcome;
 const UNRETRIED_KEPT: Duration = Duration::from_secs(120);
 /// A job makes way for other actors after this many turns.
 const JOB_TURNS_MAX: u32 = 16;
+/// In this many attempts, which take about three seconds, a job leaves a turn to a caller who is running it.
+const JOB_YIELDS_MAX: u32 = 5;
 /// How often a caller tries again to run a turn after a temporary error, and the delay before it does.
 const RETRIES_MAX: u32 = 50;
 const RETRY_AFTER: Duration = Duration::from_millis(200);
@@ -105,7 +107,9 @@ async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted) -
 pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
     let (cx, (class, key)) = (&fresh(&job), split(&entity));
     let _job = load::enter_job(cx, Work::Run)?;
-    let running = load::enter(cx, Work::Turn(entity.clone()), 1);
+    // A caller's turn ends with the caller's deadline, so callers who retry a slow turn could keep the job out for ever.
+    let runners_max = if job.attempt() > JOB_YIELDS_MAX { u32::MAX } else { 1 };
+    let running = load::enter(cx, Work::Turn(entity.clone()), runners_max);
     let _running = running.ok_or_else(|| TOO_BUSY.refuse("this node is already running the actor"))?;
     let kept = if Mutant::KeepCode.is_on() { classes::find(cx, class).await? } else { None };
     for turn in 1..=JOB_TURNS_MAX {

@@ -9,7 +9,7 @@ use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
 use serde::de::DeserializeOwned;
 use service_support_guest::code::digest;
-use service_support_guest::engine::{Failure, Host, HostCall, HostReply, Report};
+use service_support_guest::engine::{Failure, Host, HostCall, HostReply, MEMORY_IN_USE, Report};
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpRequest, HttpResponse};
 use service_support_guest::run::{Guest, ReadCode};
@@ -64,6 +64,7 @@ pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
     let output = match result {
         Ok(response) => parse(&response).map_err(|why| problem(LIMIT_EXCEEDED, why)),
         Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_))) => return Err(failure.into()),
+        Err(Failure::Limit(why)) if why == MEMORY_IN_USE => return Err(Failure::Busy(why).into()),
         Err(Failure::Threw(why)) => Err(problem(CRASHED, why)),
         Err(failure) => Err(problem(CRASHED, failure.to_string())),
     };

@@ -100,11 +100,14 @@ fn a_chain_ends_at_its_depth_and_a_branching_one_within_its_budget() {
 }
 
 #[test]
-fn messages_wait_while_the_engine_is_busy() {
+fn messages_wait_while_the_engine_is_busy_or_others_use_its_memory() {
     let sandbox = sandbox();
     sandbox.provide(Arc::new(engine(|_, _| (vec![], Failure::Busy("busy".into()).into()))));
     send(&sandbox, "a", json!({"tag": 1}));
     (0..100).for_each(|_| sandbox.advance(SECOND));
+    let memory_in_use = service_support_guest::engine::MEMORY_IN_USE;
+    sandbox.provide(Arc::new(engine(move |_, _| (vec![], Failure::Limit(memory_in_use.into()).into()))));
+    (0..100).for_each(|_| sandbox.advance(3 * SECOND));
     assert_eq!((inspect(&sandbox, "a").actor.waiting, dead_letters(&sandbox, "a")), (1, vec![]));
     sandbox.provide(Arc::new(engine(|code, invocation| (vec![], answer(code, invocation)))));
     sandbox.advance(300 * SECOND);

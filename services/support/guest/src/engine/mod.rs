@@ -188,6 +188,9 @@ impl From<Failure> for Report {
     }
 }
 
+/// The text of the [`Failure::Limit`] that other guests have caused. The same work may succeed later.
+pub const MEMORY_IN_USE: &str = "the functions that are running on this node have used up the memory that they share";
+
 /// Why an invocation has no response. Each text is a full explanation for the guest's author.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Failure {
