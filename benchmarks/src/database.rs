@@ -5,6 +5,7 @@
 use crate::Bench;
 use crate::load;
 use crate::report::{Figure, figure, median};
+use crate::sizes::disk_mib;
 use crate::stores::{Commons, Http, records};
 use anyhow::{Context, Result, ensure};
 use client::Client;
@@ -19,6 +20,7 @@ const BATCH: u64 = 100;
 const LOADERS: u64 = 4;
 /// A query that reads more rows than this fails, which shows that a page reads only its own.
 const SCAN_ROWS: u64 = 100;
+const MOVE_MAX: Duration = Duration::from_secs(1800);
 
 pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let mut ours = Commons::start_with(bench, binary, 1, Some(1), "--move-rate 1GiB").await?;
@@ -27,19 +29,27 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     fill(&client, records).await?;
     let per_second = records as f64 / began.elapsed().as_secs_f64();
     let (examined, page_ms) = page(&ours, &client).await?;
+    let (state_mib, memory_mib) = (disk_mib(&ours.nodes[0].data.join("state"))?, ours.nodes[0].process.resident_mib()?);
+    eprintln!("dbsize: loaded {per_second:.0} records a second; a page takes {page_ms:.2} ms; moving the replica");
 
     let (is_moving, began) = (Cell::new(true), Instant::now());
     let moving = async {
-        move_to_new_node(bench, &mut ours).await?;
+        let moved = tokio::time::timeout(MOVE_MAX, move_to_new_node(bench, &mut ours)).await;
+        moved.with_context(|| format!("the move did not end; the log was:\n{}", ours.nodes[0].process.output()))??;
         is_moving.set(false);
         anyhow::Ok(began.elapsed())
     };
-    let (moved_in, (written, longest)) = try_join(moving, write_while(&client, &is_moving, records)).await?;
+    let (moved_in, (written, longest)) = try_join(moving, write_while(&client, &is_moving)).await?;
     ours.nodes.remove(0);
-    let count = call(&ours.client(&ours.account_token).await?, "Count", json!({"table": "app/tasks"})).await?;
-    ensure!(count["count"] == records + written, "LOST: {count} of {} records are on the new node", records + written);
+    let client = ours.client(&ours.account_token).await?;
+    for (table, expected) in [("app/tasks", records), ("app/later", written)] {
+        let count = call(&client, "Count", json!({"table": table})).await?;
+        ensure!(count["count"] == expected, "LOST: {count} of the {expected} records of {table} are on the new node");
+    }
     Ok(vec![
         figure("dbsize", format!("records loaded per second, of {records}"), per_second),
+        figure("dbsize", "MiB of state on disk", state_mib),
+        figure("dbsize", "MiB resident", memory_mib),
         figure("dbsize", "rows examined for a filtered and sorted page of 25", examined),
         figure("dbsize", format!("ms for that page under a team rule, within {SCAN_ROWS} rows"), page_ms),
         figure("dbsize", format!("s to move the replica during {written} writes"), moved_in.as_secs_f64()),
@@ -51,8 +61,8 @@ async fn call(client: &Client, endpoint: &str, request: Value) -> Result<Value> 
     client.call_json("db", endpoint, &request).await.with_context(|| format!("db.{endpoint}"))
 }
 
-async fn create(client: &Client, numbers: std::ops::Range<u64>) -> Result<()> {
-    let write = |n| json!({"table": "tasks", "record": records::task(&format!("team-{}", n % TEAMS), n)});
+async fn create(client: &Client, table: &str, numbers: std::ops::Range<u64>) -> Result<()> {
+    let write = |n| json!({"table": table, "record": records::task(&format!("team-{}", n % TEAMS), n)});
     call(client, "Transact", json!({"database": "app", "writes": numbers.map(write).collect::<Value>()}))
         .await
         .map(drop)
@@ -65,11 +75,13 @@ async fn fill(client: &Client, records: u64) -> Result<()> {
         "indexes": [{"fields": ["owner", "status", "score"]}],
     });
     let lookups = json!({"joined": "members.team where user == $user"});
-    let schema = json!({"database": "app", "lookups": lookups, "tables": {"members": {}, "tasks": tasks}});
+    // Ten million records fill a table, so the writes during the move go to another one.
+    let tables = json!({"members": {}, "tasks": tasks, "later": tasks});
+    let schema = json!({"database": "app", "lookups": lookups, "tables": tables});
     call(client, "SetSchema", schema).await?;
     let loader = async |number: u64| {
         for batch in (number..records / BATCH).step_by(LOADERS as usize) {
-            create(client, batch * BATCH..(batch + 1) * BATCH).await?;
+            create(client, "tasks", batch * BATCH..(batch + 1) * BATCH).await?;
         }
         anyhow::Ok(())
     };
@@ -100,7 +112,7 @@ async fn page(ours: &Commons, client: &Client) -> Result<(f64, f64)> {
 /// Drains the first node into a new one.
 async fn move_to_new_node(bench: &Bench, ours: &mut Commons) -> Result<()> {
     ours.add_node(bench).await?;
-    let operator = ours.client(&ours.token).await?;
+    let operator = ours.client(&ours.token).await?.with_deadline(Duration::from_secs(60));
     let wait_for = async |is_reached: fn(&Value) -> bool| {
         while !is_reached(&operator.call_json("_", "Nodes", &json!({})).await?["nodes"]) {
             load::wait(Duration::from_millis(200)).await;
@@ -113,11 +125,11 @@ async fn move_to_new_node(bench: &Bench, ours: &mut Commons) -> Result<()> {
 }
 
 /// Writes one record after another, and returns their number and the longest time that one took.
-async fn write_while(client: &Client, is_moving: &Cell<bool>, first: u64) -> Result<(u64, Duration)> {
+async fn write_while(client: &Client, is_moving: &Cell<bool>) -> Result<(u64, Duration)> {
     let (mut written, mut longest) = (0, Duration::ZERO);
     while is_moving.get() {
         let began = Instant::now();
-        create(client, first + written..first + written + 1).await?;
+        create(client, "later", written..written + 1).await?;
         (written, longest) = (written + 1, longest.max(began.elapsed()));
     }
     Ok((written, longest))

@@ -1,7 +1,7 @@
 //! Measures the cost of large numbers of rows and streams on one node.
 
 use crate::load::{KEYS, VALUE_BYTES, Writer};
-use crate::processes::resident_mib;
+use crate::processes::{anonymous_mib, resident_mib};
 use crate::report::{Figure, figure, median};
 use crate::stores::Commons;
 use crate::stores::actors::Actors;
@@ -104,7 +104,7 @@ pub async fn actors(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     const CALLERS: usize = 64;
     let (all, ours) = (bench.args.keys.min(1_000_000), Actors::in_scripts(bench, binary).await?);
     let (mut figures, mut created) = (Vec::new(), 0);
-    for count in [all / 10, all / 2, all] {
+    for count in [all / 10, all / 4, all / 2, all / 4 * 3, all] {
         let create = async |first: u64| {
             let mut caller = ours.caller().await?;
             for key in (first..count).step_by(CALLERS) {
@@ -120,13 +120,15 @@ pub async fn actors(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
             ours.commons.metrics(&ours.commons.nodes[0], names).await?.iter().sum::<f64>() / f64::from(1 << 20);
         figures.push(figure("actorsize", format!("MiB resident with {count} idle actors"), resident));
         figures.push(figure("actorsize", "MiB of that outside the state engine's caches", resident - engine));
+        let anonymous = ours.pids().into_iter().map(anonymous_mib).sum::<Result<f64>>()?;
+        figures.push(figure("actorsize", "MiB anonymous", anonymous));
     }
     ensure!(ours.caller().await?.count("0", 1).await? == 2, "LOST: the state of the first actor");
     Ok(figures)
 }
 
 /// Returns the size of the files in a directory. A file that is deleted meanwhile counts as 0.
-fn disk_mib(folder: &Path) -> Result<f64> {
+pub fn disk_mib(folder: &Path) -> Result<f64> {
     let blocks = std::fs::read_dir(folder)?.filter_map(|file| Some(file.ok()?.metadata().ok()?.blocks()));
     Ok(blocks.sum::<u64>() as f64 / 2048.0)
 }
