@@ -64,7 +64,6 @@ pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
     let output = match result {
         Ok(response) => parse(&response).map_err(|why| problem(LIMIT_EXCEEDED, why)),
         Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_))) => return Err(failure.into()),
-        Err(Failure::Limit(why)) if why == MEMORY_IN_USE => return Err(Failure::Busy(why).into()),
         Err(Failure::Threw(why)) => Err(problem(CRASHED, why)),
         Err(failure) => Err(problem(CRASHED, failure.to_string())),
     };
@@ -90,7 +89,11 @@ async fn execute(cx: &Cx, caller: &Context, guest: &Guest<'_>, body: String, tur
         _ => "a workflow can use fetch and commons.call only inside a step",
     };
     let host = TurnHost { cx, code: guest.code, turn, refusal, interrupted: OnceLock::new() };
-    let report = guest.run_confined(cx, caller, HttpRequest::post_json(URL.into(), body), &host).await?;
+    let mut report = guest.run_confined(cx, caller, HttpRequest::post_json(URL.into(), body), &host).await?;
+    // The script has had no effect, so it can wait for the memory as it waits for a busy engine.
+    if matches!(&report.result, Err(Failure::Limit(why)) if why == MEMORY_IN_USE) {
+        report.result = Err(Failure::Busy(MEMORY_IN_USE.into()));
+    }
     host.interrupted.into_inner().map_or(Ok(report), Err)
 }
 

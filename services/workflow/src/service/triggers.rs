@@ -67,7 +67,9 @@ pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
     let missed = schedule.missed(due, tx.now());
     set_tick(tx, missed.next)?;
     let fire = FireRequest { name: req.name, time: missed.latest.unwrap_or(due) };
-    tx.start(SCHEDULE, fire, Retry::after(&[BLOCKED_WAIT; 99])).map(|_| Done {})
+    // These waits add up to four days. The next time replaces the job.
+    let waits: Vec<_> = std::iter::successors(Some(BLOCKED_WAIT), |wait| Some(*wait + *wait / 10)).take(99).collect();
+    tx.start(SCHEDULE, fire, Retry::after(&waits)).map(|_| Done {})
 }
 
 pub async fn fire(job: Job, FireRequest { name, time }: FireRequest) -> Result<()> {

@@ -144,12 +144,13 @@ impl Wanted {
     }
 }
 
+pub const WOULD_REPEAT: &str = "an earlier attempt may have had an effect, which another attempt would repeat";
+
 impl StoredStep {
     /// Returns the next attempt, or fails the step if that could repeat an effect.
     fn begin(&mut self, state: &mut State, entity: &str) -> Option<RunStepRequest> {
         if self.is_too_old(state.updated) || self.policy.once && self.failures > 0 {
-            let why = "an earlier attempt may have had an effect, which another attempt would repeat";
-            self.fail(state, StepError::unknown(why));
+            self.fail(state, StepError::unknown(WOULD_REPEAT));
             return None;
         }
         (state.attempts, self.attempts) = (state.attempts + 1, self.attempts + 1);

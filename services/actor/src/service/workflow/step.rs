@@ -5,7 +5,7 @@
 
 use super::journal::{Journal, Kind, StepError, StepStatus, StoredStep, cut, key};
 use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
-use super::replay::check_result;
+use super::replay::{WOULD_REPEAT, check_result};
 use crate::api::runs::*;
 use crate::api::*;
 use crate::service::load::{self, Work};
@@ -18,6 +18,7 @@ use sdk::prelude::*;
 use serde_json::json;
 use service_support_guest::code::digest;
 use service_support_guest::effects::Effects;
+use service_support_guest::engine::MEMORY_IN_USE;
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::HttpRequest;
 use service_support_guest::run::Guest;
@@ -72,6 +73,10 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     let mut lines = vec![];
     let effect = async {
         match &loaded {
+            // The job has waited so long that the request ids of an earlier attempt may have expired.
+            Some(_) if req.number > 1 && step.is_too_old(cx.node_context().now()) => {
+                Ok(failed(StepError { is_final: true, ..StepError::unknown(WOULD_REPEAT) }))
+            }
             Some(loaded) => execute(job, loaded, &journal, step, &req, &mut lines).await,
             None => Ok(Report { is_missed: true, ..Report::default() }),
         }
@@ -85,7 +90,7 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     cx.call(end.report(Json(json!(report)))).await.map(drop)
 }
 
-/// Runs the step. An error means that it has not begun.
+/// Runs the step. An error means that the job may run it again.
 async fn execute(
     job: &Job,
     loaded: &Loaded,
@@ -107,6 +112,8 @@ async fn execute(
     let mut report: Report = match ran.result {
         Ok(response) => script::parse(&response).unwrap_or_else(|why| failed(StepError::unstored(why))),
         Err(error) if error.outcome == wire::Outcome::NotRun => return Err(error),
+        // Other guests are at fault, so the attempt is repeated as it is after a lost node.
+        Err(error) if !step.policy.once && error.detail.starts_with(MEMORY_IN_USE) => return Err(error),
         // The next replay meets the same error, and fails the run.
         Err(error) if error.is(&BAD_ENV) || error.is(&BAD_CODE) => Report { is_missed: true, ..Report::default() },
         Err(error) => failed(StepError { reason: error.reason.into(), ..StepError::unknown(error.detail) }),

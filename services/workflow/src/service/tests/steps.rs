@@ -1,7 +1,7 @@
 //! Attempts, retries, interruptions, deploys under running work, and limits.
 
 use super::*;
-use service_support_guest::engine::Failure;
+use service_support_guest::engine::{Failure, MEMORY_IN_USE};
 
 const LEASE: Duration = Duration::from_secs(10);
 
@@ -69,6 +69,21 @@ fn a_once_step_waits_for_a_busy_engine_and_is_repeated_only_by_force() {
     assert_eq!(test.begun(), "ship");
     test.retry(true).unwrap();
     assert_eq!((test.shown().as_str(), test.effects().as_str()), ("completed, ship completed 2", "Ship"));
+}
+
+#[test]
+fn steps_and_replays_wait_while_other_functions_use_the_memory() {
+    let test = Test::started(json!([[step("pay", &["Debit"])], [wait("go", None)]]));
+    let crowd = || test.world.lock().failures = vec![Failure::Limit(MEMORY_IN_USE.into()); 3];
+    let pass_time = || (0..30).for_each(|_| test.advance(SECOND));
+    crowd();
+    pass_time();
+    assert!(test.shown().starts_with("running, pay completed 1"), "{}", test.shown());
+    crowd();
+    // The signal is stored, although its caller may not learn the outcome in time.
+    let _ = test.signal("go", json!(7));
+    pass_time();
+    assert_eq!((test.run().status.as_str(), test.effects().as_str()), ("completed", "Debit"));
 }
 
 #[test]
