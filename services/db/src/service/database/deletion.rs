@@ -5,15 +5,17 @@
 //! checks that no `restrict` reference would stop it halfway.
 
 use super::references::{self, Plan};
-use super::schema::{OnDelete, Schema, TableSchema};
+use super::schema::{OnDelete, Schema, Setter, TableSchema};
 use super::survey::{self, Survey};
 use super::transaction::{self, READ_BUDGET, Transaction};
 use super::{catalog, misfits};
 use crate::api::{inner::*, *};
 use crate::service::query::{self, Query, find};
+use crate::service::record::field;
 use crate::service::table::head::TableState;
 use crate::service::table::part::{self, Part, Record};
 use sdk::prelude::*;
+use service_support_query::syntax::Expr;
 use std::time::Duration;
 
 /// The deletions that went on in the background, by id.
@@ -144,6 +146,14 @@ fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Option<
     step.transaction.finish(tx).map(|()| refusal)
 }
 
+/// Returns whether the query tests a field that an `unset` changes. The deletion could then make more records match, such
+/// as the children of the folders without a parent, so it spares every record that has changed since it began.
+fn is_changed_by_unset(table: &TableSchema, query: &Query) -> bool {
+    let tests = |path: &str| query.contains(&|part| matches!(part, Expr::Is(is) if field::path_of(&is.field) == path));
+    let tests_time = table.fields.iter().any(|(name, setter)| matches!(setter, Setter::UpdatedAt) && tests(name));
+    table.references.values().any(|to| to.on_delete == OnDelete::Unset && (tests_time || tests(&to.path)))
+}
+
 struct Step<'a> {
     schema: &'a Schema,
     deletion: &'a mut Deletion,
@@ -163,10 +173,13 @@ impl<'a> Step<'a> {
                 false => self.deletion.survey.advance(tx, self.schema, STEP_RECORDS),
             };
         }
-        let (records, is_last) = self.candidates(&tx.read_section(&table.name), &query)?;
+        let (until, spares_changed) = (self.deletion.until, is_changed_by_unset(table, &query));
+        let is_due = |record: &Record| (if spares_changed { record.version } else { record.created }) <= until;
+        let (records, is_last) = self.candidates(&tx.read_section(&table.name), &query, is_due)?;
         for Record { id, created, .. } in records {
             // An earlier cascade of this step may have deleted or changed the record.
             if let Some(record) = part::record(&tx.read_section(&table.name), &id)?
+                && is_due(&record)
                 && query::matches(&query, &record.document()?)
             {
                 if !self.delete(tx, table, record, "")? {
@@ -181,13 +194,18 @@ impl<'a> Step<'a> {
     }
 
     /// Returns the next records that may match, and whether no others can.
-    fn candidates(&mut self, rows: &View, query: &Query) -> Result<(Vec<Record>, bool)> {
+    fn candidates(
+        &mut self,
+        rows: &View,
+        query: &Query,
+        is_due: impl Fn(&Record) -> bool,
+    ) -> Result<(Vec<Record>, bool)> {
         let until = self.deletion.until;
         if self.deletion.scanned.is_none() && self.deletion.status.deleted < SEARCHED_MAX {
             match find::records(rows, &Part::load(rows)?, query, STEP_RECORDS, &mut { READ_BUDGET }) {
-                Ok(found) if found.len() < STEP_RECORDS || found.iter().any(|record| record.created <= until) => {
+                Ok(found) if found.len() < STEP_RECORDS || found.iter().any(&is_due) => {
                     let is_last = found.len() < STEP_RECORDS;
-                    return Ok((found.into_iter().filter(|record| record.created <= until).collect(), is_last));
+                    return Ok((found.into_iter().filter(is_due).collect(), is_last));
                 }
                 Err(error) if !error.is(&NEEDS_INDEX) => return Err(error),
                 _ => {}

@@ -61,6 +61,18 @@ fn delete_where_goes_on_in_the_background_and_spares_later_records() {
     }
 }
 
+#[test]
+fn delete_where_spares_the_records_that_match_only_because_it_unset_their_reference() {
+    let s = with_tables(json!({"t": {"references": {"parent": "t unset"}}}));
+    write(&s, (0..30).map(|n| create("t", n, json!({}))));
+    write(&s, (0..30).map(|n| create("t", format!("child{n}"), json!({"parent": n.to_string()}))));
+    delete_where(&s, "app/t", "parent == null").unwrap();
+    settle(&s);
+    let status = describe(&s).deletions.remove(0);
+    assert_eq!((status.done, status.deleted, counts(&s)), (true, 30, vec![30]));
+    assert!(records(&s, None, "t").iter().all(|record| record["id"].as_str().unwrap().starts_with("child")));
+}
+
 fn projects() -> Sandbox {
     let s = with_tables(json!({
         "teams": {},
