@@ -33,8 +33,11 @@ pub fn run(tx: &Tx, schema: &Schema, reader: Option<&Reader>, checks: &[Check], 
 fn holds(rows: &View, check: &Check, query: &Query, budget: &mut Budget) -> Result<bool> {
     if !check.id.is_empty() {
         let Some(record) = part::record(rows, &check.id)? else { return Ok(check.version == 0) };
-        transaction::charge(budget, &record)?;
-        return Ok(check.version == if query::matches(query, &record.document()?) { record.version } else { 0 });
+        // A hidden record is not charged, or the budget would reveal that it exists.
+        if !query::matches(query, &record.document()?) {
+            return Ok(check.version == 0);
+        }
+        return transaction::charge(budget, &record).map(|()| check.version == record.version);
     }
     let part = Part::load(rows)?;
     let mut run = |request, limit| match *query == NEVER {
