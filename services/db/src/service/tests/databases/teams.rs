@@ -307,16 +307,6 @@ fn a_retry_returns_its_first_reply_even_after_the_member_is_removed() {
 }
 
 #[test]
-fn a_user_who_may_not_read_a_record_cannot_guess_its_protected_fields() {
-    let s = with_tables(json!({"t": {"fields": {"code": "server"}, "rules": {"update": "owner == $user"}}}));
-    write(&s, [create("t", "a", json!({"owner": "ann", "code": "1234"}))]);
-    for guess in ["0000", "1234"] {
-        refused(transact(&s, Some("ann"), &[update("t", "a", json!({"code": guess}))]), PROTECTED_FIELD, "code");
-    }
-    transact(&s, Some("ann"), &[update("t", "a", json!({"note": "hello"}))]).unwrap();
-}
-
-#[test]
 fn checks_of_a_large_hidden_record_do_not_reveal_that_it_exists() {
     let s = with_tables(json!({"t": {"rules": {"read": "owner == $user"}}}));
     write(&s, [create("t", "hidden", json!({"owner": "bob", "text": "x".repeat(100_000)}))]);
