@@ -29,6 +29,9 @@ pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInAsGuestRequest) -> Resu
 }
 
 pub fn insert(tx: &mut Tx, req: InsertGuestRequest) -> Result<Done> {
+    if tx.get(&accounts::ACCOUNT)?.is_some() {
+        return Err(ID_TAKEN.because("user id already exists"));
+    }
     let (username, created) = (keys::generated_username(&req.id), accounts::now_secs(tx));
     let account = Account { id: req.id, username, created, updated: created, ..Account::default() };
     accounts::begin(tx, Pending::SignUp { account, hash: String::new() })?;

@@ -134,8 +134,10 @@ fn salt(tx: &mut Tx) -> String {
     draw::code(tx, keys::ALPHANUMERIC, 22)
 }
 
+/// The id is random, and a retry gets it from the stored reply. The entity's key would not do, because it is derived
+/// from the request id: whoever repeated that after the reply had expired would get an earlier user's id.
 pub fn draw(tx: &mut Tx, _: DrawRequest) -> Result<Drawn> {
-    Ok(Drawn { id: tx.key().into(), salt: salt(tx) })
+    Ok(Drawn { id: tx.new_id(), salt: salt(tx) })
 }
 
 pub fn challenge(tx: &mut Tx, req: ChallengeRequest) -> Result<Challenge> {

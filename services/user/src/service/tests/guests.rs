@@ -168,3 +168,12 @@ fn a_link_signs_up_only_the_guest_who_both_asked_for_it_and_opened_it() {
     assert_eq!(id_after(ADA, own, own), guest.user.id);
     refused(refresh(&on, own), SESSION_ENDED);
 }
+
+#[test]
+fn a_guest_never_replaces_an_existing_user() {
+    let on = enabled();
+    let id = sign_up(&on, ADA, "", &guest(&on).session_id).unwrap().user.id;
+    let rows = on.dump();
+    refused(on.call(crate::api::internal_sign_in::InsertGuestRequest { id }), ID_TAKEN);
+    assert_eq!(on.dump(), rows);
+}
