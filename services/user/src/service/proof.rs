@@ -8,12 +8,12 @@
 //! - Otherwise a magic link from a page proves it by removing the password, the providers and all sessions.
 
 use super::oidc::{identities, linking};
-use super::{keys, passwords, sessions, tokens};
+use super::{accounts, keys, passwords, sessions, tokens};
 use crate::api::{internal::ProveRequest, *};
 use sdk::Format;
 use sdk::prelude::*;
 
-/// It is missing if the address is the user's first one and has not been proved.
+/// It is missing until the address is proved or changed at format 5. Read it through [`current`].
 pub static PROOF: Row<Proof> = Row::new("proof");
 /// The sessions that a magic link or a provider opened while the address was not proved.
 pub static WITHOUT_PASSWORD: Table<String, ()> = Table::new("sessions_without_password").expiring();
@@ -23,6 +23,31 @@ pub enum Proof {
     Proved,
     /// The address has changed, so the sessions and identities may belong to somebody who does not own it.
     Changed,
+    /// The address is the user's first one, and has not been proved.
+    First,
+}
+
+/// A change of address before format 5 left no row. A user who has an identity from that time therefore counts as
+/// changed, unless their address has been verified since the moment of their sign-up.
+fn current(tx: &Tx) -> Result<Proof> {
+    if let Some(proof) = tx.get(&PROOF)? {
+        return Ok(proof);
+    }
+    if !tx.is_active(Format::V5) || !identities::any_predates_format_5(tx)? {
+        return Ok(Proof::First);
+    }
+    let account = accounts::need(tx)?;
+    Ok(if account.verified && account.verification_date == account.created { Proof::First } else { Proof::Changed })
+}
+
+/// Stores what [`current`] infers. Call it before unlinking an identity or verifying an address again, because either
+/// removes the evidence.
+pub fn store_inferred(tx: &mut Tx) -> Result<()> {
+    if tx.get(&PROOF)?.is_some() || !identities::any_predates_format_5(tx)? {
+        return Ok(());
+    }
+    let proof = current(tx)?;
+    set(tx, proof)
 }
 
 pub fn is_proved(rows: &impl Read) -> Result<bool> {
@@ -47,8 +72,8 @@ pub fn password_was_reset(tx: &mut Tx) -> Result<()> {
 }
 
 /// Whether the address has changed and the new one is not proved yet.
-pub fn has_changed(rows: &impl Read) -> Result<bool> {
-    Ok(rows.get(&PROOF)? == Some(Proof::Changed))
+pub fn has_changed(tx: &Tx) -> Result<bool> {
+    Ok(current(tx)? == Proof::Changed)
 }
 
 /// Proves the address for the owner of its mailbox, who holds the session `handle` or none. If somebody else may have a
@@ -68,7 +93,7 @@ pub fn mailbox_shown(tx: &mut Tx, handle: &str) -> Result<()> {
     let controls_account = if passwords::exists(tx)? {
         sessions::end_of(tx, handle)?.is_some() && tx.get_at(&WITHOUT_PASSWORD, &handle.to_owned())?.is_none()
     } else {
-        tx.get(&PROOF)?.is_none()
+        current(tx)? == Proof::First
     };
     if controls_account { set(tx, Proof::Proved) } else { Ok(()) }
 }

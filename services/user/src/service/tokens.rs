@@ -117,6 +117,7 @@ pub fn verify_email(tx: &mut Tx, req: VerifyEmailRequest) -> Result<Done> {
     let link = tx.get_at(&VERIFICATIONS, &digest)?.filter(|link| link.works(tx.now()));
     let used = Verification { works_until: None, ..link.ok_or_else(|| BAD_TOKEN.because(NOT_VALID))? };
     tx.put_at_until(&VERIFICATIONS, &digest, &used, tx.now().plus(LINK_KNOWN))?;
+    proof::store_inferred(tx)?;
     mark_verified(tx)?;
     Ok(Done {})
 }

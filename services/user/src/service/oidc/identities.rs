@@ -65,6 +65,16 @@ pub fn add(tx: &mut Tx, identity: &Identity, too_many: Reason) -> Result<()> {
     names::take::<UserNames>(tx, &identity.name).map(drop)
 }
 
+/// Whether the user has an identity that was linked before format 5, and whose address is therefore unknown.
+pub fn any_predates_format_5(tx: &Tx) -> Result<bool> {
+    for (name, ()) in tx.scan(&IDENTITIES).take(IDENTITIES_MAX)? {
+        if tx.get_at(&DETAILS, &name)?.is_none() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Removes an identity that the user has given up, or that another user was granted first.
 pub fn forget(tx: &mut Tx, name: &str) -> Result<()> {
     let name = name.to_owned();

@@ -49,6 +49,7 @@ pub fn list(view: &View, _: ListLinkedProvidersRequest) -> Result<ListLinkedProv
 }
 
 pub fn unlink(tx: &mut Tx, req: UnlinkProviderRequest) -> Result<Done> {
+    proof::store_inferred(tx)?;
     identities::unlink(tx, &format!("{KEY_PREFIX}{}", req.id))?;
     Ok(Done {})
 }

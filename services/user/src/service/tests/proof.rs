@@ -1,7 +1,11 @@
 //! Which ways of verifying an address prove it for rules, and which do not.
 
+use super::oidc::{sign_in_with, visit, with_provider};
+use super::oidc_provider::Provider;
 use super::*;
 use sdk::Format;
+use serde_json::json;
+use std::sync::Arc;
 
 fn mailed_token(on: &Sandbox, email: &str) -> VerifyEmailRequest {
     let [email, subject, text_content] = [email, "Hi", "$verification_token"].map(String::from);
@@ -60,4 +64,47 @@ fn a_magic_link_proves_the_first_address_of_a_user_without_a_password() {
         let signed_in = refresh(&on, &redeem(&on, &magic_token(&on), "").unwrap().id).unwrap();
         assert_eq!(authenticate(&on, &signed_in.access_token).unwrap().proved_email, proved);
     }
+}
+
+/// Returns a sandbox at format 5 with a user who signed up through a provider at format 4. Their address was `first`,
+/// and has been Joe's since before the upgrade.
+fn upgraded_with_provider_user(first: &str) -> (Sandbox, Arc<Provider>, SignInResponse) {
+    let (on, provider) = with_provider();
+    on.set_format(Format::V4);
+    let user = on.call_as_user(&visitor(), visit(&on, &provider, json!({"email": first}))).unwrap();
+    on.advance(secs(1));
+    update(&on, &user.user.id, "", JOE).unwrap();
+    verify_by_link(&on, JOE);
+    on.set_format(Format::V5);
+    enable(&on, everything());
+    (on, provider, user)
+}
+
+#[test]
+fn the_owner_of_an_address_that_was_changed_before_format_5_removes_the_earlier_user() {
+    let by_link: fn(&Sandbox) = |on| drop(follow_link(on, &mailed_link(on, JOE, ""), "").unwrap());
+    for recover in [by_link, reset] {
+        for has_unlinked in [false, true] {
+            let (on, provider, eve) = upgraded_with_provider_user("eve@example.com");
+            if has_unlinked {
+                let user_id = eve.user.id.clone();
+                let listed = on.call(ListLinkedProvidersRequest { user_id: user_id.clone() }).unwrap();
+                on.call(UnlinkProviderRequest { user_id, id: listed.providers[0].id.clone() }).unwrap();
+            }
+            redeem(&on, &magic_token(&on), "").unwrap();
+            assert_eq!(authenticate(&on, &eve.access_token).unwrap().proved_email, "");
+            recover(&on);
+            refused(refresh(&on, &eve.session_id), SESSION_ENDED);
+            assert_ne!(sign_in_with(&on, &provider, json!({})).unwrap().id, eve.user.id);
+        }
+    }
+}
+
+#[test]
+fn a_user_who_signed_up_through_a_provider_before_format_5_proves_their_first_address_and_keeps_the_provider() {
+    let (on, provider, joe) = upgraded_with_provider_user(JOE);
+    let user = || authenticate(&on, &joe.access_token).unwrap();
+    on.call_as_user(&user(), mailed_token(&on, JOE)).unwrap();
+    assert_eq!(user().proved_email, JOE);
+    assert_eq!(sign_in_with(&on, &provider, json!({})).unwrap().id, joe.user.id);
 }
