@@ -108,7 +108,7 @@ fn rows(service: Service) -> Service {
         .row(&passwords::FAILURES.row)
         .table(&sessions::SESSIONS)
         .row(&proof::PROOF)
-        .table(&proof::WITHOUT_PASSWORD)
+        .table(&proof::WITH_PASSWORD)
         .row(&apps::APP)
         .row(&apps::NEXT)
         .row(&apps::WRONG)

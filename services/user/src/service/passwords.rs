@@ -167,8 +167,12 @@ pub fn admit(tx: &mut Tx, req: AdmitRequest) -> Result<Admitted> {
     if !req.rehash.is_empty() {
         tx.put(&PASSWORD, &Password { hash: req.rehash, stamp: req.stamp })?;
     }
-    let session = second_factor::passes(tx, req.code)?.then(|| sessions::open(tx, account.id, req.device, req.ip));
-    Ok(Admitted { password_fits: true, session: session.transpose()? })
+    if !second_factor::passes(tx, req.code)? {
+        return Ok(Admitted { password_fits: true, session: None });
+    }
+    let session = sessions::open(tx, account.id, req.device, req.ip)?;
+    proof::opened_with_password(tx, &session)?;
+    Ok(Admitted { password_fits: true, session: Some(session) })
 }
 
 pub fn rekey(tx: &mut Tx, req: RekeyRequest) -> Result<Verdict> {

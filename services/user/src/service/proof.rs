@@ -15,8 +15,8 @@ use sdk::prelude::*;
 
 /// It is missing until the address is proved or changed at format 5. Read it through [`current`].
 pub static PROOF: Row<Proof> = Row::new("proof");
-/// The sessions that a magic link or a provider opened while the address was not proved.
-pub static WITHOUT_PASSWORD: Table<String, ()> = Table::new("sessions_without_password").expiring();
+/// The sessions that the password has opened from format 5 on. It is unknown what opened an earlier session.
+pub static WITH_PASSWORD: Table<String, ()> = Table::new("sessions_with_password").expiring();
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Proof {
@@ -91,25 +91,35 @@ pub fn hand_to_mailbox_owner(tx: &mut Tx, handle: &str) -> Result<()> {
 /// Records that the holder of the session `handle`, which may be empty, has shown that they own the mailbox.
 pub fn mailbox_shown(tx: &mut Tx, handle: &str) -> Result<()> {
     let controls_account = if passwords::exists(tx)? {
-        sessions::end_of(tx, handle)?.is_some() && tx.get_at(&WITHOUT_PASSWORD, &handle.to_owned())?.is_none()
+        sessions::end_of(tx, handle)?.is_some() && tx.get_at(&WITH_PASSWORD, &handle.to_owned())?.is_some()
     } else {
         current(tx)? == Proof::First
     };
     if controls_account { set(tx, Proof::Proved) } else { Ok(()) }
 }
 
-pub fn opened_without_password(tx: &mut Tx, session: &Session) -> Result<()> {
-    if !tx.is_active(Format::V5) || is_proved(tx)? {
+/// Records a session that the password has just opened. A proved user needs the row too, since their address may change.
+pub fn opened_with_password(tx: &mut Tx, session: &Session) -> Result<()> {
+    if !tx.is_active(Format::V5) {
         return Ok(());
     }
-    tx.put_at_until(&WITHOUT_PASSWORD, &keys::digest(&session.id), &(), sessions::time(session.expires))
+    // The rows of sessions that ended early stay until they expire or the table is full.
+    let recorded = tx.scan(&WITH_PASSWORD).take(sessions::SESSIONS_MAX)?;
+    if recorded.len() == sessions::SESSIONS_MAX {
+        for (handle, ()) in recorded {
+            if sessions::end_of(tx, &handle)?.is_none() {
+                tx.delete_at(&WITH_PASSWORD, &handle)?;
+            }
+        }
+    }
+    tx.put_at_until(&WITH_PASSWORD, &keys::digest(&session.id), &(), sessions::time(session.expires))
 }
 
-/// A session that outlived its row in [`WITHOUT_PASSWORD`] would pass for one that the password opened.
+/// Makes a session's row in [`WITH_PASSWORD`] last as long as the session.
 pub fn session_end_moved(tx: &mut Tx, handle: &str, end: Time) -> Result<()> {
     let handle = handle.to_owned();
-    if tx.get_at(&WITHOUT_PASSWORD, &handle)?.is_some() {
-        tx.put_at_until(&WITHOUT_PASSWORD, &handle, &(), end)
+    if tx.get_at(&WITH_PASSWORD, &handle)?.is_some() {
+        tx.put_at_until(&WITH_PASSWORD, &handle, &(), end)
     } else {
         Ok(())
     }

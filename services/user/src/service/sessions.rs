@@ -9,7 +9,7 @@ use sdk::prelude::*;
 pub const LIFETIME_SECS: i64 = 7 * 86_400;
 /// A session may change the ways into the account, or delete it, for this long after it began.
 pub const RECENT_SECS: i64 = 10 * 60;
-const SESSIONS_MAX: usize = 100;
+pub const SESSIONS_MAX: usize = 100;
 const ID_CHARS: usize = 128;
 
 pub static SESSIONS: Table<String, Login> = Table::new("sessions").expiring();

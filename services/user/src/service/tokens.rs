@@ -162,7 +162,6 @@ pub fn verify_token(tx: &mut Tx, req: VerifyTokenRequest) -> Result<VerifyTokenR
     tx.delete_at(&MAGIC_LINKS, &digest)?;
     let session = sessions::open(tx, account.id, String::new(), String::new())?;
     proof::mailbox_shown(tx, "")?;
-    proof::opened_without_password(tx, &session)?;
     if tx.is_active(sdk::Format::V5) {
         let key = tx.key().into();
         tx.send(SessionOpenedRequest { key, session: keys::digest(&session.id) })?.or_parked();

@@ -112,7 +112,6 @@ pub fn admit(tx: &mut Tx, req: AdmitIdentityRequest) -> Result<Admitted> {
     }
     tx.put_at_until(&FINISHED, &req.attempt, &(), tx.now().plus(state::LIFETIME))?;
     let session = sessions::open(tx, account.id, req.device, String::new())?;
-    proof::opened_without_password(tx, &session)?;
     Ok(Admitted { session: Some(session), ..Admitted::default() })
 }
 

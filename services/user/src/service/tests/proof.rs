@@ -108,3 +108,31 @@ fn a_user_who_signed_up_through_a_provider_before_format_5_proves_their_first_ad
     assert_eq!(user().proved_email, JOE);
     assert_eq!(sign_in_with(&on, &provider, json!({})).unwrap().id, joe.user.id);
 }
+
+#[test]
+fn a_session_from_before_format_5_does_not_count_as_opened_by_the_password() {
+    let on = with_joe(service());
+    on.set_format(Format::V4);
+    let squatter = sign_in(&on, PASSWORD).unwrap();
+    let owner = redeem(&on, &magic_token(&on), "").unwrap();
+    on.set_format(Format::V5);
+    enable(&on, everything());
+    follow_link(&on, &mailed_link(&on, JOE, ""), &owner.id).unwrap();
+    refused(refresh(&on, &squatter.session_id), SESSION_ENDED);
+    refused(sign_in(&on, PASSWORD), WRONG_CREDENTIALS);
+}
+
+#[test]
+fn a_session_that_the_password_opened_still_counts_after_sliding_and_a_change_of_address() {
+    let on = with_joe(service());
+    enable(&on, everything());
+    reset(&on);
+    let joe = sign_in(&on, PASSWORD).unwrap();
+    for _ in 0..2 {
+        on.advance(secs(6 * 86_400));
+        refresh(&on, &joe.session_id).unwrap();
+    }
+    update(&on, "1", "", "boss@example.com").unwrap();
+    follow_link(&on, &mailed_link(&on, "boss@example.com", ""), &joe.session_id).unwrap();
+    login(&on, "joe", PASSWORD).unwrap();
+}
