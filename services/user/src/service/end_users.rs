@@ -125,8 +125,9 @@ async fn list_oidc_providers(cx: Cx, _: EndUser, req: ListOidcProvidersRequest) 
     Ok(ListOidcProvidersResponse { providers })
 }
 
-/// The address must be verified. Otherwise somebody could sign up with another person's address and add a second
-/// factor, which would lock that person out even after a password reset.
+/// The address must be verified. That makes it harder to sign up with another person's address and add a second factor,
+/// which locks that person out even after a password reset. It remains possible if a mail scanner verifies the address,
+/// and the application's server must then call `DisableTotp`.
 async fn enroll_totp(cx: Cx, user: EndUser, req: EnrollTotpRequest) -> Result<EnrollResponse> {
     check_self(&user, &req.user_id)?;
     if !user.verified {
