@@ -134,7 +134,7 @@ endpoints! { user:
         internal sensitive Command AdmitByLink(AdmitByLinkRequest) -> Admitted, key key;
         internal settles Command LinkToSession(LinkToSessionRequest) -> Done, key key;
         internal sensitive Query Callback(CallbackRequest) -> Served, key(|_| SETTINGS.into(), "the settings");
-        internal Query DeriveIds(DeriveIdsRequest) -> DerivedIds, key(|_| SETTINGS.into(), "the settings");
+        internal Command DeriveIds(DeriveIdsRequest) -> DerivedIds, key(|_| SETTINGS.into(), "the settings");
         internal settles Command InsertImported(InsertImportedRequest) -> Verdict, key(|r: &InsertImportedRequest| of_id(&r.id), "id");
     }
 }

@@ -1,11 +1,10 @@
 //! Imports users from another system. An import only creates users. It never changes one, and never joins two.
 
 use super::accounts::{self, ACCOUNT, Pending};
-use super::{email, hashes, keys, signatures};
+use super::{email, hashes, keys};
 use crate::api::{internal::Verdict, internal_sign_in::*, *};
 use sdk::prelude::*;
 use service_support_common::inner;
-use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 
 /// How far in the future `created` may be. The other system's clock or time zone may differ.
@@ -82,9 +81,11 @@ fn check_first_of_its_names(user: &InsertImportedRequest, seen: &mut BTreeSet<St
     Ok(())
 }
 
-pub fn derive_ids(view: &View, req: DeriveIdsRequest) -> Result<DerivedIds> {
+/// This is a command because only a command has the account's key, which moves with the account to another cluster or
+/// name. A repeated import therefore derives the same ids there.
+pub fn derive_ids(tx: &mut Tx, req: DeriveIdsRequest) -> Result<DerivedIds> {
     let derive = |address: &String| {
-        let hash = Sha256::digest(signatures::sign(view, &["imported user", address]));
+        let hash = tx.keyed_digest(format!("imported user {address}").as_bytes());
         sdk::runtime::uuid(std::array::from_fn(|at| hash[at]))
     };
     Ok(DerivedIds { ids: req.addresses.iter().map(derive).collect() })

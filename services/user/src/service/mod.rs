@@ -173,7 +173,7 @@ fn internal(service: Service) -> Service {
         .command(links::admit)
         .command(oidc::linking::link_to_session)
         .query(oidc::apple::callback)
-        .query(import::derive_ids)
+        .command(import::derive_ids)
         .command(import::insert)
         .route(&oidc::apple::CALLBACK, oidc::apple::callback_request)
         .route(&mails::VERIFY, |visit| Ok(ClickRequest { token: visit.param("token").into(), is_head: visit.is_head }))
