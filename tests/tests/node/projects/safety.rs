@@ -47,6 +47,14 @@ async fn every_mistake_is_named_by_its_line_before_anything_changes() -> Result<
     );
     assert!(!errors.contains("hunter2"), "{errors}");
 
+    let whole = project.beside("whole");
+    whole.write("commons.toml", "[apps.whole]\nfolder = \".\"")?;
+    whole.write("index.html", "<h1>Shop</h1>")?;
+    for manifest in ["spa = true", "static = \"./\""] {
+        whole.write("app.toml", manifest)?;
+        assert_has(&whole.refused("push")?, &["would publish the whole project"]);
+    }
+
     // A token that could make only the first change makes none.
     let weak = node.caller().new_token("mistaken", &["db", "secret", "space:read"]).await?;
     let weak = Project { http: weak, ..project.beside("weak") };

@@ -9,6 +9,7 @@ use crate::function::text;
 use crate::project::api::{Api, detail, items, strings};
 use crate::project::{Result, file, rehearsal};
 use serde_json::{Value, json};
+use std::path::Path;
 
 const REPO: [&str; 3] = ["repo", "branch", "path"];
 
@@ -49,8 +50,11 @@ fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
         (None, false) if *entry.old("repo") == "" => return Ok(()),
         _ => return mistake("give either `folder`, relative to commons.toml, or `repo`"),
     };
-    if folder.join(file::NAME).exists() && folder.join("index.html").exists() && !folder.join("app.toml").exists() {
-        return mistake("folder: this would publish the whole project. Move the site to a folder of its own");
+    if publishes_project(&folder) {
+        return mistake(
+            "folder: this would publish the whole project. Move the site to a folder of its own, and name that here \
+             or as `static` in app.toml",
+        );
     }
     if !folder.is_dir() {
         return mistake(format!("folder: {} is not a folder", folder.display()));
@@ -61,6 +65,16 @@ fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
         prepare_token(entry, context)?;
     }
     Ok(())
+}
+
+/// Returns whether the files that a node would serve from `folder` include a project file.
+fn publishes_project(folder: &Path) -> bool {
+    let manifest = archive::manifest(&std::fs::read(folder.join("app.toml")).unwrap_or_default());
+    match manifest.get("static").and_then(toml::Value::as_str) {
+        Some(site) => folder.join(site.trim_start_matches('/')).join(file::NAME).exists(),
+        None if manifest.contains_key("module") => false,
+        None => folder.join(file::NAME).exists() && folder.join("index.html").exists(),
+    }
 }
 
 fn prepare_token(entry: &mut Entry, context: &Context) -> Result<()> {
@@ -177,7 +191,7 @@ fn pull(api: &Api, entry: &mut Entry, files: &mut Files) -> Result<()> {
         entry.warnings.push("its files were not pushed, so they cannot be pulled. Add `folder` to deploy them".into());
         return Ok(());
     };
-    files.extend(found.into_iter().map(|(path, content)| (std::path::Path::new(&folder).join(path), content)));
+    files.extend(found.into_iter().map(|(path, content)| (Path::new(&folder).join(path), content)));
     entry.value.shift_insert(0, "folder".into(), folder.into());
     Ok(())
 }

@@ -44,11 +44,15 @@ fn failure(why: io::Error) -> Failure {
     Failure::Run(format!("folder: {why}"))
 }
 
+/// Parses `app.toml`. A file that is invalid has no keys here, and the rehearsal reports it.
+pub fn manifest(content: &[u8]) -> toml::Table {
+    toml::from_slice(&wire::text_file::to_utf8(content)).unwrap_or_default()
+}
+
 /// Returns the archive with `commons.js` and `commons.json` in the site.
 pub fn with_client(archive: &[u8], config: &str) -> Result<Vec<u8>> {
     let mut files = unpack(archive)?;
-    let manifest = files.get(Path::new("app.toml")).map(|bytes| wire::text_file::to_utf8(bytes)).unwrap_or_default();
-    let manifest: toml::Table = toml::from_slice(&manifest).unwrap_or_default();
+    let manifest = files.get(Path::new("app.toml")).map(|content| manifest(content)).unwrap_or_default();
     let folders = match manifest.get("static").and_then(toml::Value::as_str) {
         Some(folder) => vec![folder.trim_start_matches("./").trim_matches('/')],
         None => SITE_FOLDERS.into_iter().filter(|at| files.contains_key(&Path::new(at).join("index.html"))).collect(),
