@@ -59,8 +59,9 @@ pub fn run(target: &ConnectArgs, asked: &Push, format: Format) -> Result<()> {
 
 fn push(api: &Api, file: &File, asked: &Push, format: Format) -> Result<()> {
     let me = api.call("account.Whoami", json!({}))?;
-    let made = passes(api, file, asked, format, &strings(&me["scopes"]))?;
-    let (changes, account) = (count(made, "change"), text(&me, "account"));
+    let account = text(&me, "account");
+    let made = passes(api, file, asked, format, &account, &strings(&me["scopes"]))?;
+    let changes = count(made, "change");
     output::remark(&match (made, asked.dry_run) {
         (0, _) => format!("the account {account} is up to date"),
         (_, true) => format!("a push would make {changes} in the account {account}"),
@@ -71,13 +72,13 @@ fn push(api: &Api, file: &File, asked: &Push, format: Format) -> Result<()> {
 
 /// Pushes to a simulation, where only mistakes are printed.
 pub fn silently(api: &Api, file: &File) -> Result<()> {
-    passes(api, file, &Push::default(), Format::Table, &["admin".into()]).map(drop)
+    passes(api, file, &Push::default(), Format::Table, "", &["admin".into()]).map(drop)
 }
 
 /// Returns the number of changes.
-fn passes(api: &Api, file: &File, asked: &Push, format: Format, scopes: &[String]) -> Result<usize> {
+fn passes(api: &Api, file: &File, asked: &Push, format: Format, account: &str, scopes: &[String]) -> Result<usize> {
     let (secrets, is_dry) = (Secrets::default(), asked.dry_run);
-    let mut pusher = Pusher { api, format, secrets, is_dry, is_second_pass: false, changes: 0 };
+    let mut pusher = Pusher { api, account, format, secrets, is_dry, is_second_pass: false, changes: 0 };
     if !pusher.pass(file, asked, scopes)? {
         pusher.is_second_pass = true;
         pusher.pass(file, asked, scopes)?;
@@ -91,6 +92,7 @@ fn count(number: usize, noun: &str) -> String {
 
 struct Pusher<'a> {
     api: &'a Api,
+    account: &'a str,
     format: Format,
     secrets: Secrets,
     is_dry: bool,
@@ -101,8 +103,8 @@ struct Pusher<'a> {
 impl Pusher<'_> {
     /// Plans and applies the project. Returns `false` if entries have waited for the address of a new app.
     fn pass(&mut self, file: &File, asked: &Push, scopes: &[String]) -> Result<bool> {
-        let (api, spinner) = (self.api, Spinner::start("checking"));
-        let context = Context { api, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes };
+        let (api, account, spinner) = (self.api, self.account, Spinner::start("checking"));
+        let context = Context { api, account, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes };
         let rehearsal = rehearsal::start(&api.runtime, scopes, &self.secrets);
         let planner = Planner { context, rehearsal: &rehearsal, secrets: &self.secrets };
         let mut plan = planner.plan(file)?;

@@ -1,5 +1,6 @@
 //! Tests `commons push` and `commons pull` against a real node.
 
+mod apps;
 mod migrations;
 mod round_trip;
 mod safety;

@@ -86,7 +86,9 @@ fn prepare_token(entry: &mut Entry, context: &Context) -> Result<()> {
     // Only a token that manages tokens can tell whether the page's token has been revoked.
     let active = context.api.call("account.ListTokens", json!({}));
     let is_listed = |all: &Value| items(&all["tokens"]).any(|token| Some(&token["id"]) == memo.get("token_id"));
-    let is_active = active.as_ref().map_or(true, is_listed);
+    // A token starts with `cmn_ACCOUNT_`. The notes of a copied account hold the tokens of the original.
+    let owner = memo.get("token").and_then(Value::as_str).and_then(|token| token.split('_').nth(1));
+    let is_active = owner.is_none_or(|owner| owner == context.account) && active.as_ref().map_or(true, is_listed);
     if !is_active || memo.get("scopes") != Some(&json!(scopes)) {
         if let Some(old) = memo.get("token_id").and_then(Value::as_str).filter(|_| is_active) {
             entry.warnings.push(format!("open pages still use the old token. Later, run `commons token revoke {old}`"));
@@ -99,8 +101,17 @@ fn prepare_token(entry: &mut Entry, context: &Context) -> Result<()> {
     }
     if !context.urls.is_empty() {
         entry.value.insert("nodes".into(), context.urls.into());
+    } else if let Some(live) = &mut entry.live
+        && public_nodes(&live.reply).as_ref() != memo.get("nodes")
+    {
+        live.problem.get_or_insert_with(|| "its pages get the cluster's current public URL".into());
     }
     Ok(())
+}
+
+/// Returns the cluster's public URL, which is part of an app's address, as a list of nodes.
+fn public_nodes(app: &Value) -> Option<Value> {
+    text(app, "backend").rsplit_once("/apps/").map(|(url, _)| json!([url]))
 }
 
 /// Adds the repository, which a rehearsal does not use.
@@ -145,10 +156,11 @@ fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
         if nodes.is_none() {
             // Only an app that exists shows the cluster's public URL.
             let app = entry.live.as_ref().map_or_else(|| deploy(archive.clone()), |live| Ok(live.reply.clone()))?;
-            nodes = text(&app, "backend").rsplit_once("/apps/").map(|(url, _)| json!([url]));
+            nodes = public_nodes(&app);
         }
         let config = json!({ "nodes": nodes, "token": entry.note.memo["token"] }).to_string();
         archive = Some(archive::with_client(plain, &config)?);
+        entry.note.memo.extend(nodes.map(|nodes| ("nodes".to_string(), nodes)));
     }
     let app = deploy(archive)?;
     entry.url = text(&app, "url");

@@ -238,6 +238,7 @@ impl Entry {
 /// The circumstances of a push.
 pub struct Context<'a> {
     pub api: &'a Api,
+    pub account: &'a str,
     pub folder: &'a Path,
     pub prune: bool,
     /// The addresses at which browsers reach the nodes.

@@ -1,0 +1,32 @@
+//! An app gets the addresses and the token that are valid in its account.
+
+use super::*;
+
+const SHOP: &str = "[apps.shop]\nfolder = \"site\"\npublishable = [\"db\"]\n";
+
+#[tokio::test]
+async fn an_app_gets_only_real_addresses_and_a_token_of_its_own_account() -> Result<()> {
+    let mut node = node().await?;
+    let project = Project::new(&node, "staging").await?;
+    project.write("commons.toml", SHOP)?;
+    project.write("site/index.html", "<h1>Shop</h1>")?;
+    project.done("push")?;
+
+    // A token without the scope `account` can push, unless the note was copied from another account.
+    let weak = Project { http: node.caller().new_token("staging", &["*"]).await?, ..project.clone() };
+    assert_eq!(weak.done("push")?, "");
+    let key = project.call("secret.List", json!({})).await?["keys"][0].take();
+    let note = project.call("secret.Get", json!({ "key": key })).await?["value"].take();
+    let copied = note.as_str().context("a note")?.replace("cmn_staging_", "cmn_prod_");
+    project.call("secret.Set", json!({ "key": key, "value": copied })).await?;
+    assert_has(&weak.refused("push")?, &["apps.shop: publishable: "]);
+    project.call("secret.Set", json!({ "key": key, "value": note })).await?;
+
+    node.stop().await?;
+    node.setup.set("--public-url", "http://moved.localhost");
+    node.restart().await?;
+    assert_has(&project.done("push")?, &["update apps.shop", "current public URL"]);
+    let config = node.caller().get("/apps/shop/commons.json").await?.json()?;
+    assert_eq!(config["nodes"], json!(["http://moved.localhost"]));
+    node.check_no_panic()
+}
