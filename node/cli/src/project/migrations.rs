@@ -11,6 +11,7 @@ use crate::failure::Failure;
 use crate::function::deploy::{Deploy, Prepared};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 const FOLDER: &str = "migrations";
@@ -29,7 +30,7 @@ export const commonsMigration = async ({ body }) => ({ resume: (await MIGRATE(bo
 /// The note about one migration. Later releases must be able to read it.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-struct Progress {
+pub struct Progress {
     project: String,
     /// The file's name without its extension.
     name: String,
@@ -45,6 +46,17 @@ struct Progress {
     leased_until: i64,
 }
 
+impl Progress {
+    fn key(&self) -> String {
+        notes::key(FOLDER, &json!([self.project, self.name]))
+    }
+
+    /// Stores the note of a migration that has finished.
+    pub fn save(&self, api: &Api) -> Result<()> {
+        api.call("secret.Set", json!({ "key": self.key(), "value": json!(self).to_string() })).map(drop)
+    }
+}
+
 pub struct Migration {
     pub path: String,
     progress: Progress,
@@ -56,6 +68,8 @@ pub struct Migration {
 #[derive(Default)]
 pub struct Pending {
     pub migrations: Vec<Migration>,
+    /// The migrations that ran under an earlier name of the project, as notes for its current name.
+    pub inherited: Vec<Progress>,
     pub mistakes: Vec<String>,
     pub warnings: Vec<String>,
 }
@@ -93,14 +107,18 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
         (is_script || is_other_language) && !name_of(path).starts_with('.')
     });
     files.sort_by_key(|path| (number(&name_of(path)), path.clone()));
-    let notes: Vec<(Progress, Value)> = notes::load(planner.context.api, FOLDER)?;
-    // Renaming the project must not run its migrations again, so a project that has run one of these very files is taken
-    // for this one under an earlier name.
+    let mut notes: Vec<(Progress, Value)> = notes::load(planner.context.api, FOLDER)?;
+    // The project's own notes take precedence.
+    notes.sort_by_key(|(old, _)| old.project != project);
+    // Renaming the project must not run its migrations again, so a project whose migrations are all here, unchanged, is
+    // taken for this one under an earlier name.
     let is_here = |old: &Progress| {
-        files.iter().any(|file| name_of(file) == old.name && digest_of(file).is_ok_and(|is| is == old.digest))
+        let mut numbered = files.iter().filter(|file| number(&name_of(file)) == number(&old.name));
+        numbered.any(|file| digest_of(file).is_ok_and(|is| is == old.digest))
     };
-    let earlier = notes.iter().filter(|(old, _)| old.project != project && is_here(old));
-    let names: Vec<String> = earlier.map(|(old, _)| old.project.clone()).chain([project.into()]).collect();
+    let mut names: BTreeSet<&str> = notes.iter().map(|(old, _)| old.project.as_str()).collect();
+    names.retain(|name| notes.iter().all(|(old, _)| old.project != *name || is_here(old)));
+    names.insert(project);
     for (at, file) in files.iter().enumerate() {
         let (name, path) = (name_of(file), file.display().to_string());
         let checked = match number(&name) {
@@ -115,7 +133,7 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
         };
         let migration = checked.map_err(Failure::Usage).and_then(|digest| {
             let new = Progress { project: project.into(), name, digest, ..Progress::default() };
-            let Some((progress, version)) = resumed(new, &notes, &names, rerun, &mut pending.warnings)? else {
+            let Some((progress, version)) = resumed(new, &notes, &names, rerun, &mut pending)? else {
                 return Ok(None);
             };
             let migration = Migration { path: path.clone(), request: request(file, &progress)?, progress, version };
@@ -136,16 +154,23 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
 fn resumed(
     new: Progress,
     notes: &[(Progress, Value)],
-    names: &[String],
+    names: &BTreeSet<&str>,
     rerun: bool,
-    warnings: &mut Vec<String>,
+    pending: &mut Pending,
 ) -> Result<Option<(Progress, Value)>> {
     let refuse = |why: String| Err(Failure::Usage(why));
-    let is_own = |old: &Progress| names.contains(&old.project);
-    let is_same = |old: &Progress| {
-        is_own(old) && (old.name == new.name || (old.digest == new.digest && number(&old.name) == number(&new.name)))
-    };
-    let Some((old, version)) = notes.iter().find(|(old, _)| is_same(old)) else {
+    let is_own = |old: &Progress| names.contains(old.project.as_str());
+    let is_same =
+        |old: &Progress| old.name == new.name || (old.digest == new.digest && number(&old.name) == number(&new.name));
+    let Some((old, version)) = notes.iter().find(|(old, _)| is_own(old) && is_same(old)) else {
+        if let Some((other, _)) = notes.iter().find(|(old, _)| is_same(old)) {
+            return refuse(format!(
+                "the project {:?} has run {}, but its migrations differ from these, so it is unclear whether this one \
+                 has run. If you have renamed that project, keep the old name, or push once with all its migrations as \
+                 they were when they ran. If this is another project, rename this file and add a comment to it",
+                other.project, other.name
+            ));
+        }
         if let Some((old, _)) = notes.iter().find(|(old, _)| is_own(old) && old.digest == new.digest) {
             return refuse(format!(
                 "it has already run as {}. To run it again, change it, as with a comment",
@@ -159,7 +184,14 @@ fn resumed(
     };
     let is_edited = old.digest != new.digest;
     if old.is_done {
-        warnings.extend(
+        if old.project != new.project {
+            let (name, earlier) = (&old.name, &old.project);
+            pending
+                .warnings
+                .push(format!("the migration {name} ran in the project {earlier:?}, and does not run again"));
+            pending.inherited.push(Progress { project: new.project, ..old.clone() });
+        }
+        pending.warnings.extend(
             is_edited.then(|| format!("the migration {} was edited after it ran, and does not run again", old.name)),
         );
         return Ok(None);
@@ -251,7 +283,7 @@ impl Migration {
 
     /// Stores the note, unless another push has changed it.
     fn save(&mut self, api: &Api) -> Result<()> {
-        let key = notes::key(FOLDER, &json!([self.progress.project, self.progress.name]));
+        let key = self.progress.key();
         let value = json!(self.progress).to_string();
         let request =
             json!({ "key": key, "value": value, "if_version": self.version, "if_absent": self.version.is_null() });

@@ -124,6 +124,9 @@ impl Pusher<'_> {
             return Err(Failure::Usage(format!("{}, so {changed} was changed", count(plan.mistakes.len(), "mistake"))));
         }
         pending.warnings.iter().for_each(|warning| self.remark(&format!("warning: {warning}")));
+        if !self.is_dry {
+            pending.inherited.iter().try_for_each(|note| note.save(api))?;
+        }
         let is_final = self.is_dry || plan.steps.iter().all(|step| !step.is_provisional);
         // An app cannot wait for its own address, nor a database for an app that comes after its migrations.
         plan.steps.retain(|step| is_final || !step.is_provisional || ["app", "database"].contains(&step.entry.kind.id));

@@ -33,6 +33,15 @@ async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeati
     project.done("push")?;
     assert_eq!(credits(&project).await?, "13");
 
+    // Edited migrations under a new name may be those of another project, and so may one of several that is the same.
+    let other = project.beside("other");
+    other.write("commons.toml", "name = \"other\"")?;
+    other.write("migrations/10-fails.ts", credit(1000, ""))?;
+    for first in [credit(1000, ""), std::fs::read_to_string(project.folder.join("migrations/9-steps.js"))?] {
+        other.write("migrations/9-steps.js", first)?;
+        assert_has(&other.refused("push")?, &["the project \"a\" has run 10-fails", "2 mistakes"]);
+    }
+
     // Neither an edit nor a new name of the project runs a migration again.
     project.write("commons.toml", "name = \"b\"")?;
     assert_eq!(project.done("push")?, "");
