@@ -315,8 +315,10 @@ fn current(tx: &Tx, name: &String, attempt: u64) -> Result<(Stored, Order)> {
 }
 
 fn write(tx: &mut Tx, stored: &Stored) -> Result<Saved> {
-    let Summary { name, expires, retry_at, .. } = &stored.summary;
-    tx.put_at_until(&CERTIFICATES, name, stored, tx.now().max(*expires).max(*retry_at).plus(DAY))?;
+    let Summary { name, expires, renew_at, retry_at, .. } = &stored.summary;
+    // If the cluster's clock is far ahead, the renewal is later than the expiry of a certificate that is still valid.
+    let needed_until = tx.now().max(*expires).max(*renew_at).max(*retry_at);
+    tx.put_at_until(&CERTIFICATES, name, stored, needed_until.plus(DAY))?;
     let revision = tx.random();
     tx.put(&REVISION, &revision).map(|()| Saved {})
 }
@@ -393,6 +395,19 @@ mod tests {
         assert!(order(&sandbox, &request("api.test", ""), true));
         sandbox.advance(DAY);
         assert!(order(&sandbox, &request("c.test", "acme"), true));
+    }
+
+    #[test]
+    fn a_certificate_outlasts_its_renewal_time_if_the_clock_is_far_ahead() {
+        let (sandbox, name) = (sandbox(), || "a.test".to_string());
+        let real = sandbox.cx().node_context().now();
+        sandbox.advance(100 * DAY);
+        let attempt = sandbox.call(request("a.test", "")).unwrap().attempt.unwrap();
+        let end = EndAttemptRequest::default().name(name()).attempt(attempt.id).chain("chain".into());
+        sandbox.call(end.not_before(real).not_after(real.plus(90 * DAY))).unwrap();
+        sandbox.advance(DAY + HOUR);
+        assert_eq!(sandbox.call(ReadCertificateRequest { name: name() }).unwrap().chain, "chain");
+        assert!(order(&sandbox, &request("a.test", ""), true));
     }
 
     #[test]
