@@ -78,6 +78,9 @@ indexes = [{ fields = ["level"] }]
 read = "true"
 [files."mine/"]
 read = "anybody"
+[files."other/"]
+read = "users"
+write = ""
 [topics.jobs.groups.busy]
 [topics.idle.groups.idle]
 [mail.verification]

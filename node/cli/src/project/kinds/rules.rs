@@ -30,16 +30,16 @@ pub static IMAGES: Kind = Kind {
     ..RULES
 };
 
+/// Returns the keys of a rule, apart from its prefix, that do not have their default.
+fn settings(rule: &Value) -> Value {
+    let fields =
+        [("read", rule["read"].clone()), ("write", rule["write"].clone()), ("max_bytes", number(&rule["max_bytes"]))];
+    let fields = fields.into_iter().map(|(key, value)| (key.to_string(), value)).collect();
+    without_defaults(fields, &Value::Null).into()
+}
+
 fn read(api: &Api, endpoint: &str) -> Result<Option<Live>> {
-    let rule = |rule: &Value| {
-        let fields = [
-            ("read", rule["read"].clone()),
-            ("write", rule["write"].clone()),
-            ("max_bytes", number(&rule["max_bytes"])),
-        ];
-        let fields = fields.into_iter().map(|(key, value)| (key.to_string(), value)).collect();
-        (text(rule, "prefix"), Value::from(without_defaults(fields, &Value::Null)))
-    };
+    let rule = |rule: &Value| (text(rule, "prefix"), settings(rule));
     let value: Object = items(&api.call(endpoint, json!({}))?["rules"]).map(rule).collect();
     Ok(Some(Live { value, ..Live::default() }))
 }
@@ -50,6 +50,8 @@ fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
     }
     let pushed = strings(entry.note.memo.get("prefixes").unwrap_or(&Value::Null));
     let mut own: Vec<String> = entry.value.keys().cloned().collect();
+    // A rule that the account already has becomes the project's only when a push changes it.
+    own.retain(|prefix| pushed.contains(prefix) || *entry.old(prefix) != settings(entry.get(prefix)));
     for (prefix, rule) in entry.live.iter().flat_map(|live| live.value.clone()) {
         let is_own = pushed.contains(&prefix);
         if entry.value.contains_key(&prefix) || (is_own && context.prune) {
