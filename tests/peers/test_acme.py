@@ -209,6 +209,21 @@ class Apps(WithPebble):
         until(lambda: time.sleep(0.5) or b"version" in visit(self.node, domain)[1], "the domain to be removed")
         self.assertRaises(ssl.SSLError, self.serial, self.node, domain)
 
+    def test_a_push_moves_a_domain_to_an_earlier_or_a_renamed_app(self):
+        domain, cat = "moved.example.test", self.account("cat", "first")
+        self.publish(domain, "cat")
+        project = self.folder / "project"
+        project.mkdir()
+        for apps, owner in (("first second", "second"), ("first second", "first"), ("renamed", "renamed")):
+            entries = (
+                f'[apps.{app}]\nfolder = "../cat"\ndomains = {json.dumps([domain] if app == owner else [])}\n'
+                for app in apps.split()
+            )
+            (project / "commons.toml").write_text("".join(entries))
+            cat.cli("push", "--prune", project)
+            self.assertEqual(cat.call("app/Status", name=owner)["service"]["custom_domains"], [domain])
+        cat.call("app/RemoveDomain", name="renamed", domain=domain)
+
     def test_a_restored_cluster_orders_nothing_until_it_is_resumed(self):
         until(lambda: self.serial(self.node, API), "the certificate")
         self.node.cli("backup", "create", "--to", self.folder / "backups")

@@ -1,6 +1,6 @@
 //! Decides what a push must do, and finds its mistakes. It only reads the account.
 
-use super::api::{Api, detail};
+use super::api::{Api, detail, strings};
 use super::diff::{self, without_defaults};
 use super::entries::Entries;
 use super::file::File;
@@ -10,6 +10,7 @@ use super::secrets::{self, Secrets};
 use super::{Object, Result, rehearsal, variables};
 use crate::failure::Failure;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// The keys that always hold a credential, so that their values must not be in the file.
 const CREDENTIALS: [&str; 3] = ["client_secret", "secret", "authorization"];
@@ -102,6 +103,10 @@ impl Planner<'_> {
                     Err(failure) => return Err(failure),
                 }
             }
+        }
+        let released = released_domains(&plan.steps);
+        for step in plan.steps.iter_mut().filter(|step| step.entry.kind.id == "domains") {
+            step.entry.released.clone_from(&released);
         }
         Ok(plan)
     }
@@ -276,4 +281,20 @@ pub fn is_mistake(failure: &Failure) -> bool {
         }
         Failure::Usage(_) | Failure::Run(_) => true,
     }
+}
+
+/// Returns the domains that the steps remove from apps, each with the name of its app.
+fn released_domains(steps: &[Step]) -> BTreeMap<String, String> {
+    let mut released = BTreeMap::new();
+    for Step { action, entry, .. } in steps {
+        let old = match (entry.kind.id, action, &entry.live) {
+            ("app", Action::Remove, Some(live)) => strings(&live.reply["custom_domains"]),
+            ("domains", Action::Update | Action::Remove, Some(live)) => strings(&live.reply["domains"]),
+            _ => continue,
+        };
+        let new = strings(entry.get("domains"));
+        let lost = old.into_iter().filter(|domain| !new.contains(domain));
+        released.extend(lost.map(|domain| (domain, entry.name[0].clone())));
+    }
+    released
 }

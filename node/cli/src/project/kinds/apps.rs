@@ -258,6 +258,10 @@ fn apply_domains(api: &Api, entry: &mut Entry) -> Result<()> {
         api.call("app.RemoveDomain", request(domain))?;
     }
     for domain in new.iter().filter(|domain| !old.contains(domain)) {
+        // A domain belongs to one app at a time, and the step of the app that loses it may come later.
+        if let Some(app) = entry.released.get(domain) {
+            api.call("app.RemoveDomain", json!({ "name": app, "domain": domain }))?;
+        }
         match api.call("app.AddDomain", request(domain)) {
             // The error says which DNS record is missing. The next push tries again.
             Err(Failure::Call(client::Error::Answered(error))) if error.reason == "domain_not_verified" => {

@@ -181,6 +181,8 @@ pub struct Entry {
     pub note: Note,
     /// The parts that only the account has, and that `--prune` would remove.
     pub kept: Vec<String>,
+    /// The domains that this push removes from apps, each with the name of its app.
+    pub released: BTreeMap<String, String>,
     pub warnings: Vec<String>,
     /// The address at which the entry is served.
     pub url: String,
@@ -198,6 +200,7 @@ impl Entry {
             live: None,
             note: Note::default(),
             kept: vec![],
+            released: BTreeMap::new(),
             warnings: vec![],
             url: String::new(),
         }
