@@ -2,7 +2,7 @@
 
 use super::api::{Api, detail, strings};
 use super::file::{File, dotted};
-use super::kinds::Context;
+use super::kinds::{ALL, Context};
 use super::migrations::{self, Migration};
 use super::plan::{Action, Planner, Step};
 use super::secrets::Secrets;
@@ -128,12 +128,22 @@ impl Pusher<'_> {
             pending.inherited.iter().try_for_each(|note| note.save(api))?;
         }
         let is_final = self.is_dry || plan.steps.iter().all(|step| !step.is_provisional);
-        // An app cannot wait for its own address, nor a database for an app that comes after its migrations.
-        plan.steps.retain(|step| is_final || !step.is_provisional || ["app", "database"].contains(&step.entry.kind.id));
+        // A new app cannot wait for its own address, nor a database for an app that comes after its migrations.
+        let waits = |step: &Step| match step.entry.kind.id {
+            // An entry that waits may still use what is about to be removed.
+            _ if step.action == Action::Remove => true,
+            "app" => step.is_provisional && step.entry.live.is_some(),
+            "database" => false,
+            _ => step.is_provisional,
+        };
+        plan.steps.retain(|step| is_final || !waits(step));
         // New code may rely on migrated data, and a migration may need what is about to be removed.
         let (removals, steps): (Vec<_>, Vec<_>) =
             plan.steps.into_iter().partition(|step| step.action == Action::Remove);
-        let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
+        let (mut code, data): (Vec<_>, Vec<_>) =
+            steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
+        // A made-up address may fail an app's health check, which must not keep the other apps from being created.
+        code.sort_by_key(|step| (ALL.iter().position(|kind| kind.id == step.entry.kind.id), step.is_provisional));
         data.into_iter().try_for_each(|step| self.take(step))?;
         for migration in pending.migrations {
             // An editor saves a migration long before it is finished.

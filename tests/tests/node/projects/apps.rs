@@ -22,6 +22,13 @@ async fn an_app_gets_only_real_addresses_and_a_token_of_its_own_account() -> Res
     assert_has(&weak.refused("push")?, &["apps.shop: publishable: "]);
     project.call("secret.Set", json!({ "key": key, "value": note })).await?;
 
+    let uses = "env.API = \"${apps.backend.url}\"\n";
+    let new = format!("[apps.admin]\nfolder = \"site\"\n{uses}[apps.backend]\nfolder = \"site\"");
+    project.write("commons.toml", format!("{SHOP}{uses}{new}"))?;
+    let pushed = project.done("push")?;
+    let order: Vec<_> = pushed.split(' ').filter(|word| word.starts_with("apps.")).collect();
+    assert_eq!(order, ["apps.backend", "apps.admin", "apps.shop", "apps.admin"], "{pushed}");
+
     node.stop().await?;
     node.setup.set("--public-url", "http://moved.localhost");
     node.restart().await?;
