@@ -129,3 +129,22 @@ fn a_folder_of_any_name_gives_a_valid_project() {
         assert_eq!((entries.project.as_str(), entries.mistakes), (name, vec![]));
     }
 }
+
+#[test]
+fn a_paused_schedule_stays_paused_if_its_replacement_fails_at_first() {
+    let used = SERVICES.iter().filter(|one| ["cron", "secret"].contains(&one.name()));
+    let sandboxes = used.map(|one| (one.name(), sdk::Sandbox::new(one.clone()))).collect();
+    let account = api::Api { runtime: api::runtime().unwrap(), backend: api::Backend::Rehearsal(sandboxes) };
+    let apply = |interval: &str| {
+        let text = format!("[schedules.job]\nname = 'job'\ncallback = 'http://127.0.0.1:9/'\ninterval = '{interval}'");
+        let mut entry = Entries::of(&parse(&text)).all.remove(0);
+        entry.live = entry.kind.read_one(&account, &entry.name).unwrap();
+        entry.note = notes::Note::all(&account).unwrap().pop().unwrap_or_default();
+        (entry.kind.apply)(&account, &mut entry)
+    };
+    apply("@yearly").unwrap();
+    account.call("cron.Pause", json!({ "id": "job" })).unwrap();
+    assert!(apply("sometimes").is_err());
+    apply("@monthly").unwrap();
+    assert_eq!(account.call("cron.Jobs", json!({})).unwrap()["jobs"][0]["paused"], true);
+}

@@ -7,6 +7,8 @@ use crate::project::api::Api;
 use serde_json::{Value, json};
 
 const CONTENT: [&str; 3] = ["method", "headers", "body"];
+/// The note has this key while a paused job is being replaced, so that a push which fails in between can be repeated.
+const PAUSED: &str = "paused";
 
 pub static SCHEDULES: Kind = Kind {
     id: "schedule",
@@ -19,6 +21,9 @@ pub static SCHEDULES: Kind = Kind {
     read: |api, names| Ok(among(names, &jobs(api)?, "id", |job| Live::of(job, &(SCHEDULES.keys)()))),
     prepare: |entry, _| {
         entry.value.entry("name").or_insert(entry.name[0].as_str().into());
+        if entry.live.is_some() {
+            entry.note.memo.shift_remove(PAUSED);
+        }
         Ok(())
     },
     check_change,
@@ -59,13 +64,17 @@ fn check_change(entry: &mut Entry, context: &Context) -> Result<()> {
 
 fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
     let id = json!({ "id": entry.name[0] });
-    if entry.live.is_some() {
+    if let Some(live) = &entry.live {
+        if live.reply["paused"] == true {
+            entry.note.memo.insert(PAUSED.into(), true.into());
+            entry.note.save(api)?;
+        }
         api.call("cron.Delete", id.clone())?;
     }
     // `Schedule` derives the signing key from the id, so the key survives a replacement.
     let has_content = CONTENT.iter().any(|key| entry.value.contains_key(*key));
     api.call(if has_content { "cron.Create" } else { "cron.Schedule" }, entry.request("id"))?;
-    if entry.live.as_ref().is_some_and(|live| live.reply["paused"] == true) {
+    if entry.note.memo.shift_remove(PAUSED).is_some() {
         api.call("cron.Pause", id)?;
         entry.warnings.push("the job stays paused until you call cron.Resume".into());
     }
