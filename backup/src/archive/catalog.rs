@@ -69,9 +69,11 @@ impl Catalog {
         Ok(Catalog(chains.collect()))
     }
 
-    /// Returns the newest span, with its chain and the path of its last part.
-    pub(crate) fn newest(&self) -> Option<(&Chain, &Span, String)> {
+    /// Returns the newest span, with its chain and the path of its last part. Chains that end after `latest_ns` are
+    /// left out.
+    pub(crate) fn newest(&self, latest_ns: i64) -> Option<(&Chain, &Span, String)> {
         let ends = self.0.iter().filter_map(|(chain, spans)| Some((chain, spans.last_key_value()?)));
+        let ends = ends.filter(|(_, (span, _))| span.point_ns <= latest_ns);
         let (chain, (span, parts)) = ends.max_by_key(|(_, (span, _))| span.point_ns)?;
         Some((chain, span, chain.path(span, parts.len() as u64 - 1, true)))
     }
@@ -203,7 +205,7 @@ pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<R
     };
     let (point, is_covered) =
         (Rfc3339(route.point_ns), |range: &Range| (range.start_ns()..=range.end_ns()).contains(&at_ns));
-    let gap = match (next, catalog.newest()) {
+    let gap = match (next, catalog.newest(i64::MAX)) {
         _ if ranges.iter().any(is_covered) => None,
         (Some(next), Some(_)) => Some(format!("the log archive has a gap from {point} to {next}")),
         (_, Some((_, span, _))) if span.point_ns > route.point_ns.saturating_add(SKEW_NS) => {

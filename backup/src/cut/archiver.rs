@@ -92,6 +92,7 @@ const OTHER_HISTORY: Failure = Failure::Broken("the cluster has lost writes that
 const DROPPED: Failure = Failure::Broken("the nodes no longer had the entries when the archive could take them");
 const UNREADABLE: Failure = Failure::Broken("its newest file cannot be read");
 const NEW_SECRET: Failure = Failure::Broken("the cluster secret was changed");
+const CLOCK_SET_BACK: Failure = Failure::Broken("the clock was set back");
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
@@ -183,7 +184,7 @@ impl Archiver {
                         tokio::time::sleep(self.every.min(RETRY_WAIT)).await;
                     }
                     Failure::Broken(why) => {
-                        let from_ns = tip.take().map_or(point.ns, |tip: Tip| tip.point.ns);
+                        let from_ns = tip.take().map_or(point.ns, |tip: Tip| tip.point.ns.min(point.ns));
                         tracing::warn!(after = %wire::Rfc3339(from_ns), why, "the log archive has a gap");
                         self.publish(|report| {
                             let open = report.gap.take().filter(|gap| gap.to_ns.is_none());
@@ -210,13 +211,16 @@ impl Archiver {
         let (keys, secret) = (Arc::new(Keys::of(secret)), secret.key_id().to_string());
         let (cluster, store) = (self.agent.parts.cluster.to_string(), (self.open)().await?);
         if !*has_looked {
-            *tip = find_tip(&*store, &cluster, &keys).await?;
+            let catalog = Catalog::list(&*store, &cluster).await?;
+            *tip = find_tip(&*store, &catalog, &keys, self.latest_ns()).await?;
             *has_looked = true;
         }
         let now_ns = point.ns;
         let tip = match tip {
             Some(tip) if tip.chain.secret != secret => return Err(NEW_SECRET),
             Some(tip) if tip.point.groups.len() != point.groups.len() => return Err(UNREADABLE),
+            // No backup from now on could be the base of a chain that is dated in the future.
+            Some(tip) if tip.point.ns > self.latest_ns() => return Err(CLOCK_SET_BACK),
             Some(tip) => {
                 if self.agent.has(Mutant::StopByClock) {
                     self.agent.stop_by_clock(&tip.point, &mut point).await;
@@ -238,13 +242,20 @@ impl Archiver {
         // The entry at the tip stays too, so that it can be compared.
         lock(&self.state).1 = tip.point.groups.iter().map(|at| at.index.saturating_sub(1)).collect();
         let looked_ns = self.agent.parts.host.now_ns();
-        let found_ns = find_base(&*store, tip).await?;
+        let latest_ns = self.latest_ns();
+        let found_ns = find_base(&*store, tip, latest_ns).await?;
         self.publish(|report| {
             (report.problem, report.no_base_ns) = (None, tip.base.is_none().then_some(looked_ns));
-            report.restorable_ns = if tip.base.is_some() { Some(now_ns) } else { report.restorable_ns };
+            let earlier_ns = report.restorable_ns.filter(|ns| *ns <= latest_ns);
+            report.restorable_ns = if tip.base.is_some() { Some(now_ns) } else { earlier_ns };
             report.gap.iter_mut().for_each(|gap| gap.to_ns = gap.to_ns.or(found_ns));
         });
         Ok(())
+    }
+
+    /// Returns the latest time that any node's clock can show now. A later date comes from a clock that was wrong.
+    fn latest_ns(&self) -> i64 {
+        self.agent.parts.host.now_ns().saturating_add(SKEW_NS)
     }
 
     /// Whether `point` is at or after `tip`. It fails if they cannot belong to one history.
@@ -335,17 +346,16 @@ impl Archiver {
     }
 }
 
-/// Finds the end of the cluster's newest chain. If these keys cannot read it, its point has no groups.
-async fn find_tip(store: &dyn Store, cluster: &str, keys: &Keys) -> Result<Option<Tip>, Error> {
-    let catalog = Catalog::list(store, cluster).await?;
-    let Some((chain, span, path)) = catalog.newest() else { return Ok(None) };
+/// Finds the end of the newest chain that ends by `latest_ns`. If these keys cannot read it, its point has no groups.
+async fn find_tip(store: &dyn Store, catalog: &Catalog, keys: &Keys, latest_ns: i64) -> Result<Option<Tip>, Error> {
+    let Some((chain, span, path)) = catalog.newest(latest_ns) else { return Ok(None) };
     let decoded = store.get(&path).await?.and_then(|file| layout::decode(&path, &file, keys));
     let point = Point { ns: span.point_ns, groups: decoded.map(|(index, _)| index.point).unwrap_or_default() };
     Ok(Some(Tip { chain: chain.clone(), point, base: None, unfit: BTreeSet::new() }))
 }
 
 /// Checks that the chain still has its base, or else looks for one. Returns the time of a base that it has just found.
-async fn find_base(store: &dyn Store, tip: &mut Tip) -> Result<Option<i64>, Error> {
+async fn find_base(store: &dyn Store, tip: &mut Tip, latest_ns: i64) -> Result<Option<i64>, Error> {
     let names = read::complete(store).await?;
     tip.base.take_if(|base| !names.contains(base.as_str()));
     tip.unfit.retain(|name| names.contains(name));
@@ -354,6 +364,8 @@ async fn find_base(store: &dyn Store, tip: &mut Tip) -> Result<Option<i64>, Erro
             continue;
         }
         match read::manifest(store, &name).await {
+            // No span that is stored now follows a backup that is dated in the future.
+            Ok(manifest) if manifest.taken_ns > latest_ns => {}
             Ok(manifest) if tip.chain.base(&manifest).is_some() => {
                 tip.base = Some(name);
                 return Ok(Some(manifest.taken_ns));

@@ -14,6 +14,7 @@ use crate::run::Run;
 use crate::workload::Workload;
 use backup::archive::{Catalog, Range, Route};
 use backup::cut::{Agent, Archiver, Mutant, OpenStore};
+use backup::manifest::is_future;
 use backup::read::{self, Unlocked};
 use backup::store::{File, Memory, Store};
 use backup::{Error, create};
@@ -112,10 +113,11 @@ async fn duty(agent: Agent, meta_group: GroupHandle, shared: Arc<Shared>) {
 }
 
 async fn back_up(agent: &Agent, shared: &Shared) {
-    let mut taken_ns = None;
+    let mut taken_ns: Option<i64> = None;
     loop {
         delay(Duration::from_millis(200)).await;
-        let lacks_base = agent.archive_report().no_base_ns.is_some_and(|seen_ns| Some(seen_ns) > taken_ns);
+        let is_due = |seen_ns: i64| taken_ns.is_none_or(|ns: i64| seen_ns > ns || is_future(ns, seen_ns));
+        let lacks_base = agent.archive_report().no_base_ns.is_some_and(is_due);
         if lacks_base || shared.is_backup_due.swap(false, Ordering::Relaxed) {
             let name = format!("{:04}", shared.backups.fetch_add(1, Ordering::Relaxed));
             let options = create::Options { name, ..Default::default() };
@@ -361,6 +363,26 @@ fn a_rebuild_begins_a_new_chain() {
             .iter()
             .all(|ranges| matches!(ranges[..], [old, .., new] if old.min(new) >= 2))
     );
+}
+
+#[test]
+fn a_clock_that_is_set_back_begins_a_new_chain_which_the_next_archiver_continues() -> Result<(), String> {
+    const SECOND_NS: i64 = 1_000_000_000;
+    let mut archived = Archived::calm(0, 3, None)?;
+    let world = &mut archived.world;
+    world.machines.iter_mut().for_each(|machine| machine.wall.corrected_ns = 86_400 * SECOND_NS);
+    pass(world, 5_000)?;
+    let (archiver, _) = world.leader(GroupId::META).ok_or("meta has no leader")?;
+    let crashed_ns = world.wall_ns(archiver);
+    world.crash(archiver, 2_000 * MS);
+    pass(world, 7_000)?;
+    let (now_ns, store) = (world.wall_ns(archiver), &archived.shared.files);
+    let backups = block_on(read::readable(store)).map_err(text)?;
+    let catalog = block_on(Catalog::list(store, "")).map_err(text)?;
+    let route = catalog.route(&backups, now_ns).ok_or("nothing since the correction can be restored")?;
+    assert!(route.point_ns > crashed_ns + SECOND_NS, "no recent point can be restored");
+    assert!(route.manifest.taken_ns < crashed_ns, "the next archiver needed another backup");
+    archived.restore(&route).map(drop)
 }
 
 #[cfg(feature = "long-tests")]
