@@ -117,6 +117,35 @@ impl Catalog {
         Some(Route { manifest: reach.backup.clone(), point_ns, warnings: Vec::new(), parts })
     }
 
+    /// Fails if a span is missing between a backup and a later span of its chain that is dated up to `until_ns`. A gap
+    /// begins a new chain, so such a hole means that a file was lost.
+    pub async fn check_holes(&self, store: &dyn Store, backup: &Manifest, until_ns: i64) -> Result<(), Error> {
+        let holes = self.holes(backup, until_ns);
+        if holes.is_empty() {
+            return Ok(());
+        }
+        // A listing can miss a span that is stored meanwhile and yet show the next one. A second listing has both.
+        let again = Catalog::list(store, &backup.cluster).await?;
+        let Some((_, ns)) = again.holes(backup, until_ns).into_iter().find(|hole| holes.contains(hole)) else {
+            return Ok(());
+        };
+        let (point, name) = (Rfc3339(ns), &backup.name);
+        Err(Error::DamagedLog(format!("a file is missing after {point}, so backup {name} leads to no later point")))
+    }
+
+    /// Returns each chain that goes on beyond the backup's reach, with the time of the last point that is reached.
+    fn holes(&self, backup: &Manifest, until_ns: i64) -> Vec<(Chain, i64)> {
+        let hole = |reach: Reach<'_>| {
+            let chain = reach.chain?;
+            let reached = reach.spans.last().map(|(span, _)| span.to).or(chain.base(backup))?;
+            let dates = backup.taken_ns.saturating_sub(SKEW_NS)..=until_ns;
+            let goes_on = self.0.get(chain)?.keys().any(|span| span.from > reached && dates.contains(&span.point_ns));
+            let (point_ns, _) = reach.points().next_back()?;
+            goes_on.then(|| (chain.clone(), point_ns))
+        };
+        self.reaches(backup).into_iter().filter_map(hole).collect()
+    }
+
     /// Returns the ranges that can be restored from these backups, by cluster and then by time.
     pub fn ranges(&self, backups: &[Manifest]) -> Vec<Range> {
         let mut reaches: Vec<_> = backups.iter().flat_map(|backup| self.reaches(backup)).collect();

@@ -102,6 +102,27 @@ async fn a_range_ends_at_a_span_that_lacks_a_part_and_a_restore_says_so() {
 }
 
 #[tokio::test]
+async fn a_lost_span_is_damage_but_a_gap_or_a_span_that_is_being_written_is_not() {
+    let store = archive();
+    let check = async |catalog: &Catalog, name: &str, until_ns: i64| {
+        let backup = read::manifest(&store, name).await.unwrap();
+        catalog.check_holes(&store, &backup, until_ns).await.map_err(|error| error.to_string())
+    };
+    store.files().insert(part(500, 560, 0, false), "part".into());
+    store.files().remove(&part(500, 530, 0, true));
+    add_backup(&store, "d", 535);
+    let catalog = Catalog::list(&store, "").await.unwrap();
+    let why = check(&catalog, "c-gap", NOW).await.unwrap_err();
+    assert!(why.contains("a file is missing after 1970-01-01T00:08:40Z"), "{why}");
+    for (name, until_ns) in [("a", NOW), ("d", NOW), ("c-gap", 520 * SECOND)] {
+        assert_eq!(check(&catalog, name, until_ns).await, Ok(()), "{name}");
+    }
+    // The listing has missed a span that was stored while it ran.
+    store.files().insert(part(500, 530, 0, true), "part".into());
+    assert_eq!(check(&catalog, "c-gap", NOW).await, Ok(()));
+}
+
+#[tokio::test]
 async fn pruning_keeps_the_log_from_the_oldest_backup_on() {
     let store = archive();
     store.put("log/notes.txt", "not ours".into()).await.unwrap();

@@ -78,6 +78,7 @@ pub async fn drill(target: &ConnectArgs, asked: &Drill, format: Format) -> Resul
 async fn run(asked: &Drill) -> Result<Passed, Failure> {
     let (mut scratch, began) = (Scratch::create(asked.scratch.as_deref())?, Instant::now());
     let restored = asked.origin.restore_into(&scratch.data()).await?;
+    asked.origin.check_archive(&restored.manifest).await?;
     let (restored_at, checker, mut rows) = (Instant::now(), Checker::new(), 0);
     let spinner = Spinner::start("reading all rows");
     let check = |key: &[u8], value| checker.check(key, value).inspect(|()| rows += 1);

@@ -102,7 +102,9 @@ pub(super) async fn verify(
             let manifest = read::manifest(store, name).await?;
             let unlocked = secrets.as_ref().map(|secrets| Unlocked::new(manifest.clone(), secrets)).transpose()?;
             read::verify(store, &manifest, &mut verified, &progress_bar("verifying")).await?;
-            match catalog.as_ref().and_then(|catalog| catalog.route(&[manifest], i64::MAX)) {
+            let Some(catalog) = &catalog else { return Ok(()) };
+            catalog.check_holes(store, &manifest, i64::MAX).await?;
+            match catalog.route(&[manifest], i64::MAX) {
                 Some(route) => route.verify(store, unlocked.as_ref(), &mut verified).await,
                 None => Ok(()),
             }

@@ -9,7 +9,8 @@ use crate::table::plain;
 use actors::env::{Env, SystemEnv};
 use actors::system::account_data::ResumeTimersRequest;
 use backup::api::ResumeRequest;
-use backup::archive::Wanted;
+use backup::archive::{Catalog, Wanted};
+use backup::manifest::Manifest;
 use indicatif::HumanDuration;
 use node_server::recovery::regroup::Regroup;
 use node_server::recovery::restore::{self, RestoreError, Restored};
@@ -54,6 +55,16 @@ impl Origin {
     /// Creates the data directory `data`, and prints any warnings about the chosen point.
     pub(super) async fn restore_into(&self, data: &Path) -> Result<Restored, Failure> {
         self.restore_regrouped(data, None).await
+    }
+
+    /// Fails if a lost file of the log archive keeps `base` from reaching the wanted point.
+    pub(super) async fn check_archive(&self, base: &Manifest) -> Result<(), Failure> {
+        if self.name.is_some() && self.at.is_none() {
+            return Ok(());
+        }
+        let store = self.source.open()?;
+        let catalog = Catalog::list(&*store, &base.cluster).await?;
+        Ok(catalog.check_holes(&*store, base, self.at.unwrap_or(i64::MAX)).await?)
     }
 
     async fn restore_regrouped(&self, data: &Path, groups: Option<u16>) -> Result<Restored, Failure> {
