@@ -176,10 +176,8 @@ async fn an_interrupted_restore_says_so_and_can_be_repeated_and_other_accounts_s
     let is_clean = || async { Ok((site.scratch_directories()? == 0).then_some(())) };
     wait::until("the removal of the killed command's directory", SOON, is_clean).await?;
     ensure!(site.run(&["doctor"])?.contains("the restore of account shop has not finished"));
-    // With this record, the rows stand for those that a later interruption leaves. They need no --replace.
-    let record = json!({"account": "shop", "suspends": true, "emptied": true});
-    call(&site.node.caller(), "_/RecordRestore", record).await?;
-    site.restore("--account shop")?;
+    site.refuses("--account shop", "--replace")?;
+    site.restore("--account shop --replace")?;
     let is_admitted = || async { Ok(balance(shop).await.ok()) };
     ensure!(wait::until("the end of the suspension", SOON, is_admitted).await? == "70");
     let later =

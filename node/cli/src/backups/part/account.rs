@@ -28,10 +28,11 @@ pub async fn restore(restorer: &Restorer<'_>, unfinished: &[RecordRestoreRequest
     let account = check(restorer, name, earlier).await?;
     let was_suspended = account.as_ref().is_some_and(|account| account.suspended);
     let suspends = !was_suspended || earlier.is_some_and(|restore| restore.suspends);
-    let emptied = is_own(account.as_ref(), earlier);
-    let warning = format!("account {name} may be incomplete, and stays suspended until you run this command again");
-    let record = backup.record(name, String::new()).suspends(suspends).emptied(emptied);
-    let mut writing = restorer.begin(record, warning).await?;
+    let warning = format!(
+        "account {name} may be incomplete, and stays suspended until you run this command again with --replace"
+    );
+    let record = backup.record(name, String::new()).suspends(suspends);
+    let writing = restorer.begin(record, warning).await?;
     if account.is_none() {
         let (description, quotas) = (backup.account.description.clone(), backup.account.quotas.clone());
         live.call(CreateRequest { account: name.into(), description, quotas, by: None }).await?;
@@ -41,7 +42,6 @@ pub async fn restore(restorer: &Restorer<'_>, unfinished: &[RecordRestoreRequest
     set_suspended(Some(true)).await?;
     account_data::wait_for_suspension().await;
     if !restorer.asked.replace
-        && !emptied
         && let Err(failure) = refuse_data(restorer, name).await
     {
         // The account has been written to since it was checked.
@@ -50,7 +50,6 @@ pub async fn restore(restorer: &Restorer<'_>, unfinished: &[RecordRestoreRequest
         return Err(failure);
     }
     live.call(EraseRequest { account: name.into() }).await?;
-    writing.emptied().await?;
     let imported = Pass { dry_run: false, ..pass }.all().await?;
     set_suspended(suspends.then_some(false)).await?;
     writing.finish(imported.timers > 0).await?;
@@ -81,12 +80,6 @@ pub async fn restore(restorer: &Restorer<'_>, unfinished: &[RecordRestoreRequest
     Ok(report)
 }
 
-/// Whether all rows of the account are those of an `earlier`, interrupted restore. Nobody can have added to them while
-/// the account was suspended.
-fn is_own(account: Option<&Account>, earlier: Option<&RecordRestoreRequest>) -> bool {
-    account.is_some_and(|account| account.suspended) && earlier.is_some_and(|restore| restore.emptied)
-}
-
 /// Fails unless the restore may write the account `name`. Returns the account if it exists.
 async fn check(
     restorer: &Restorer<'_>,
@@ -101,7 +94,7 @@ async fn check(
             checked => Ok(checked.map(|_| None)?),
         };
     };
-    if !restorer.asked.replace && !is_own(Some(&account), earlier) {
+    if !restorer.asked.replace {
         // Even an empty account may have tokens, whose holders would get the other account's data.
         if name != restorer.account && earlier.is_none() {
             let advice = "choose another name with --as, or add --replace to erase it and give its tokens this data";

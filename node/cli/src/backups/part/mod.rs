@@ -189,13 +189,6 @@ struct Writing {
 }
 
 impl Writing {
-    /// Records that the account's earlier data is gone.
-    async fn emptied(&mut self) -> Result<(), Failure> {
-        self.record.emptied = true;
-        self.live.call(self.record.clone()).await?;
-        Ok(())
-    }
-
     async fn finish(mut self, paused: bool) -> Result<(), Failure> {
         self.warning = Some("all data is restored, but `commons doctor` may report the restore as unfinished".into());
         self.live.call(self.record.clone().finished(true).paused(paused)).await?;

@@ -52,8 +52,6 @@ api_types! {
         pub finished: bool,
         /// Whether the restore suspends an account that was active, and so must lift the suspension.
         pub suspends: bool,
-        /// Whether the account's earlier data is gone, so that all its rows are the restore's own.
-        pub emptied: bool,
         /// Whether the finished restore has left timers paused.
         pub paused: bool,
     }

@@ -120,7 +120,8 @@ pub(crate) async fn resume(inside: &dyn Dispatch, call: Call) -> Result<Answer, 
     let found = ask(inside, &ReadRequest { account: account.clone() }, call.deadline).await?;
     let unfinished = ask(inside, &ReadRestoresRequest {}, call.deadline).await?.unfinished;
     if found.suspended && unfinished.iter().any(|restore| restore.account == account && restore.part.is_empty()) {
-        return Err(ACCOUNT_BUSY.refuse(format!("the restore of account {account} has not finished; run it again")));
+        return Err(ACCOUNT_BUSY
+            .refuse(format!("the restore of account {account} has not finished; run it again with --replace")));
     }
     let answer = inside.call(call.clone()).await?;
     ask_for(inside, &UpdateRestoresRequest::default().resumed(Some(account)), &call).await?;
@@ -135,7 +136,8 @@ pub(crate) async fn problems(inside: &dyn Dispatch, call: &Call) -> Vec<(String,
             "" => format!("the restore of account {account} has not finished, so its data may be incomplete"),
             part => format!("the restore of {part} of account {account} has not finished"),
         };
-        (what, "unless it is still running, run the same `commons restore` again".into())
+        let replace = if part.is_empty() { " with --replace" } else { "" };
+        (what, format!("unless it is still running, run the same `commons restore` again{replace}"))
     });
     let paused = restores.paused.iter().map(|account| {
         let what = format!("account {account} was restored, and its timers and queued deliveries are paused");
