@@ -175,9 +175,16 @@ async fn an_interrupted_restore_says_so_and_can_be_repeated_and_other_accounts_s
     child.wait()?;
     let is_clean = || async { Ok((site.scratch_directories()? == 0).then_some(())) };
     wait::until("the removal of the killed command's directory", SOON, is_clean).await?;
-    ensure!(site.run(&["doctor"])?.contains("the restore of account shop has not finished"));
+    let restores = call(&site.node.caller(), "_/Restores", json!({})).await?;
+    let point = restores["unfinished"][0]["point"].as_str().context("the point of the restore")?;
+    let (told, at) = (site.run(&["doctor"])?, format!("--at {point}"));
+    ensure!(told.contains("the restore of account shop has not finished") && told.contains(point), "{told}");
+    ensure!(ran.err.contains(&format!("{at} --replace")), "{ran:?}");
     site.refuses("--account shop", "--replace")?;
-    site.restore("--account shop --replace")?;
+    // The newest point now lies within the interrupted restore.
+    site.back_up()?;
+    site.refuses("--account shop --replace", &at)?;
+    site.restore(&format!("--account shop --replace {at}"))?;
     let is_admitted = || async { Ok(balance(shop).await.ok()) };
     ensure!(wait::until("the end of the suspension", SOON, is_admitted).await? == "70");
     let later =

@@ -28,9 +28,7 @@ pub async fn restore(restorer: &Restorer<'_>, unfinished: &[RecordRestoreRequest
     let account = check(restorer, name, earlier).await?;
     let was_suspended = account.as_ref().is_some_and(|account| account.suspended);
     let suspends = !was_suspended || earlier.is_some_and(|restore| restore.suspends);
-    let warning = format!(
-        "account {name} may be incomplete, and stays suspended until you run this command again with --replace"
-    );
+    let warning = format!("account {name} may be incomplete, and stays suspended");
     let record = backup.record(name, String::new()).suspends(suspends);
     let writing = restorer.begin(record, warning).await?;
     if account.is_none() {

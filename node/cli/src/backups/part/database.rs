@@ -21,10 +21,16 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
         return Err(Failure::Run(format!("account {account} has a database {name}: {advice}")));
     }
     let backup = restorer.open(None).await?;
-    let located = found(step(&backup.client, account, "db.LocateDatabase", json!({ "database": source })).await)?;
+    let located = match step(&backup.client, account, "db.LocateDatabase", json!({ "database": source })).await {
+        Err(client::Error::Answered(error)) if error.reason == "restoring" => {
+            let advice = "choose an earlier moment with --at; `commons doctor` names that of an unfinished restore";
+            return Err(Failure::Run(format!("database {source} was being restored at {}: {advice}", backup.point)));
+        }
+        located => found(located)?,
+    };
     let located = located.ok_or_else(|| missing(&backup, &format!("database {source}")))?;
 
-    let warning = format!("database {name} may refuse all calls until you run this command again");
+    let warning = format!("database {name} may refuse all calls");
     let writing = restorer.begin(backup.record(account, format!("database {normal}")), warning).await?;
     let begun = match live("db.BeginDatabaseRestore", json!({ "database": name, "replace": replace })).await {
         // It has been created since it was looked for.

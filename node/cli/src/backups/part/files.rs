@@ -35,7 +35,7 @@ pub async fn restore(restorer: &Restorer<'_>, prefix: &str) -> Result<Report, Fa
         let names: Vec<&str> =
             page["objects"].as_array().into_iter().flatten().map(|file| text(&file["name"])).collect();
         if writing.is_none() && !names.is_empty() {
-            let warning = "only some of the files are restored; run this command again".into();
+            let warning = "only some of the files are restored".into();
             writing = Some(restorer.begin(backup.record(account, format!("prefix {new_prefix:?}")), warning).await?);
         }
         let copy = |name: &str| copy(restorer, &backup, name.into(), format!("{new_prefix}{}", &name[prefix.len()..]));

@@ -158,17 +158,41 @@ impl Restorer<'_> {
         let client = scratch.start().await?;
         let missing = || Failure::Run(format!("there was no account {:?} at {}", self.account, point(point_ns)));
         let account = find_account(&client, self.account).await?.ok_or_else(missing)?;
-        Ok(Backup { client, point: Rfc3339(point_ns), account, expired, scratch })
+        let backup = Backup { client, point: Rfc3339(point_ns), account, expired, scratch };
+        backup.check_complete().await?;
+        Ok(backup)
     }
 
-    /// Records that writing begins. `warning` is printed if it does not finish.
-    async fn begin(&self, record: RecordRestoreRequest, warning: String) -> Result<Writing, Failure> {
+    /// Records that writing begins. If it does not finish, `state` is printed with the advice to repeat it.
+    async fn begin(&self, record: RecordRestoreRequest, state: String) -> Result<Writing, Failure> {
         self.live.call(record.clone()).await?;
+        let warning = format!("{state}; run this command again with {}", record.flags_to_repeat());
         Ok(Writing { live: self.live.clone(), record, warning: Some(warning) })
     }
 }
 
 impl Backup {
+    /// Fails if the point lies within a restore of the account, which may have erased it. If the operator had put the
+    /// account back into service by then, the point has real data, and this only warns.
+    async fn check_complete(&self) -> Result<(), Failure> {
+        let (name, unfinished) =
+            (&self.account.account, self.client.call(RestoresRequest::default()).await?.unfinished);
+        let Some(restore) = unfinished.iter().find(|restore| restore.account == *name && restore.part.is_empty())
+        else {
+            return Ok(());
+        };
+        let (at, earlier) = (point(self.point.0), point(restore.point.0));
+        let why = format!(
+            "account {name} may be incomplete at {at}, because a restore of it had not finished; \
+             to get the point of that restore, use --at {earlier}"
+        );
+        if self.account.suspended {
+            return Err(Failure::Run(why));
+        }
+        output::remark(&format!("warning: {why}"));
+        Ok(())
+    }
+
     fn record(&self, account: &str, part: String) -> RecordRestoreRequest {
         RecordRestoreRequest::default().account(account.into()).part(part).point(self.point)
     }

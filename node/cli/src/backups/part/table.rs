@@ -34,7 +34,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
 
     let prefix = format!("restoring_{}_", &sha256(normal.as_bytes())[..16]);
     let temporary = format!("{prefix}{:016x}", rand::random::<u64>());
-    let warning = format!("the restore has not finished; run it again, which also drops the partial copy {temporary}");
+    let warning = format!("the restore has not finished, and repeating it drops the partial copy {temporary}");
     let writing = restorer.begin(backup.record(account, format!("table {normal}")), warning).await?;
     let tables = live("db.ListTables", json!({})).await?;
     for left in tables["tables"].as_array().into_iter().flatten().filter(|table| text(table).starts_with(&prefix)) {

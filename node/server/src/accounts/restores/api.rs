@@ -96,3 +96,11 @@ api_types! {
         pub response: JsonObject,
     }
 }
+
+impl RecordRestoreRequest {
+    /// Returns the flags with which `commons restore` repeats this restore. Without the exact point, it could restore
+    /// what the interrupted one has left.
+    pub fn flags_to_repeat(&self) -> String {
+        format!("--at {}{}", self.point, if self.part.is_empty() { " --replace" } else { "" })
+    }
+}

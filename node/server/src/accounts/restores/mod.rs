@@ -119,9 +119,13 @@ pub(crate) async fn resume(inside: &dyn Dispatch, call: Call) -> Result<Answer, 
     let account = decode::<ResumeTimersRequest>(&call.body)?.account;
     let found = ask(inside, &ReadRequest { account: account.clone() }, call.deadline).await?;
     let unfinished = ask(inside, &ReadRestoresRequest {}, call.deadline).await?.unfinished;
-    if found.suspended && unfinished.iter().any(|restore| restore.account == account && restore.part.is_empty()) {
-        return Err(ACCOUNT_BUSY
-            .refuse(format!("the restore of account {account} has not finished; run it again with --replace")));
+    let whole = unfinished.iter().find(|restore| restore.account == account && restore.part.is_empty());
+    if found.suspended
+        && let Some(restore) = whole
+    {
+        let flags = restore.flags_to_repeat();
+        let detail = format!("the restore of account {account} has not finished; run it again with {flags}");
+        return Err(ACCOUNT_BUSY.refuse(detail));
     }
     let answer = inside.call(call.clone()).await?;
     ask_for(inside, &UpdateRestoresRequest::default().resumed(Some(account)), &call).await?;
@@ -131,13 +135,14 @@ pub(crate) async fn resume(inside: &dyn Dispatch, call: Call) -> Result<Answer, 
 /// Returns the problems that `commons doctor` reports, each with its remedy.
 pub(crate) async fn problems(inside: &dyn Dispatch, call: &Call) -> Vec<(String, String)> {
     let restores = read(inside, call.deadline.min(Instant::now() + PROBLEMS_WITHIN)).await.unwrap_or_default();
-    let unfinished = restores.unfinished.iter().map(|RecordRestoreRequest { account, part, .. }| {
+    let unfinished = restores.unfinished.iter().map(|restore| {
+        let RecordRestoreRequest { account, part, .. } = restore;
         let what = match part.as_str() {
             "" => format!("the restore of account {account} has not finished, so its data may be incomplete"),
             part => format!("the restore of {part} of account {account} has not finished"),
         };
-        let replace = if part.is_empty() { " with --replace" } else { "" };
-        (what, format!("unless it is still running, run the same `commons restore` again{replace}"))
+        let flags = restore.flags_to_repeat();
+        (what, format!("unless it is still running, run the same `commons restore` again with {flags}"))
     });
     let paused = restores.paused.iter().map(|account| {
         let what = format!("account {account} was restored, and its timers and queued deliveries are paused");
