@@ -2,7 +2,7 @@
 //!
 //! `db` refuses all calls to the database from the moment at which it is emptied until the last row has arrived.
 
-use super::table::{copy_rows, described, missing, normalized};
+use super::table::{check_copy, copy_rows, described, missing, normalized};
 use super::{Report, Restorer, found, step, text};
 use crate::failure::Failure;
 use serde_json::json;
@@ -29,6 +29,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
         located => found(located)?,
     };
     let located = located.ok_or_else(|| missing(&backup, &format!("database {source}")))?;
+    check_copy(restorer, &backup).await?;
 
     let warning = format!("database {name} may refuse all calls");
     let writing = restorer.begin(backup.record(account, format!("database {normal}")), warning).await?;

@@ -8,7 +8,7 @@ use super::{Backup, Report, Restorer, found, step, text};
 use crate::account_data::{self, sha256};
 use crate::failure::Failure;
 use crate::spinner::Spinner;
-use actors::system::account_data::{ExportRequest, ImportRequest, Portable};
+use actors::system::account_data::{ExportRequest, ExportResponse, ImportRequest, Portable};
 use sdk::runtime::TIMERS;
 use serde_json::json;
 use std::time::Instant;
@@ -31,6 +31,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let backup = restorer.open(None).await?;
     let located = found(step(&backup.client, account, "db.Find", json!({ "table": source })).await)?;
     let located = located.ok_or_else(|| missing(&backup, &format!("table {source}")))?;
+    check_copy(restorer, &backup).await?;
 
     let prefix = format!("restoring_{}_", &sha256(normal.as_bytes())[..16]);
     let temporary = format!("{prefix}{:016x}", rand::random::<u64>());
@@ -79,13 +80,37 @@ pub(super) fn described(kind: &str, source: &str, name: &str, account: &str) -> 
     format!("{kind} {source} of account {account}{renamed}")
 }
 
+/// Fails unless the scratch node can export the rows, and the cluster accepts an import. It writes nothing.
+pub(super) async fn check_copy(restorer: &Restorer<'_>, backup: &Backup) -> Result<(), Failure> {
+    let (account, service) = (restorer.account.to_string(), SERVICE.to_string());
+    let first = ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new() };
+    export_page(backup, &first).await?;
+    restorer.live.call(ImportRequest { account, service, dry_run: true, ..Default::default() }).await?;
+    Ok(())
+}
+
+/// Waits for the account's messages, because the parts of a table agree with its head only once those have arrived.
+async fn export_page(backup: &Backup, request: &ExportRequest) -> Result<ExportResponse, Failure> {
+    let began = Instant::now();
+    loop {
+        let page = backup.client.call(request.clone()).await?;
+        if !page.under_way {
+            return Ok(page);
+        }
+        if began.elapsed() > DELIVERY_WITHIN {
+            return Err(Failure::Run("the backup holds writes to db that cannot be completed".into()));
+        }
+        poll().await;
+    }
+}
+
 /// Copies the rows of the entities for which `target` returns a new key, and returns their number.
 pub(super) async fn copy_rows(
     restorer: &Restorer<'_>,
     backup: &Backup,
     mut target: impl FnMut(&str) -> Option<String>,
 ) -> Result<u64, Failure> {
-    let (_spinner, began) = (Spinner::start("copying"), Instant::now());
+    let _spinner = Spinner::start("copying");
     let (account, service) = (restorer.account.to_string(), SERVICE.to_string());
     let mut request = ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new() };
     let template = ImportRequest { account, service, ..Default::default() };
@@ -95,15 +120,7 @@ pub(super) async fn copy_rows(
     };
     let (mut copied, mut timers) = (0, vec![]);
     loop {
-        let page = backup.client.call(request.clone()).await?;
-        // The parts of a table agree with its head only once the head's messages have arrived.
-        if page.under_way {
-            if began.elapsed() > DELIVERY_WITHIN {
-                return Err(Failure::Run("the backup holds writes to db that cannot be completed".into()));
-            }
-            poll().await;
-            continue;
-        }
+        let page = export_page(backup, &request).await?;
         let mut rows: Vec<Portable> = page.rows.into_iter().filter_map(&mut moved).collect();
         copied += rows.len() as u64;
         timers.extend(rows.extract_if(.., |row| row.table == TIMERS));
