@@ -60,6 +60,12 @@ async fn a_schedule_that_fails_or_writes_somewhere_else_is_reported_at_once() ->
     run(&node, &["doctor"], 1, "backups now go somewhere else")?;
     run(&node, &["backup", "confirm", "--place"], 0, "accepted")?;
     shows(&node, None).await?;
+
+    // A damaged manifest stops pruning, but not the backups.
+    fs::write(mount.join("daily/manifests/0-damaged"), "damaged")?;
+    run(&node, &["config", "set", "backup.every", "2s"], 0, "")?;
+    let is_reported = || async { Ok(operate(&node, &["doctor"])?.out.contains("cannot be pruned").then_some(())) };
+    wait::until("the report that pruning fails", SOON, is_reported).await?;
     node.check_no_panic()
 }
 

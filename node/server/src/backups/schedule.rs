@@ -54,6 +54,10 @@ const RETRY_MAX: Duration = Duration::from_secs(300);
 const LOOK_AT_DIRECTORY: Duration = Duration::from_secs(5);
 /// The same for a bucket, where requests cost money.
 const LOOK_AT_BUCKET: Duration = Duration::from_secs(300);
+/// The shortest wait before pruning is tried again without a new backup.
+const PRUNE_RETRY: Duration = Duration::from_secs(60);
+/// The reason why pruning failed is cut to this length, so that the cluster records it unchanged, and thus only once.
+const PRUNE_WHY_CHARS_MAX: usize = 400;
 
 pub(super) struct Schedule {
     pub agent: Agent,
@@ -80,6 +84,8 @@ struct Target {
     retry_at: Instant,
     /// When to check next that the place still holds the last backup.
     look_at: Instant,
+    /// Why pruning has failed, and when to try it again. It does not delay the backups.
+    prune_failure: Option<(String, Instant)>,
 }
 
 impl Target {
@@ -91,6 +97,7 @@ impl Target {
             wait: TICK,
             retry_at: Instant::now(),
             look_at: Instant::now(),
+            prune_failure: None,
         }
     }
 }
@@ -134,7 +141,9 @@ impl Schedule {
                     tracing::error!(%error, retry_s = target.wait.as_secs(), "a scheduled backup failed");
                 }
             }
-            self.note_failure(result.err().map(|error| format!("{}: {error}", self.agent.node()))).await;
+            let unpruned = target.prune_failure.as_ref().map(|(why, _)| why.clone());
+            let why = result.err().map(|error| error.to_string()).or(unpruned);
+            self.note_failure(why.map(|why| format!("{}: {why}", self.agent.node()))).await;
         }
     }
 
@@ -154,15 +163,23 @@ impl Schedule {
         }
         // A backup for a gap in the log archive is an extra one, and does not move the schedule.
         let is_extra = is_on_time && target.has_backup == Some(true);
+        let keep = NonZeroUsize::new(self.settings.number(&KEEP)? as usize).unwrap_or(NonZeroUsize::MAX);
         if is_extra && !is_wanted {
+            if target.prune_failure.as_ref().is_some_and(|(_, retry_at)| Instant::now() >= *retry_at) {
+                self.prune(&*store, keep, target).await;
+            }
             return Ok(());
         }
-        let keep = NonZeroUsize::new(self.settings.number(&KEEP)? as usize).unwrap_or(NonZeroUsize::MAX);
         self.archive.begun(&target.location).await;
         let name =
             manifest::new_name(SystemEnv.wall_ns(), rand::random()) + if is_extra { manifest::AFTER_GAP } else { "" };
         let options = create::Options { name, full: false, scheduled: !is_extra };
-        let made = create::create(&self.agent, &*store, &options, &|_, _| ()).await?.manifest;
+        let created = create::create(&self.agent, &*store, &options, &|_, _| ()).await;
+        if created.is_err() {
+            // The place may be full. Only complete backups count towards `keep`, so failed ones push out none.
+            self.prune(&*store, keep, target).await;
+        }
+        let made = created?.manifest;
         let (name, location, node) = (made.name.clone(), target.location.clone(), self.agent.node());
         self.report(Report::Scheduled(ScheduledBackup { name, taken_ns: made.taken_ns, location, node })).await;
         tracing::info!(name = made.name, to = %store, bytes = made.bytes(), new_bytes = made.new_bytes(), "made a backup");
@@ -170,12 +187,19 @@ impl Schedule {
         if !is_extra {
             (target.has_backup, target.taken_ns) = (Some(true), made.taken_ns);
         }
+        self.prune(&*store, keep, target).await;
+        Ok(())
+    }
+
+    async fn prune(&self, store: &dyn Store, keep: NonZeroUsize, target: &mut Target) {
         let cluster = Some(self.cluster.to_string());
         let options = prune::Options { keep, cluster, incomplete: false, now_ns: SystemEnv.wall_ns() };
-        if let Err(error) = prune::prune(&*store, &options).await {
+        target.prune_failure = prune::prune(store, &options).await.err().map(|error| {
             tracing::warn!(%error, "could not prune old backups");
-        }
-        Ok(())
+            let why = format!("old backups cannot be pruned: {error}");
+            let why: String = why.chars().filter(|c| !c.is_control()).take(PRUNE_WHY_CHARS_MAX).collect();
+            (why, Instant::now() + PRUNE_RETRY)
+        });
     }
 
     /// Checks that the place still holds the last scheduled backup. If it does not, the same name now leads somewhere
