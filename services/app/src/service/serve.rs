@@ -33,7 +33,7 @@ pub async fn serve(cx: Cx, ServeRequest { id, name, request, context, .. }: Serv
 }
 
 async fn answer(cx: &Cx, req: Serve, visitor: Option<&Visitor>) -> Result<HttpResponse> {
-    let loaded = match inner::call(cx, LoadRequest::default().name(req.name)).await {
+    let loaded = match inner::call(cx, LoadRequest::default().name(req.name.clone())).await {
         Ok(loaded) if loaded.app.id == req.id && loaded.app.version > 0 => loaded,
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),
         _ => return Err(NOT_FOUND.because("not found")),
@@ -41,7 +41,7 @@ async fn answer(cx: &Cx, req: Serve, visitor: Option<&Visitor>) -> Result<HttpRe
     if let Some(response) = files::respond(cx, &loaded, &req.request).await? {
         return Ok(response);
     }
-    let invocation = Retriable::<Apps>::new(cx, &label(&loaded.app.name), &req.context);
+    let invocation = Retriable::<Apps>::of_visit(cx, &label(&loaded.app.name), &req);
     let attempt = |effects| run(cx, &req.context, &loaded, req.request, effects, visitor);
     let response = Visitor::run(visitor, &invocation, attempt).await;
     response.map_err(|error| hide_details(error, "the app failed: its log has the details"))

@@ -74,14 +74,14 @@ pub async fn serve(cx: Cx, ServeRequest { id, name, request, context, .. }: Serv
 }
 
 async fn answer(cx: &Cx, req: Serve, visitor: Option<&Visitor>) -> Result<HttpResponse> {
-    let loaded = inner::call(cx, LoadRequest::default().name(req.name)).await;
+    let loaded = inner::call(cx, LoadRequest::default().name(req.name.clone())).await;
     let is_public = |function: &Func| function.id == req.id && function.version > 0 && !function.private;
     let loaded = match loaded {
         Ok(loaded) if is_public(&loaded.function) => loaded,
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),
         _ => return Err(NOT_FOUND.because("not found")),
     };
-    let invocation = retriable(cx, &loaded.function.name, &req.context);
+    let invocation = Retriable::<Functions>::of_visit(cx, &label(&loaded.function.name), &req);
     let attempt = |effects| run_for(cx, &req.context, &loaded, req.request, effects, visitor);
     Visitor::run(visitor, &invocation, attempt).await.map_err(without_details)
 }

@@ -1,12 +1,12 @@
 //! Stored replies, which let a retried invocation return the response of its first successful attempt.
 //!
-//! Each invocation that has a request id is an entity of its own, with one encrypted row that expires with the id. The
-//! row holds the response once an attempt has succeeded. Until then the guest runs again, and the row lists the writes
+//! Each invocation that has a request id is an entity of its own, with one encrypted value that expires with the id.
+//! It holds the response once an attempt has succeeded. Until then the guest runs again, and the value lists the writes
 //! that failed attempts have made. Nothing is stored before format 5 is active.
 
 use crate::effects::Effects;
 use crate::gateway::{Context, Invoker};
-use crate::http::HttpResponse;
+use crate::http::{HttpResponse, Serve};
 use schemars::JsonSchema;
 use sdk::{Bytes, Cx, Error, Format, Key, Read, Request, Result, Row, Service, Tx, View, hex};
 use serde::{Deserialize, Serialize};
@@ -19,8 +19,13 @@ use wire::error::reasons::{DISK_FULL, ID_REUSED};
 use wire::{Outcome, api_types};
 
 /// The sealed [`Attempts`] of an invocation.
-static ATTEMPTS: Row<Bytes> = Row::new("attempts").expiring();
+static ATTEMPTS: Row<Bytes> = Row::new("attempts").large().expiring();
+/// The rest of a value of [`ROW_BYTES`] or more. The largest body does not fit into one row with its headers.
+static OVERFLOW: Row<Bytes> = Row::new("attempts_overflow").large().expiring();
+const ROW_BYTES: usize = 1 << 20;
 const SEAL_LABEL: &str = "attempts";
+/// Words in the names of headers that may identify a visitor, besides those that the request id covers.
+const CREDENTIALS: [&str; 7] = ["key", "secret", "jwt", "password", "credential", "user", "email"];
 /// How long the router may repeat a `~Record` call.
 const RECORD_RETRY_TIME: Duration = Duration::from_secs(60);
 
@@ -86,13 +91,18 @@ requests! {
 pub fn declare<S: GuestService>(service: Service) -> Service {
     service
         .row(&ATTEMPTS)
+        .row(&OVERFLOW)
         .command(|_: &mut Tx, _: Start<S>| Ok(()))
         .query(|view: &View, _: Recall<S>| read(view))
         .command(record::<S>)
 }
 
 fn read(rows: &impl Read) -> Result<Attempts> {
-    rows.get(&ATTEMPTS)?.map_or_else(|| Ok(Attempts::default()), |sealed| decode(&rows.open(SEAL_LABEL, &sealed)?))
+    let Some(mut sealed) = rows.get(&ATTEMPTS)? else { return Ok(Attempts::default()) };
+    if sealed.0.len() == ROW_BYTES {
+        sealed.0.extend(rows.get_or_default(&OVERFLOW)?.0);
+    }
+    decode(&rows.open(SEAL_LABEL, &sealed)?)
 }
 
 fn record<S>(tx: &mut Tx, req: Record<S>) -> Result<bool> {
@@ -100,7 +110,11 @@ fn record<S>(tx: &mut Tx, req: Record<S>) -> Result<bool> {
     if read(tx)?.response.is_some() {
         return Ok(false);
     }
-    let (sealed, due) = (tx.seal(SEAL_LABEL, &encode(&req.attempts)?), tx.now().plus(Duration::from_secs(req.seconds)));
+    let (mut sealed, due) =
+        (tx.seal(SEAL_LABEL, &encode(&req.attempts)?), tx.now().plus(Duration::from_secs(req.seconds)));
+    if sealed.0.len() >= ROW_BYTES {
+        tx.put_until(&OVERFLOW, &Bytes(sealed.0.split_off(ROW_BYTES)), due)?;
+    }
     tx.put_until(&ATTEMPTS, &sealed, due).map(|()| true)
 }
 
@@ -122,6 +136,18 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         let entity = || format!("invocation:{}", hex(&Sha256::digest(serde_json::json!([label, id]).to_string())));
         let entity = (!id.is_empty() && cx.is_active(Format::V5)).then(entity);
         Retriable { cx, invoker, entity, request: Bytes::default(), service: PhantomData }
+    }
+
+    /// Identifies the invocation for a request to a public URL. Visitors share one account, and the guest cannot check a
+    /// visitor who gets a stored response, so only a request with the same host and credentials gets it.
+    pub fn of_visit(cx: &'a Cx, label: &str, Serve { request, context, .. }: &Serve) -> Retriable<'a, S> {
+        let is_credential = |name: &str| name != "user-agent" && CREDENTIALS.iter().any(|word| name.contains(word));
+        let credentials: Vec<_> = request.headers.iter().filter(|header| is_credential(&header.name)).collect();
+        // A guest below a prefix has the host of whichever node was called.
+        let has_own_host = request.headers.iter().all(|header| header.name != "x-forwarded-prefix");
+        let host = request.url.split('/').nth(2).and_then(|authority| authority.split(':').next());
+        let visitor = serde_json::json!([label, host.filter(|_| has_own_host), credentials]);
+        Retriable::new(cx, &visitor.to_string(), context)
     }
 
     /// Ties the stored reply to `request`, for a request id that does not depend on it.

@@ -97,3 +97,29 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     assert_eq!(balance(&owner, "").await?, "93");
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn the_largest_response_is_stored_and_only_the_same_visitor_gets_it() -> Result<()> {
+    let node = super::node().await?;
+    let http = node.caller();
+    let source = "exports.big = (req, res) => res.set('x-padding', 'h'.repeat(4000))
+        .json({ who: req.get('apikey'), ticket: crypto.randomUUID(), padding: 'x'.repeat(req.body.bytes) })";
+    http.deploy("big", source, json!({})).await?;
+    for bytes in [100_000, (1 << 20) - 100] {
+        let (request, key) = (json!({ "bytes": bytes }), bytes.to_string());
+        let call = json!({"name": "big", "request": request});
+        for (path, body) in [("/v1/function/Call", &call), ("/fn/big", &request)] {
+            let first = http.call_once(path, body, &key).await?.done()?;
+            assert!(first.to_string().len() > bytes);
+            assert!(http.call_once(path, body, &key).await?.done()? == first, "{path} with {bytes} bytes");
+        }
+    }
+    let visit = async |who: &str| {
+        let headers = [("Content-Type", "application/json"), ("Idempotency-Key", "shared"), ("apikey", who)];
+        http.visitor().send("POST", "/fn/big", &headers, b"{}").await?.done()
+    };
+    let first = visit("ann").await?;
+    assert_eq!(visit("bob").await?["who"], "bob");
+    assert_eq!(visit("ann").await?, first);
+    node.check_no_panic()
+}
