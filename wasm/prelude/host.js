@@ -93,6 +93,16 @@ export async function inTurn(begin) {
 }
 
 /**
+ * Makes the invocation wait for a call that cannot be queued yet.
+ * @template T
+ * @param {Promise<T>} call
+ */
+export function pending(call) {
+  calls++;
+  return call.finally(() => calls--);
+}
+
+/**
  * Makes a host call.
  * @type {(operation: string, head: unknown[], data: string | ArrayBuffer) => Promise<Reply>}
  */

@@ -3,7 +3,7 @@
 import { WHOLE_BYTES_MAX, Writer, isWhole, readable } from "./bodies.js";
 import { decode, encode, wellFormed } from "./encoding.js";
 import { Request, contentOf, headersOf, receivedResponse } from "./fetch.js";
-import { Permits, inTurn, request, send } from "./host.js";
+import { Permits, inTurn, pending, request, send } from "./host.js";
 
 /** The host allows this many fetches and streams to be open. */
 const openStreams = new Permits(16);
@@ -50,11 +50,13 @@ class HostStream {
       this.#state = "open";
       return this.#note(await begin());
     };
-    return new Promise((resolve, reject) => {
+    const turn = openStreams.take();
+    /** @type {Promise<Reply>} */
+    const opened = new Promise((resolve, reject) => {
       this.#reject = reject;
-      const turn = openStreams.take();
       (turn ? turn.then(() => inTurn(start)) : inTurn(start)).then(resolve, reject);
     });
+    return turn ? pending(opened) : opened;
   }
 
   async read() {

@@ -31,6 +31,20 @@ const routes = {
     await note("waiting");
     return Response.json({ ticket: crypto.randomUUID() });
   },
+  async counted(request) {
+    await request.arrayBuffer();
+    const { value } = await commons.call("cache", "Increment", { key: "uploads", value: 1 });
+    return Response.json({ value });
+  },
+  async lagging() {
+    await commons.call("cache", "Increment", { key: "fetches", value: 1 });
+    const pull = (controller) => new Promise((resolve) => setTimeout(resolve, 300)).then(() => controller.close());
+    return streamOf({ start: (controller) => controller.enqueue(line(1)), pull });
+  },
+  unawaited(request, { OTHER }) {
+    for (let n = 0; n < 20; n++) fetch(`${OTHER}/lagging`);
+    return Response.json({});
+  },
   moved: () => new Response(null, { status: 302, headers: { location: "address" } }),
   address: (request) => new Response(request.headers.get("commons-client-ip")),
   silent: () => new Promise((resolve) => setTimeout(resolve, 1e6)),

@@ -56,6 +56,17 @@ async fn bodies_are_relayed_as_they_arrive_in_less_memory_than_they_have() -> Re
         "forbidden": 403,
     });
     assert_eq!(http.invoke("flow", json!({"route": "fetches"})).await?, expected);
+    http.invoke("flow", json!({"route": "unawaited"})).await?;
+    assert_eq!(other.caller().call("/v1/cache/Get", &json!({"key": "fetches"})).await?.done()?["value"], "20");
+
+    // A retried upload is recognised by its start, however it is framed.
+    let upload = "a".repeat(2 << 20);
+    let head = "PUT /fn/flow/counted HTTP/1.1\r\nHost: a\r\nConnection: close\r\nIdempotency-Key: k\r\n";
+    let whole = |body: &str| format!("{head}Content-Length: {}\r\n\r\n{body}", body.len());
+    let chunked = format!("{head}Transfer-Encoding: chunked\r\n\r\n{:x}\r\n{upload}\r\n0\r\n\r\n", upload.len());
+    for (request, count) in [(whole(&upload), "1"), (chunked, "1"), (whole(&upload.to_uppercase()), "2")] {
+        assert_eq!(http.raw(request.as_bytes()).await?.done()?["value"], count);
+    }
     node.check_no_panic()
 }
 

@@ -46,13 +46,13 @@ pub(super) async fn start(
         return Ok((body::bytes(headers, body, BODY_BYTES_MAX, &mut arriving).await?, None));
     }
     let mut unread = Unread { length, body, surplus: Bytes::new(), received: 0, has_ended: false };
-    let mut start = vec![];
+    let (mut start, has_key) = (vec![], headers.contains_key(IDEMPOTENCY_KEY));
     match length {
         Some(length) if length > STREAM_BYTES_MAX => return Err(too_large(STREAM_BYTES_MAX)),
-        Some(_) => {}
-        None => {
-            // The id of a request that may be retried covers the start, which therefore must not depend on timing.
-            let has_key = headers.contains_key(IDEMPOTENCY_KEY);
+        Some(_) if !has_key => {}
+        _ => {
+            // The id of a request that may be retried covers the start, which therefore must not depend on timing, or
+            // on whether the length is declared.
             let until = Instant::now() + if has_key { super::TIME } else { WHOLE_WITHIN };
             match timeout_at(until, unread.fill(&mut start, BODY_BYTES_MAX, |bytes| arriving.grow(bytes))).await {
                 Ok(filled) => filled?,
