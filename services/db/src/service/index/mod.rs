@@ -57,8 +57,11 @@ pub enum State {
 }
 
 pub fn entry_of_id(id: &str) -> SortKey {
-    let id = SortKey::text(id);
-    FieldIndex::of_ids().by_value().then(&id).then(&id)
+    entry_of_id_key(&SortKey::text(id))
+}
+
+pub fn entry_of_id_key(id: &SortKey) -> SortKey {
+    FieldIndex::of_ids().by_value().then(id).then(id)
 }
 
 impl FieldIndex {

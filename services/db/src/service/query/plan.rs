@@ -10,7 +10,7 @@ use super::ranges::{Ranges, Reach, Run};
 use super::{Comparison, Query, Test, values};
 use crate::api::INDEX_DROPPED;
 use crate::service::index::arrays::{self, Extra};
-use crate::service::index::{ENTRIES, FieldIndex, State, postings};
+use crate::service::index::{ENTRIES, FieldIndex, State, entry_of_id_key, postings};
 use crate::service::record::keys::{self, Key};
 use crate::service::record::text::{Term, Wanted};
 use crate::service::table::part::{Part, place};
@@ -55,6 +55,8 @@ pub struct Plan {
     pub index: Option<String>,
     pub spans: Vec<Span>,
     pub sequence: Sequence,
+    /// The key of the only entry that the spans can hold, if it is known. Reading it costs much less than a scan.
+    pub only_entry: Option<SortKey>,
     /// The records that a second plan must read. It is set only in the first step of a query.
     pub extra: Extra,
     /// The search index and the word, if the spans are of a word's postings.
@@ -80,8 +82,9 @@ pub enum Sequence {
 
 impl Plan {
     fn new(id: i64, index: Option<String>, spans: Vec<Span>, sequence: Sequence, reach: Reach) -> Plan {
-        let (extra, limited) = (Extra::Nothing, BTreeSet::new());
-        Plan { id, index, spans, sequence, extra, term: None, repeats: vec![], is_exact: false, limited, reach }
+        let (only_entry, extra, term) = (None, Extra::Nothing, None);
+        let (repeats, limited) = (vec![], BTreeSet::new());
+        Plan { id, index, spans, sequence, only_entry, extra, term, repeats, is_exact: false, limited, reach }
     }
 
     fn merged(id: i64, index: Option<String>, runs: Vec<Run>, reach: Reach) -> Plan {
@@ -104,7 +107,7 @@ pub fn candidates(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan
     let ids = FieldIndex::of_ids();
     if let Some(ranges) = Ranges::of(&ids, goal.query).filter(|ranges| ranges.points().is_some_and(|count| count <= 2))
     {
-        return Ok(vec![sequential(&ranges, goal)]);
+        return Ok(vec![Plan { only_entry: ranges.only_value().map(entry_of_id_key), ..sequential(&ranges, goal) }]);
     }
     let mut plans = all(rows, part, goal, 0)?;
     plans.retain(|plan| plan.term.is_some() || plan.id < MERGE || rows.is_active(Format::V5));

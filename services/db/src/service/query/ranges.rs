@@ -82,6 +82,14 @@ impl<'a> Ranges<'a> {
         (self.fixed == self.layout.len()).then_some(self.starts.len())
     }
 
+    /// The value of an index of one key, if the query allows just one.
+    pub fn only_value(&self) -> Option<&SortKey> {
+        match (&self.starts[..], self.layout.len()) {
+            ([start], 1) => start.first(),
+            _ => None,
+        }
+    }
+
     pub fn has_items(&self) -> bool {
         self.layout.iter().any(|key| key.has_items)
     }

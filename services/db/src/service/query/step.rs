@@ -255,13 +255,7 @@ impl<'a> Step<'a> {
         let req = self.task.req;
         self.out.hits = self.groups.into_hits()?;
         for (key, (Record { id, version, json, .. }, document)) in self.first {
-            let json = if req.keys_only {
-                String::new()
-            } else if req.fields.is_empty() && document.data.get("id") == Some(&document.id) {
-                json
-            } else {
-                document.shown(&req.fields).to_string()
-            };
+            let json = if req.keys_only { String::new() } else { document.shown_as_text(json, &req.fields) };
             self.out.hits.push(Hit { key: Bytes(key.0), id, version, json });
         }
         self.out.plan.index = self.plan.index.clone().unwrap_or_default();

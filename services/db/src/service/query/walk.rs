@@ -85,6 +85,10 @@ pub fn walk(
     if let Some(last) = last {
         spans.iter_mut().for_each(|span| span.pass(last, direction));
     }
+    if let Some(key) = plan.only_entry.as_ref().filter(|key| covers(&spans, key)) {
+        let found = rows.get_at(&ENTRIES, key)?.map(|created| Found { key: key.clone(), created, record: None });
+        return found.map(visit).transpose().map(|_| 0);
+    }
     if direction == Direction::Descending {
         spans.reverse();
     }

@@ -65,6 +65,15 @@ impl Document {
         data[name] = self.id;
         data
     }
+
+    /// The same as JSON text. `stored` is the text of the record, which is reused where possible.
+    pub fn shown_as_text(self, stored: String, fields: &[String]) -> String {
+        match (fields, self.data.get("id"), stored.strip_suffix('}')) {
+            ([], Some(own), _) if *own == self.id => stored,
+            ([], None, Some(open)) if !self.data.is_empty() => [open, r#","id":"#, &self.id.to_string(), "}"].concat(),
+            _ => self.shown(fields).to_string(),
+        }
+    }
 }
 
 impl<'a> Object<'a> {
