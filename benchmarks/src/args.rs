@@ -50,6 +50,9 @@ pub struct Args {
     /// The build of `--before` is release 0.1.1, against which the cases on records have targets
     #[arg(long, requires = "before")]
     pub released: bool,
+    /// Put the table of the cases on records into a database, if the build has databases
+    #[arg(long)]
+    pub database: bool,
     /// Start the comparisons of writes on empty stores, which saves the time to write every key once
     #[arg(long = "no-preload", action = clap::ArgAction::SetFalse)]
     pub preload: bool,

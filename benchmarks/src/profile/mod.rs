@@ -13,8 +13,8 @@ mod perf;
 use crate::Bench;
 use crate::cases::{CASES, Case};
 use crate::load::{Work, Worker, Writer};
-use crate::stores::{Commons, Kind, binary};
-use anyhow::{Context, Result};
+use crate::stores::{Commons, Store, binary};
+use anyhow::{Context, Result, bail};
 use futures::future::try_join_all;
 use perf::{Perf, Probes};
 use std::path::Path;
@@ -28,16 +28,16 @@ pub async fn run(bench: &Bench, folder: &Path) -> Result<()> {
         let case = case.with_context(|| format!("{id} cannot be profiled: name a comparison, such as w1"))?;
         for &workers in bench.args.writers.as_deref().unwrap_or(&case.workers[..1]) {
             println!("\n## {id}: {}, {workers} workers\n", case.what);
-            let nodes = if let Kind::Rpc(nodes) | Kind::Archiving(nodes) = case.ours.0 { nodes } else { 1 };
-            let mut ours = Commons::start(bench, &binary()?, nodes).await?;
-            if case.ours.0 == Kind::Archiving(nodes) {
-                ours.start_archive(bench).await?;
-            }
             let svg = folder.join(format!("{id}-{workers}.svg"));
-            if case.ours.0 == Kind::Http {
-                passes(bench, case, &ours, try_join_all((0..workers).map(|_| ours.http())).await?, &svg).await?;
-            } else {
-                passes(bench, case, &ours, ours.rpc(workers, &ours.account_token).await?, &svg).await?;
+            match Store::start(bench, case.ours.0, &binary()?).await? {
+                Store::Rpc(ours) => {
+                    passes(bench, case, &ours, ours.rpc(workers, &ours.account_token).await?, &svg).await?;
+                }
+                Store::Http(ours) => {
+                    passes(bench, case, &ours, try_join_all((0..workers).map(|_| ours.http())).await?, &svg).await?;
+                }
+                Store::Records(ours) => passes(bench, case, &ours.commons, ours.writers(workers).await?, &svg).await?,
+                _ => bail!("{id} cannot be profiled, because its work is done outside the node"),
             }
         }
     }

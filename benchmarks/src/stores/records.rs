@@ -15,6 +15,7 @@ const PAGE: usize = 25;
 
 pub struct Records {
     pub commons: Commons,
+    table: &'static str,
     token: String,
     owner: String,
     /// The number of records that the user owns.
@@ -39,12 +40,21 @@ impl Records {
         let ((owner, access_token), records) = (sign_up(&commons).await?, bench.args.keys.min(RECORDS_MAX));
         let client = commons.client(&commons.account_token).await?;
         let call = async |endpoint: &str, request: Value| client.call_json("db", endpoint, &request).await;
-        call("SetRules", json!({"table": "tasks", "read": "owner == $user", "create": "owner == $user"})).await?;
-        call("CreateIndex", json!({"table": "tasks", "field": "owner"})).await?;
+        let (database, mut table) = (json!({"database": "app", "tables": {"tasks": {}}}), "tasks");
+        if bench.args.database {
+            match call("SetSchema", database).await {
+                Ok(_) => table = "app/tasks",
+                // Release 0.1.1 has only standalone tables.
+                Err(_) if bench.args.released && bench.args.before.as_deref() == Some(binary) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        call("SetRules", json!({"table": table, "read": "owner == $user", "create": "owner == $user"})).await?;
+        call("CreateIndex", json!({"table": table, "field": "owner"})).await?;
         // Release 0.1.1 has only indexes of one field.
-        if call("CreateIndex", json!({"table": "tasks", "fields": ["owner", "status", "score"]})).await.is_err() {
+        if call("CreateIndex", json!({"table": table, "fields": ["owner", "status", "score"]})).await.is_err() {
             for field in ["status", "score"] {
-                call("CreateIndex", json!({"table": "tasks", "field": field})).await?;
+                call("CreateIndex", json!({"table": table, "field": field})).await?;
             }
         }
         for first in (0..records / BATCH).map(|batch| batch * BATCH) {
@@ -52,18 +62,24 @@ impl Records {
                 let of = if n.is_multiple_of(OWNERS) { owner.clone() } else { format!("user-{}", n % OWNERS) };
                 json!({"id": format!("t{n}"), "record": task(&of, n)})
             };
-            call("Batch", json!({"table": "tasks", "writes": (first..first + BATCH).map(write).collect::<Value>()}))
+            call("Batch", json!({"table": table, "writes": (first..first + BATCH).map(write).collect::<Value>()}))
                 .await?;
         }
         let token = if is_end_user { access_token } else { commons.account_token.clone() };
-        Ok(Records { commons, token, owner, owned: records / BATCH * BATCH / OWNERS, is_end_user })
+        Ok(Records { commons, table, token, owner, owned: records / BATCH * BATCH / OWNERS, is_end_user })
     }
 
     pub async fn writers(&self, count: usize) -> Result<Vec<RecordWriter>> {
         let own = if self.is_end_user { String::new() } else { format!("owner == '{}'", self.owner) };
         let writer = async |_| {
             let http = Http::connect(self.commons.nodes[0].http, &self.token).await?;
-            anyhow::Ok(RecordWriter { http, owner: self.owner.clone(), owned: self.owned, own: own.clone() })
+            anyhow::Ok(RecordWriter {
+                http,
+                table: self.table,
+                owner: self.owner.clone(),
+                owned: self.owned,
+                own: own.clone(),
+            })
         };
         try_join_all((0..count).map(writer)).await
     }
@@ -76,6 +92,7 @@ pub fn task(owner: &str, n: u64) -> Value {
 
 pub struct RecordWriter {
     http: Http,
+    table: &'static str,
     owner: String,
     owned: u64,
     /// The query that finds the user's records. It is empty if the rule does that.
@@ -86,16 +103,16 @@ impl Writer for RecordWriter {
     async fn call_records(&mut self, call: RecordCall, chance: u64) -> Result<()> {
         let (request, expected) = match call {
             RecordCall::Create => {
-                let request = json!({"table": "tasks", "record": task(&self.owner, chance)});
+                let request = json!({"table": self.table, "record": task(&self.owner, chance)});
                 let reply = self.http.post_once("/v1/db/Create", rand::random(), &request.to_string()).await?;
                 ensure!(reply.starts_with(br#"{"id":"#), "db.Create answered {}", String::from_utf8_lossy(reply));
                 return Ok(());
             }
-            RecordCall::Get => (json!({"table": "tasks", "id": format!("t{}", chance % self.owned * OWNERS)}), 1),
-            RecordCall::Page => (json!({"table": "tasks", "query": self.own}), PAGE),
+            RecordCall::Get => (json!({"table": self.table, "id": format!("t{}", chance % self.owned * OWNERS)}), 1),
+            RecordCall::Page => (json!({"table": self.table, "query": self.own}), PAGE),
             RecordCall::SortedPage => {
                 let query = format!("{}{}status == 'done'", self.own, if self.own.is_empty() { "" } else { " and " });
-                (json!({"table": "tasks", "query": query, "orderBy": "score"}), PAGE)
+                (json!({"table": self.table, "query": query, "orderBy": "score"}), PAGE)
             }
         };
         // Counting the owner's id checks the reply with less CPU time than parsing it would take.
