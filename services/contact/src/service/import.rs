@@ -1,7 +1,8 @@
 //! The `Import` endpoint. It reads and checks the whole file, and then calls `Create` for each contact.
 //!
 //! A retry under the same request id reads the same contacts in the same order. Its nth `Create` therefore returns the
-//! stored reply of the first attempt, and no contact is created twice.
+//! stored reply of the first attempt, and no contact is created twice. After the stored replies have expired, `Create`
+//! refuses the request id if its contact still exists.
 
 use super::book::Book;
 use super::{csv, vcard};

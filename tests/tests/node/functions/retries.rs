@@ -11,6 +11,17 @@ use tests::{Setup, Verb, wait};
 const MINUTE_MS: i64 = 60_000;
 const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
 
+/// The endpoints that derive a new record's id from the request id, each with a text field of its request and the
+/// endpoint that lists its records.
+const CREATES: [(&str, &str, &str); 6] = [
+    ("notes/Create", "text", "notes/List"),
+    ("lists/Create", "name", "lists/List"),
+    ("contact/Create", "name", "contact/List"),
+    ("comments/Create", "text", "comments/List"),
+    ("chat/Create", "name", "chat/List"),
+    ("qr/Generate", "text", "qr/Codes"),
+];
+
 /// A function that is not deterministic: its debit's reference depends on a read, and its response is random.
 const BUY: &str = "exports.buy = async () => {
     const { balance } = await commons.call('wallet', 'Balance', {});
@@ -73,6 +84,9 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     assert_eq!(late["reason"], "request_id_given_up", "{late}");
     let first = write_as_everybody(&owner, &page).await?;
     assert_eq!(owner.get("/v1/_/outcome/order-1").await?.done()?["state"], "done");
+    for (create, field, _) in CREATES {
+        owner.call_once(&format!("/v1/{create}"), &json!({ field: "original" }), create).await?.done()?;
+    }
 
     clock.set(DAY_MS - 20 * MINUTE_MS)?;
     node.kill()?;
@@ -95,6 +109,16 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     let later = write_as_everybody(&owner, &page).await?;
     assert!(later.iter().zip(&first).all(|(later, first)| later != first), "{later:?}");
     assert_eq!(balance(&owner, "").await?, "93");
+
+    // A request id whose reply has expired does not overwrite the record that it created.
+    for (create, field, list) in CREATES {
+        let path = format!("/v1/{create}");
+        let error = owner.call_once(&path, &json!({ field: "replacement" }), create).await?.json()?;
+        assert_eq!(error["reason"], "request_id_reused", "{create}: {error}");
+        assert!(error["detail"].to_string().contains("already created"), "{create}: {error}");
+        let records = call(&owner, list, json!({})).await?.to_string();
+        assert!(records.contains("original") && !records.contains("replacement"), "{list}: {records}");
+    }
     node.check_no_panic()
 }
 
