@@ -10,6 +10,7 @@ use super::survey::{self, Survey};
 use super::transaction::{self, READ_BUDGET, Transaction};
 use super::{catalog, misfits};
 use crate::api::{inner::*, *};
+use crate::service::index;
 use crate::service::query::{self, Query, find};
 use crate::service::record::field;
 use crate::service::table::head::TableState;
@@ -23,6 +24,8 @@ pub static DELETIONS: Table<String, Deletion> = Table::new("deletions").large();
 
 /// The most records that one step changes. Tests use few, so that small deletions take many steps.
 const STEP_RECORDS: usize = if cfg!(test) { 8 } else { 200 };
+/// The most bytes of index entries that the records of one step have, unless it changes only one record.
+const STEP_ENTRIES_BYTES: usize = 1 << 20;
 /// After this many deletions, the rest are found by a scan. A search starts from the beginning in every step, and the
 /// storage engine has to skip all that was deleted so far.
 const SEARCHED_MAX: i64 = if cfg!(test) { 16 } else { 50_000 };
@@ -137,7 +140,8 @@ pub fn delete_more(tx: &mut Tx, req: DeleteMoreRequest) -> Result<Done> {
 
 /// Takes one step. Returns the refusal that ends the deletion, if there is one. The writes before it can be committed.
 fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Option<Error>> {
-    let mut step = Step { schema, deletion, transaction: Transaction::new(schema, None), is_writing: false };
+    let transaction = Transaction::new(schema, None);
+    let mut step = Step { schema, deletion, transaction, entries_bytes: 0, is_writing: false };
     let refusal = match step.run(tx) {
         Ok(()) => None,
         Err(error) if error.is_refusal() && !step.is_writing => Some(transaction::explained(error, false, "")),
@@ -158,6 +162,7 @@ struct Step<'a> {
     schema: &'a Schema,
     deletion: &'a mut Deletion,
     transaction: Transaction<'a>,
+    entries_bytes: usize,
     /// Whether a plan is half carried out, so that an error must discard the command.
     is_writing: bool,
 }
@@ -222,13 +227,26 @@ impl<'a> Step<'a> {
         let (id, room) = (record.id.clone(), STEP_RECORDS - self.transaction.changed);
         let plan = transaction::charge(&mut self.transaction.budget, &record)
             .and_then(|()| references::plan(tx, self.schema, (table, record), room, &mut self.transaction.budget))
-            .and_then(|plan| self.transaction.check_room(&plan).map(|()| plan));
+            .and_then(|plan| self.reserve(tx, &plan).map(|()| plan));
         match plan {
             Ok(plan) => self.carry_out(tx, plan).map(|()| true),
             Err(error) if !error.is(&TRANSACTION_TOO_LARGE) && !error.is(&NEEDS_INDEX) => Err(error),
             Err(_) if self.transaction.changed > 0 => Ok(false),
             Err(_) => self.open(tx, table, id, field).map(|()| false),
         }
+    }
+
+    /// Fails if a plan does not fit into the step. A command that changes too much would be refused as a whole.
+    fn reserve(&mut self, tx: &Tx, plan: &Plan) -> Result<()> {
+        let deleted = plan.deleted.iter().map(|(table, record)| (table, record));
+        for (table, record) in deleted.chain(plan.updated.iter().map(|(table, record, _)| (table, record))) {
+            self.entries_bytes += index::entries_bytes(&Part::load(&tx.read_section(&table.name))?.indexes, record)?;
+        }
+        let records = self.transaction.changed + plan.deleted.len() + plan.updated.len();
+        if records > 1 && self.entries_bytes > STEP_ENTRIES_BYTES {
+            return Err(transaction::too_large("bytes"));
+        }
+        self.transaction.check_room(plan)
     }
 
     fn carry_out(&mut self, tx: &mut Tx, plan: Plan<'a>) -> Result<()> {
@@ -307,7 +325,7 @@ impl<'a> Step<'a> {
             }
             let data = references::without(table, &record, &[field], tx.now())?;
             let plan = Plan { deleted: vec![], updated: vec![(table, record, data)] };
-            if self.transaction.changed == STEP_RECORDS || self.transaction.check_room(&plan).is_err() {
+            if self.transaction.changed == STEP_RECORDS || self.reserve(tx, &plan).is_err() {
                 break;
             }
             self.carry_out(tx, plan)?;

@@ -190,6 +190,13 @@ fn must_be_unique(layout: &[Key], document: &Document, value: &SortKey) -> bool 
     }
 }
 
+/// Estimates the size of a record's entries in these indexes.
+pub fn entries_bytes(indexes: &[FieldIndex], record: &Record) -> Result<usize> {
+    let document = record.document()?;
+    let values = |index: &FieldIndex| definition::values(&definition::layout(&index.field), &document, &record.id);
+    Ok(indexes.iter().filter_map(values).map(|values| definition::entries_bytes(&values, &record.id)).sum())
+}
+
 /// Returns how many records one message may change in a part that has these indexes. A part must not refuse a message,
 /// so even the largest possible entries have to fit into one command.
 pub fn changes_at_once(indexes: &[FieldIndex]) -> usize {

@@ -73,6 +73,23 @@ fn delete_where_spares_the_records_that_match_only_because_it_unset_their_refere
     assert!(records(&s, None, "t").iter().all(|record| record["id"].as_str().unwrap().starts_with("child")));
 }
 
+#[test]
+fn delete_where_takes_smaller_steps_if_the_records_have_many_index_entries() {
+    let names = ["a", "b", "c", "d", "e", "f"];
+    let indexes = names.map(|name| json!({"fields": [format!("items({name})")]}));
+    let s = with_tables(json!({"teams": {}, "t": {"indexes": indexes, "references": {"team": "teams cascade"}}}));
+    let mut record: Value = names.into_iter().map(|name| (name, Value::from_iter(0..250))).collect();
+    record["team"] = "x".into();
+    for (table, first_step) in [("app/t", 3), ("app/teams", 0)] {
+        write(&s, [json!({"op": "upsert", "table": "teams", "id": "x", "record": {}})]);
+        (0..5).for_each(|n| write(&s, [create("t", n, record.clone())]));
+        assert_eq!(delete_where(&s, table, "exists(id)").unwrap().deleted, first_step);
+        settle(&s);
+        assert_eq!(visible(&s, None, "t"), "");
+    }
+    assert_eq!(counts(&s), [0, 0]);
+}
+
 fn projects() -> Sandbox {
     let s = with_tables(json!({
         "teams": {},
