@@ -47,7 +47,7 @@ async fn ask(cx: &Cx, prompt: Prompt, with: fn(ProviderRequest) -> ProviderReque
         let (error, mut collected) = (completion.error.take().unwrap_or_default(), Collected::default());
         let failed =
             || PROVIDER_FAILED.refuse("the model server's reply has no choices").with_outcome(Outcome::Unknown);
-        let text = collected.add(completion).ok_or_else(|| errors::with_reason(failed(), &error, &keys))?;
+        let text = collected.add(completion.whole()).ok_or_else(|| errors::with_reason(failed(), &error, &keys))?;
         Ok((text, collected))
     };
     let answer = dialect::send(cx, prompt, |request| with(request).decode(cx, &decode)).await;

@@ -13,6 +13,15 @@ pub struct Completion {
     pub error: Option<Value>,
 }
 
+impl Completion {
+    /// Prepares a reply that was not streamed. Perplexity sends an empty `delta` beside its message.
+    pub fn whole(mut self) -> Completion {
+        let choices = self.choices.iter_mut().flatten();
+        choices.filter(|choice| choice.message.is_some()).for_each(|choice| choice.delta = None);
+        self
+    }
+}
+
 #[derive(Deserialize)]
 struct Choice {
     message: Option<Said>,

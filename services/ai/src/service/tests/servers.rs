@@ -110,3 +110,9 @@ fn the_check_fails_for_a_model_that_the_server_does_not_have() {
         assert!(detail.starts_with(&format!("{key} is lama3")) && detail.contains("llama3.2:latest"), "{detail}");
     }
 }
+
+#[test]
+fn a_reply_with_a_message_and_an_empty_delta_gives_the_message() {
+    let on = answering(200, r#"{"choices":[{"message":{"content":"Paris"},"delta":{"content":""}}]}"#);
+    assert_eq!(on.call(chat()).unwrap().reply, "Paris");
+}
