@@ -160,7 +160,7 @@ fn given_id(record: &Record) -> Option<&Value> {
 }
 
 /// Hashes a row's id, or else the file's name and the row's content. The order of the columns does not matter, nor
-/// whether a value is read as a number or as text.
+/// whether a number in its shortest form is read as a number or as text.
 fn key(file: &str, record: &Record) -> u128 {
     let mut hash = Sha256::new();
     let mut add = |text: &str| {

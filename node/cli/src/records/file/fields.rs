@@ -101,7 +101,9 @@ impl Fields {
 
     /// Returns the name that `column` was given, which is empty if it is left out.
     pub fn renamed(&self, column: &str) -> Option<&str> {
-        let (_, to, is_seen) = self.renamed.iter().find(|(from, ..)| is_alike(from, column))?;
+        // A file can have `id`, `_id` and `Id` side by side, and leaving out the wrong one would lose the ids.
+        let names = |from: &str| from == column || (!is_alike(from, "id") && is_alike(from, column));
+        let (_, to, is_seen) = self.renamed.iter().find(|(from, ..)| names(from))?;
         is_seen.set(true);
         Some(to)
     }
