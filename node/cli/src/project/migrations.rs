@@ -19,6 +19,8 @@ const EXTENSIONS: [&str; 4] = ["js", "mjs", "ts", "mts"];
 const FUNCTION_PREFIX: &str = "commons-migration-";
 /// For this long after a step has begun, no other push touches the migration. A step takes at most 30 seconds.
 const LEASE_SECS: i64 = 45;
+/// A note is a secret, which holds 64 KiB.
+const RESUME_BYTES_MAX: usize = 48 << 10;
 /// A request id is kept for 24 hours. This leaves an hour for clocks that differ.
 const REPEATABLE_SECS: i64 = 23 * 3600;
 /// The handler that is added to a script. `MIGRATE` stands for the script's function.
@@ -263,7 +265,11 @@ impl Migration {
                 // The ids of new records derive from the request id, which is random, and a test must be repeatable.
                 _ => api.call("function.Call", request)?,
             };
-            self.progress.resume = reply["response"]["resume"].take();
+            let resume = reply["response"]["resume"].take();
+            if resume.to_string().len() > RESUME_BYTES_MAX {
+                return Err(Failure::Run(format!("it returned a `resume` of more than {RESUME_BYTES_MAX} bytes")));
+            }
+            self.progress.resume = resume;
             self.progress.request_id.clear();
             if self.progress.resume.is_null() {
                 self.progress.is_done = true;
