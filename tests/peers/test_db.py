@@ -64,12 +64,14 @@ def schema(rng: random.Random) -> tuple[Json, list[str]]:
         references = {column: rng.choice(list(ACTIONS)) for column in columns if column in TARGETS}
         rules = {verb: condition(rng, table) for verb in ["read", "create", "update", "delete"]}
         is_unique = table == "members" and rng.random() < 0.5
+        indexes = {tuple(rng.sample(columns, rng.randint(1, 2))): False}
+        if is_unique:
+            indexes["team", "author"] = True
         tables[table] = {
             "schema": {"properties": {"points": {"type": "integer", "minimum": 0}}},
             "rules": {verb: rule for verb, (rule, _) in rules.items()},
             "references": {column: f"{TARGETS[column]} {action}" for column, action in references.items()},
-            "indexes": [{"fields": rng.sample(columns, rng.randint(1, 2))}]
-            + [{"fields": ["team", "author"], "unique": True}] * is_unique,
+            "indexes": [{"fields": list(fields), "unique": unique} for fields, unique in indexes.items()],
         }
         parts = ["id text PRIMARY KEY", "author text", "points int CHECK (points >= 0)"]
         # A deferred key is tested after all cascades. `Postgres.write` tests it at the end of each write.
