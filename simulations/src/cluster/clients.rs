@@ -79,6 +79,16 @@ impl World {
         Ok(())
     }
 
+    /// Makes every client read once. A slow client can go many seconds without choosing a read by itself.
+    pub(super) fn read_through_leaders(&mut self) {
+        for number in 0..self.clients.len() {
+            let group = self.clients[number].group;
+            if let Some((leader, _)) = self.leader(group).filter(|(leader, _)| self.answers(*leader)) {
+                self.read(number, leader, group);
+            }
+        }
+    }
+
     /// Returns whether a machine can serve requests from its own rows.
     fn answers(&self, machine: usize) -> bool {
         !self.machines[machine].paused && !self.is_clock_off(machine)

@@ -48,7 +48,12 @@ impl World {
             let mut of = groups.map(|group| world.clients.iter().filter(move |client| client.group == group));
             of.all(|mut clients| clients.any(|client| client.healed.0 > 0 && client.healed.1 > 0))
         };
-        self.run_until(self.now + HEALING_MS * MS, answered)?;
+        let deadline = self.now + HEALING_MS * MS;
+        self.run_until(self.now + HEALING_MS / 2 * MS, answered)?;
+        if !answered(self) {
+            self.read_through_leaders();
+            self.run_until(deadline, answered)?;
+        }
         if !answered(self) {
             return Err(format!(
                 "a group does not answer {HEALING_MS} ms after the last fault: {}",

@@ -18,6 +18,8 @@ const WALLETS: u64 = 6;
 const EACH: i64 = 100;
 const TELLERS: usize = 2;
 const ATTEMPT: Duration = Duration::from_millis(300);
+/// The most by which two simulated clocks differ, with their drift.
+const CLOCKS_DIFFER_BY: Duration = Duration::from_millis(250);
 
 /// Returns the losses that the cluster reported. No writes may be lost before the wallets are funded.
 pub async fn run(run: Run) -> Result<Vec<Loss>, String> {
@@ -128,5 +130,11 @@ async fn delete(client: &Client, id: String) -> Result<(), String> {
         // The hold may have expired meanwhile.
         let _ = client.call(VoidRequest { id: id.clone(), hold_id: hold.id }).await;
     }
-    sure("a deletion", client.call(DeleteRequest { id }).await).map(drop)
+    let mut deleted = client.call(DeleteRequest { id: id.clone() }).await;
+    if deleted.as_ref().is_err_and(|error| error.is(&services::wallet::HAS_HOLDS)) {
+        // tidy: sleep because a follower whose clock is ahead may have left out a hold that was about to expire
+        tokio::time::sleep(CLOCKS_DIFFER_BY).await;
+        deleted = client.call(DeleteRequest { id }).await;
+    }
+    sure("a deletion", deleted).map(drop)
 }
