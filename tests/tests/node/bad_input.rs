@@ -110,7 +110,8 @@ async fn wrote<T, F: Future<Output = Result<T>>>(
 /// Starts a node and wakes its shards, so that any later write must come from a call.
 async fn node_with_awake_shards() -> Result<Node> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").arg("--outbound=off").start().await?;
-    let client = node.client().await?;
+    // The request ids of a session expire after ten minutes, which would be a write during a slow test.
+    let client = node.client().await?.with_request_id("before");
     client
         .call(wallet::CreditRequest { amount: 7, reference: "before".into(), visible: true, ..Default::default() })
         .await?;
