@@ -15,10 +15,11 @@ export default {
       subject: `Join the team ${record.team_name.replace(/\s+/g, " ")}`,
       text_body: `You are invited to a team as ${record.role}. To accept, sign up or sign in with this address:\n\n${env.SITE}\n`,
     };
-    // A failed event is retried, and holds up the later ones. That is of no use for a mail that was refused.
+    // A failed event is retried, and holds up the later ones. That is of no use for a mail that was refused, or that
+    // may have been sent, because `email` never sends one twice.
     await commons.call("email", "Send", mail).catch((error) => {
-      if (error.code !== 400) throw error;
-      console.error(`The invitation ${record.id} was not sent: ${error.message}`);
+      if (error.code !== 400 && error.reason !== "delivery_unknown") throw error;
+      console.error(`The invitation ${record.id} may not arrive: ${error.message}`);
     });
     return new Response();
   },

@@ -19,7 +19,10 @@ export async function anInvitationIsMailedOnceAndEndsWithTheMembership(t) {
   const { id } = await create(olga, "members", { team: "red", team_name: "red", email: "bob@example.com", role: "editor" });
   const accept = () => bob.db.update({ table: "app/members", id, record: { user: "bob" } });
   await t.advance("5m");
-  t.equal((await t.owner.email.outbox()).mails.length, 1, "the number of mails");
+  const { messages } = await t.owner.email.messages();
+  t.equal(messages.length, 1, "the number of mails");
+  // If a node dies while it hands the mail over, the mail may be lost.
+  if (messages[0].status !== "unknown") t.equal((await t.owner.email.outbox()).mails.length, 1, "the mails in the outbox");
 
   await accept();
   const task = await create(bob, "tasks", { team: "red", title: "Plan" });
