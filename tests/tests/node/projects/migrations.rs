@@ -33,7 +33,7 @@ async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeati
     project.done("push")?;
     assert_eq!(credits(&project).await?, "13");
 
-    // Edited migrations under a new name may be those of another project, and so may one of several that is the same.
+    // The push is refused if another project has run files of the same names, and some or all of them differ.
     let other = project.beside("other");
     other.write("commons.toml", "name = \"other\"")?;
     other.write("migrations/10-fails.ts", credit(1000, ""))?;

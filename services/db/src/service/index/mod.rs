@@ -60,6 +60,7 @@ pub fn entry_of_id(id: &str) -> SortKey {
     entry_of_id_key(&SortKey::text(id))
 }
 
+/// Like [`entry_of_id`], for an id that is already encoded as a sort key.
 pub fn entry_of_id_key(id: &SortKey) -> SortKey {
     FieldIndex::of_ids().by_value().then(id).then(id)
 }

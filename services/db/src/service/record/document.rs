@@ -66,7 +66,7 @@ impl Document {
         data
     }
 
-    /// The same as JSON text. `stored` is the text of the record, which is reused where possible.
+    /// Returns [`shown`](Self::shown) as JSON text. It reuses `stored`, the record's stored text, where possible.
     pub fn shown_as_text(self, stored: String, fields: &[String]) -> String {
         match (fields, self.data.get("id"), stored.strip_suffix('}')) {
             ([], Some(own), _) if *own == self.id => stored,
