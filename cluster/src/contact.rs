@@ -20,6 +20,7 @@ pub enum CutOff {
 
 /// What a node knows about its contact with the others.
 pub struct Contact<'a> {
+    pub me: NodeId,
     pub meta: &'a Meta,
     /// Whether traffic from a node arrived recently. It is always true for the local node.
     pub hears: &'a dyn Fn(NodeId) -> bool,
@@ -37,7 +38,12 @@ impl Contact<'_> {
             let counted = topology.of(group).filter(|placed| counts(placed));
             counted.clone().filter(|placed| (self.hears)(placed.node)).count() * 2 > counted.count()
         };
-        let mut recorded = self.meta.voters.iter().flat_map(|voters| voters.sets());
+        // A node that was the only voter would be the leader. If it is not, the record is out of date, and it stays so
+        // for as long as meta has no quorum.
+        let has_others = |set: &&BTreeSet<ReplicaId>| {
+            topology.of(group).any(|placed| placed.node != self.me && set.contains(&placed.replica))
+        };
+        let mut recorded = self.meta.voters.iter().flat_map(|voters| voters.sets()).filter(has_others);
         (self.leader)(group).and_then(|replica| topology.node_of(group, replica)).is_some_and(self.hears)
             || hears_most(&|_| true)
             || recorded.any(|set| hears_most(&|placed| set.contains(&placed.replica)))

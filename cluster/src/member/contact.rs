@@ -29,6 +29,7 @@ impl Member {
         // A node that has never sent anything has been silent since the start.
         let silence = |node: NodeId| inner.network.heard(node).unwrap_or_else(|| inner.started.elapsed());
         read(&Contact {
+            me: inner.me(),
             meta: &inner.current_meta(),
             hears: &|node| node == inner.me() || silence(node) <= within,
             leader: &|group| inner.handles.get(&group)?.leader(),

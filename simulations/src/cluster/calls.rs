@@ -65,12 +65,13 @@ impl World {
     /// Returns the groups that a machine cannot use (P22).
     pub(super) fn cut_off_groups(&self, machine: usize) -> BTreeMap<GroupId, CutOff> {
         let at = &self.machines[machine];
-        let (Some(life), Some(meta)) = (&at.life, &at.meta) else { return BTreeMap::new() };
+        let (Some(me), Some(life), Some(meta)) = (at.node, &at.life, &at.meta) else { return BTreeMap::new() };
         let hears = |node: NodeId| {
             let there = self.book.get(&node).and_then(|there| life.member.heard.get(there));
-            Some(node) == at.node || there.is_some_and(|heard| self.now <= heard + CUT_OFF_MS * MS)
+            node == me || there.is_some_and(|heard| self.now <= heard + CUT_OFF_MS * MS)
         };
         let contact = Contact {
+            me,
             meta,
             hears: &hears,
             leader: &|group| life.handles.get(&group)?.leader(),

@@ -221,7 +221,8 @@ fn nodes_without_leases_are_not_evicted_if_a_move_may_have_given_them_a_quorum()
 fn a_node_is_cut_off_only_from_the_groups_that_it_cannot_use() {
     let cut_off = |meta: &Meta, heard: &[u64], has_lease: bool| -> Vec<_> {
         let hears = |node: NodeId| heard.contains(&node.0);
-        let contact = Contact { meta, hears: &hears, leader: &|_| None, has_lease: &|| has_lease };
+        let contact =
+            Contact { me: NodeId(heard[0]), meta, hears: &hears, leader: &|_| None, has_lease: &|| has_lease };
         meta.topology.all().map(|group| contact.cut_off(group)).collect()
     };
     let (group, node) = (Some(CutOff::Group), Some(CutOff::Node));
@@ -231,4 +232,22 @@ fn a_node_is_cut_off_only_from_the_groups_that_it_cannot_use() {
     assert_eq!(cut_off(&five(), &[4, 5], false), [node; 3]);
     assert_eq!(cut_off(&joined(), &[1, 2], true), [None; 2], "the learner does not count");
     assert_eq!(cut_off(&joined(), &[1], true), [node; 2]);
+}
+
+#[test]
+fn a_founder_that_is_still_recorded_as_the_only_voter_is_cut_off_unless_it_leads() {
+    let mut meta = cluster(3, &[&[1], &[1]]);
+    record(&mut meta, &[], &[1]);
+    for node in [2, 3] {
+        meta.topology.all().for_each(|group| _ = meta.topology.place(group, NodeId(node)));
+    }
+    let cut_off = |me: u64, heard: &[u64], leader: Option<ReplicaId>| {
+        let hears = |node: NodeId| heard.contains(&node.0);
+        let contact = Contact { me: NodeId(me), meta: &meta, hears: &hears, leader: &|_| leader, has_lease: &|| true };
+        contact.cut_off(GroupId(1))
+    };
+    let founder = meta.topology.of(GroupId(1)).find(|placed| placed.node == NodeId(1)).map(|placed| placed.replica);
+    assert_eq!(cut_off(1, &[1], None), Some(CutOff::Node), "the others became voters before they died");
+    assert_eq!(cut_off(1, &[1], founder), None, "the others died as learners");
+    assert_eq!(cut_off(2, &[1, 2], None), None);
 }
