@@ -233,6 +233,7 @@ impl GuestHost<'_, '_> {
         let write = (!call.request_id.is_empty() && gateway.writes(&call.service, &call.endpoint))
             .then(|| format!("{}.{} #{which}", call.service, call.endpoint).chars().take(NAME_CHARS_MAX).collect());
         let begun = write.is_some().then(|| self.effects.begin());
+        let is_transaction = call.service.eq_ignore_ascii_case("db") && call.endpoint.eq_ignore_ascii_case("Transact");
         let mut reply = gateway.call(call).await;
         match (begun, &reply) {
             (Some(begun), Err(error)) if is_stored_refusal(error) => self.effects.had_no_effect(begun, Some(short)),
@@ -243,7 +244,14 @@ impl GuestHost<'_, '_> {
         }
         match (write, &mut reply) {
             (Some(write), Ok(_)) => self.effects.add(write),
-            (Some(write), Err(error)) if error.is(&ID_REUSED) => error.detail = self.effects.add_conflict(write),
+            (Some(write), Err(error)) if error.is(&ID_REUSED) => {
+                error.detail = self.effects.add_conflict(write);
+                // A transaction's body contains what it read, so the same transaction differs in a retry. The earlier
+                // attempt may have committed it, and `not_run` would invite the guest to commit it again.
+                if is_transaction {
+                    error.outcome = wire::Outcome::Unknown;
+                }
+            }
             _ => {}
         }
         self.limited(HttpResponse::json(200, reply?))

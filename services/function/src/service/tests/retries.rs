@@ -3,6 +3,7 @@
 use super::*;
 use futures::future::BoxFuture;
 use sdk::Format;
+use service_support_guest::engine::{Engine, Host, Invocation, Program, SharedEngine};
 use service_support_guest::gateway::{Gateway, GuestCall, Invoker, SharedGateway};
 use std::sync::atomic::{AtomicU32, Ordering};
 use wire::error::reasons::ID_REUSED;
@@ -92,4 +93,50 @@ fn a_failed_invocation_runs_again_and_a_changed_write_gets_an_explanatory_error(
         Calls that are known to have taken effect: wallet.Debit #1, wallet.Credit #1";
     assert!(second.is(&FAILED) && second.detail.ends_with(explanation), "{second}");
     assert!(log(&sandbox).contains(explanation));
+}
+
+/// Refuses every call, as a shard does if an earlier attempt has sent another body.
+struct ChangedBodies;
+
+impl Gateway for ChangedBodies {
+    fn call(&self, _: GuestCall) -> BoxFuture<'static, Result<String>> {
+        Box::pin(async { Err(ID_REUSED.refuse("reused")) })
+    }
+
+    fn check_scopes(&self, _: &[String], _: &[String]) -> Result<()> {
+        Ok(())
+    }
+}
+
+/// An engine whose guest calls two endpoints of `db`, and responds with the reason and outcome of each error.
+struct ReportsErrors;
+
+impl Engine for ReportsErrors {
+    fn run<'a>(&'a self, _: &'a Program, _: Invocation, host: &'a dyn Host) -> BoxFuture<'a, Report> {
+        Box::pin(async move {
+            let mut errors = json!({});
+            for name in ["Transact", "Create"] {
+                let call = HostCall::Call {
+                    service: "db".into(),
+                    endpoint: name.into(),
+                    json: "{}".into(),
+                    key: String::new(),
+                };
+                let error = host.call(call).await.unwrap_err();
+                errors[name] = json!([error.reason, error.outcome]);
+            }
+            responded(&errors.to_string())
+        })
+    }
+}
+
+#[test]
+fn a_transaction_that_an_earlier_attempt_may_have_committed_has_an_unknown_outcome() {
+    let sandbox = Sandbox::new(service());
+    sandbox.provide(Arc::new(SharedGateway(Arc::new(ChangedBodies))));
+    sandbox.provide(Arc::new(SharedEngine(Arc::new(ReportsErrors))));
+    sandbox.call(script("a")).unwrap();
+    let errors = retry(&sandbox, "one", json!({})).unwrap();
+    assert_eq!(errors["Transact"], json!(["request_id_reused", "unknown"]));
+    assert_eq!(errors["Create"], json!(["request_id_reused", "not_run"]));
 }
