@@ -236,7 +236,7 @@ impl<'a> Transaction<'a> {
         self.need(tx, rule, id, &new)?;
         self.check_version(held.as_ref(), write)?;
         if self.user.is_some() {
-            self.check_fields(tx, table, id, old.as_ref(), &requested, &new)?;
+            self.check_fields(tx, table, write, old.as_ref(), &requested, &new)?;
         }
         if let Some(problem) = table.problem(id, &new)? {
             return Err(INVALID_RECORD.because(problem));
@@ -249,18 +249,27 @@ impl<'a> Transaction<'a> {
     }
 
     /// Refuses an end user's change to a protected field. In a new record, a change is a value other than the default.
+    /// In a record that the user cannot read, every field that the write names counts as changed, because the answer
+    /// would otherwise confirm a guess of its value.
     fn check_fields(
         &mut self,
         tx: &Tx,
         table: &TableSchema,
-        id: &str,
+        write: &TableWrite,
         old: Option<&Data>,
         requested: &Data,
         new: &Data,
     ) -> Result<()> {
         let defaults = if old.is_none() { fields::defaults(table) } else { Data::new() };
         let before = old.unwrap_or(&defaults);
-        for (name, setter) in table.fields.iter().filter(|(name, _)| requested.get(*name) != before.get(*name)) {
+        let id = &write.id;
+        let is_named = |name: &String| write.record.0.contains_key(name) || write.unset.contains(name);
+        let is_hidden = match old {
+            Some(old) if table.fields.keys().any(is_named) => !self.allows(tx, &table.rules.read, id, old)?,
+            _ => false,
+        };
+        let is_changed = |name: &String| requested.get(name) != before.get(name) || (is_hidden && is_named(name));
+        for (name, setter) in table.fields.iter().filter(|(name, _)| is_changed(name)) {
             let is_allowed = match (setter, old) {
                 (Setter::Fixed, None) => true,
                 (Setter::Creator, None) => self.user.as_ref().is_some_and(|user| {

@@ -122,7 +122,9 @@ impl Model {
         let passes = |rule: &Value| old.iter().chain([&new]).all(|record| self.allows(user, rule, record));
         need(passes(&definition["rules"][if old.is_some() { "update" } else { "create" }]), NOT_ALLOWED)?;
         need(held.is_none() || op != "create", ALREADY_EXISTS)?;
-        if user.is_some() && new.get("user") != old.as_ref().and_then(|old| old.get("user")) {
+        let is_hidden = old.as_ref().is_some_and(|old| !self.allows(user, &definition["rules"]["read"], old));
+        let is_guess = is_hidden && write["record"].get("user").is_some();
+        if user.is_some() && (is_guess || new.get("user") != old.as_ref().and_then(|old| old.get("user"))) {
             let setter = &definition["fields"]["user"];
             need(if setter == "fixed" { old.is_none() } else { passes(setter) }, PROTECTED_FIELD)?;
         }

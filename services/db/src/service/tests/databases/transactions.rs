@@ -180,8 +180,8 @@ fn fields_are_set_by_those_whom_the_schema_names() {
     let fields =
         json!({"team": "fixed", "paid": "server", "by": "creator", "made": "created_at", "seen": "updated_at"});
     let schema = json!({"properties": {"paid": {"default": false}}});
-    let s =
-        with_tables(json!({"t": {"schema": schema, "fields": fields, "rules": {"create": "true", "update": "true"}}}));
+    let rules = json!({"read": "$user in ['bob']", "create": "true", "update": "true"});
+    let s = with_tables(json!({"t": {"schema": schema, "fields": fields, "rules": rules}}));
     for (user, record) in [("ann", json!({"paid": true})), ("ann", json!({"by": "bob"})), ("", json!({"by": ""}))] {
         refused(transact(&s, Some(user), &[create("t", "1", record)]), PROTECTED_FIELD, "");
     }
@@ -200,8 +200,26 @@ fn fields_are_set_by_those_whom_the_schema_names() {
     let updated = records(&s, None, "t").remove(0);
     assert!(updated["seen"].as_str() > created["seen"].as_str() && updated["made"] == created["made"]);
     let blind = json!({"op": "update", "table": "t", "id": "1", "increment": {"n": 1}});
-    refused(transact(&s, Some("bob"), &[blind]), NOT_ALLOWED, "");
+    refused(transact(&s, Some("ann"), &[blind]), NOT_ALLOWED, "");
     let imported = json!({"id": "2", "paid": true, "by": "joe", "made": "1999", "seen": "2000"});
     write(&s, [create("t", "2", imported.clone())]);
     assert_eq!(records(&s, None, "t")[1], imported);
+}
+
+#[test]
+fn a_user_who_cannot_read_a_record_cannot_confirm_a_guess_of_a_protected_field() {
+    let fields =
+        json!({"pin": "server", "team": "fixed", "role": "owner == $user", "absent": "server", "open": "true"});
+    let s = with_tables(json!({"t": {"fields": fields, "rules": {"read": "owner == $user", "update": "true"}}}));
+    let record = json!({"owner": "ann", "pin": "1234", "team": "a", "role": "editor", "open": 1});
+    write(&s, [create("t", "1", record.clone())]);
+    for name in ["pin", "team", "role"] {
+        let guess = |value: &Value| transact(&s, Some("bob"), &[update("t", "1", json!({name: value}))]);
+        refused(guess(&record[name]), PROTECTED_FIELD, name);
+        assert_eq!(guess(&record[name]), guess(&json!("wrong")));
+    }
+    let unset = json!({"op": "update", "table": "t", "id": "1", "unset": ["absent"]});
+    refused(transact(&s, Some("bob"), &[unset]), PROTECTED_FIELD, "absent");
+    transact(&s, Some("bob"), &[update("t", "1", json!({"open": 1, "note": "x"}))]).unwrap();
+    transact(&s, Some("ann"), &[update("t", "1", record)]).unwrap();
 }
