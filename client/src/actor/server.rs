@@ -146,9 +146,12 @@ impl<A: Actor> Runner<A> {
         });
         let ran = timeout_at(deadline, turn::run(&self.methods, turn, reader)).await;
         let fields = ran.unwrap_or_else(|_| turn::crash(format_args!("the turn took more than {:?}", self.timeout)));
+        let message = turn::only_message(&fields);
         let committed = match self.commit(&key, &revision, fields, deadline).await {
             // The state or an effect is invalid or too large.
-            Err(error) if !may_pass(&error) => self.commit(&key, &revision, turn::crash(error), deadline).await,
+            Err(error) if !may_pass(&error) => {
+                self.commit(&key, &revision, turn::after_refusal(message, &error), deadline).await
+            }
             committed => committed,
         };
         if let Err(error) = committed {

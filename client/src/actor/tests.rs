@@ -200,3 +200,16 @@ async fn a_failed_read_leaves_its_message_for_a_later_turn_even_if_the_method_ig
     assert_eq!((commit["outcomes"].as_array().unwrap().len(), &commit["state"]["count"]), (1, &json!(1.0)));
     assert!(run(Value::Null, 0, &[step("read")]).await["crash"].is_string());
 }
+
+#[tokio::test]
+async fn a_message_beyond_a_limit_fails_alone_instead_of_crashing() {
+    let too_long = Error::Answered(wire::error::reasons::BAD_FIELD.refuse("outcomes[0].result: too long"));
+    let one = turn::only_message(&run(Value::Null, 0, &[step("")]).await);
+    let error = json!({"code": 500, "reason": "limit_exceeded", "detail": "result: too long"});
+    assert_eq!(turn::after_refusal(one.clone(), &too_long), json!({"outcomes": [{"id": "m", "error": error}]}));
+
+    let several = turn::only_message(&run(Value::Null, 0, &[step(""), step("")]).await);
+    assert!(turn::after_refusal(several, &too_long)["crash"].is_string());
+    let unauthorized = Error::Answered(wire::error::reasons::UNAUTHORIZED.refuse("the token has expired"));
+    assert!(turn::after_refusal(one, &unauthorized)["crash"].is_string());
+}

@@ -4,6 +4,7 @@ use super::context::{Effects, Envelope};
 use super::failure::shorten;
 use super::rows::Reader;
 use super::{Actor, Context, Failure, Methods, Rows, WATCH};
+use crate::Error;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::any::Any;
@@ -78,6 +79,23 @@ pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Read
 /// Returns the fields of a commit that reports a turn without outcomes.
 pub(super) fn crash(why: impl std::fmt::Display) -> Value {
     json!({"crash": shorten(why)})
+}
+
+/// Returns the id of a commit's message if it has exactly one.
+pub(super) fn only_message(commit: &Value) -> Option<Value> {
+    commit["outcomes"].as_array().filter(|outcomes| outcomes.len() == 1).map(|outcomes| outcomes[0]["id"].clone())
+}
+
+/// Returns the fields of the commit that replaces a refused one. A single message that broke a limit fails. Otherwise
+/// the turn crashes, and its messages are run again with a turn each.
+pub(super) fn after_refusal(message: Option<Value>, error: &Error) -> Value {
+    match (message, error.answer()) {
+        (Some(id), Some(answer)) if matches!(answer.code, 400 | 413) => {
+            let detail = shorten(answer.detail.trim_start_matches("outcomes[0]."));
+            json!({"outcomes": [{"id": id, "error": {"code": 500, "reason": "limit_exceeded", "detail": detail}}]})
+        }
+        _ => crash(error),
+    }
 }
 
 /// Handles one message with a new copy of the state, and returns the result and the changed state.
