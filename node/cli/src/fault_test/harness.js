@@ -102,6 +102,8 @@ class Run {
     if (this.sleeps.size) await Promise.all(this.sleeps).then(() => sleep(1));
     if (this.calls) await this.host.request("settle", {});
     if (this.failure) throw this.failure;
+    // A call or a sleep that has just ended may have begun another sleep.
+    if (this.sleeps.size) await this.finish();
   }
 
   /** @param {unknown} stream @returns {AsyncIterableIterator<Fields>} */
@@ -431,7 +433,11 @@ function testOf(run) {
     /** @param {string} name @param {{ email?: string, verified?: boolean }} [options] */
     createUser: (name, options) => host.request("user", { ...options, name }),
 
-    fetch: visit.bind(null, host),
+    /** @param {string} address @param {RequestInit} [init] */
+    fetch(address, init) {
+      run.calls++;
+      return visit(host, address, init).finally(() => run.calls--);
+    },
 
     /** @param {unknown[]} works */
     async together(works) {

@@ -63,3 +63,13 @@ export const unawaitedAdvance = (t) => (t.ok(true), void t.advance("1h"));
 
 // not_found
 export const misspeltFunction = (t) => (t.ok(true), t.together([t.owner.function.call({ name: "rely" })]));
+
+// expected 2, but got 1
+export const assertionAfterTwoSleeps = (t) => (t.ok(true), void t.sleep("1s").then(() => t.sleep("1s")).then(() => t.equal(1, 2)));
+
+// expected 201, but got 200
+export const assertionAfterUnawaitedFetch = (t) => {
+  t.ok(true);
+  t.onFetch("https://", () => new Response("done"));
+  void t.fetch("/fn/relay/a").then(({ status }) => t.equal(status, 201));
+};
