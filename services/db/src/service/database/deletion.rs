@@ -2,7 +2,7 @@
 //!
 //! A record whose cascades do not fit into a step is *opened*: the records that refer to it are dealt with first, and
 //! may be opened in turn. Every step therefore leaves all references intact. Before that begins, a [survey](super::survey)
-//! checks that neither a `restrict` reference nor the depth of the cascades would stop it halfway.
+//! checks that no `restrict` reference would stop it halfway.
 
 use super::references::{self, Plan};
 use super::schema::{OnDelete, Schema, Setter, TableSchema};

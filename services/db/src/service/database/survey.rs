@@ -1,5 +1,4 @@
-//! Walks the cascades of a record in steps, to find a `restrict` reference or too many levels before a large deletion
-//! changes anything.
+//! Walks the cascades of a record in steps, to find a `restrict` reference before a large deletion changes anything.
 
 use super::references;
 use super::schema::{OnDelete, Reference, Schema, TableSchema};
@@ -58,33 +57,10 @@ fn can_be_restricted(schema: &Schema, table: &str) -> bool {
     false
 }
 
-/// Returns whether the schema lets a record of `table` at this level, or its cascades, be deeper than [`DEPTH_MAX`].
-fn can_be_too_deep(schema: &Schema, table: &str, level: usize) -> bool {
-    let mut reached = BTreeSet::from([table]);
-    for _ in level..=DEPTH_MAX {
-        let follows = |to: &Reference| to.on_delete == OnDelete::Cascade && reached.contains(to.table.as_str());
-        let children = schema.tables.values().filter(|child| child.references.values().any(follows));
-        let next: BTreeSet<&str> = children.map(|child| child.name.as_str()).collect();
-        if next.is_empty() {
-            return false;
-        }
-        reached = next;
-    }
-    true
-}
-
-/// Returns the cascades of a record of `table` that can lead to a `restrict` reference or be too deep. The others need
-/// no visit. The deleted record has the level 1.
-fn cascades<'a>(
-    schema: &'a Schema,
-    table: &str,
-    level: usize,
-) -> impl Iterator<Item = (&'a TableSchema, &'a Reference)> {
+/// Returns the cascades of `table` that can lead to a `restrict` reference. The others need no visit.
+fn cascades<'a>(schema: &'a Schema, table: &str) -> impl Iterator<Item = (&'a TableSchema, &'a Reference)> {
     let all = schema.referrers(table).into_iter().map(|(child, _, reference)| (child, reference));
-    all.filter(move |(child, reference)| {
-        reference.on_delete == OnDelete::Cascade
-            && (can_be_restricted(schema, &child.name) || can_be_too_deep(schema, &child.name, level + 1))
-    })
+    all.filter(|(child, reference)| reference.on_delete == OnDelete::Cascade && can_be_restricted(schema, &child.name))
 }
 
 impl Survey {
@@ -96,12 +72,11 @@ impl Survey {
         self.0.is_empty()
     }
 
-    /// Visits up to `count` records, and fails at the first that is restricted or too deep.
+    /// Visits up to `count` records, and fails at the first that is restricted.
     pub fn advance(&mut self, rows: &impl Read, schema: &Schema, count: usize) -> Result<()> {
         for _ in 0..count {
-            let level = self.0.len();
             let Some(visit) = self.0.last_mut() else { break };
-            let Some((child, reference)) = cascades(schema, &visit.table, level).nth(visit.cascade) else {
+            let Some((child, reference)) = cascades(schema, &visit.table).nth(visit.cascade) else {
                 self.0.pop();
                 continue;
             };

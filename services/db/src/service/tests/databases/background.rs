@@ -136,21 +136,6 @@ fn delete_where_stops_at_a_restricted_record() {
 }
 
 #[test]
-fn delete_where_leaves_a_record_whole_if_its_cascades_are_too_deep() {
-    for (levels, left) in [(32, 0), (33, 43), (50, 60)] {
-        let s = with_tables(json!({"t": {"references": {"parent": "t cascade"}}}));
-        write(&s, [create("t", "0", json!({}))]);
-        // The deletion reaches these children before the chain.
-        write(&s, (0..10).map(|n| create("t", format!("0-{n}"), json!({"parent": "0"}))));
-        write(&s, (1..levels).map(|n: i32| create("t", n, json!({"parent": (n - 1).to_string()}))));
-        delete_where(&s, "app/t", "id == '0'").unwrap();
-        settle(&s);
-        let status = describe(&s).deletions.remove(0);
-        assert_eq!((status.done, status.failure.contains("32 levels"), counts(&s)), (true, left > 0, vec![left]));
-    }
-}
-
-#[test]
 fn delete_where_ends_on_a_large_cycle_and_when_its_table_is_dropped() {
     let schema = json!({"tables": {"t": {"references": {"next": "t cascade"}}}});
     let s = with_schema(schema.clone());
