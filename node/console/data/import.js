@@ -114,7 +114,8 @@ function problems(items, fate) {
  * @param {boolean} replaces
  */
 function importer(table, items, replaces) {
-  const [id, waiting] = [randomHex(12), items.filter((item) => item.record)];
+  const waiting = items.filter((item) => item.record);
+  let id = randomHex(12);
   /** Before `singlyUntil`, each record is sent alone, to find those for which their batch was refused. */
   let [next, written, singlyUntil] = [0, 0, 0];
 
@@ -129,6 +130,8 @@ function importer(table, items, replaces) {
       written += batch.length;
     } catch (error) {
       const { body, message } = /** @type {Row} */ (error);
+      // A refusal, such as that of a full table, wrote nothing and is stored under the id, so the next attempt needs a new one.
+      if (body?.source === "service" && body.outcome === "ran") id = randomHex(12);
       if (!OF_A_RECORD.test(body?.reason)) throw error;
       if (batch.length > 1) return void (singlyUntil = next + batch.length);
       batch[0].problem = message.replace(/^writes\[0](: |\.)/, "");

@@ -61,12 +61,19 @@ function valueOf(control) {
   return [name, type === "number" ? value || "0" : value];
 }
 
+/**
+ * A stored value that is not among the usual choices, such as `members` or a lookup, is offered too, so that saving keeps it.
+ * @param {string} name
+ * @param {string} [value]
+ */
+const who = (name, value = "") => select(WHO.some(([usual]) => usual === value) ? WHO : [...WHO, [value, value]], { name, value });
+
 /** @param {Row} rule */
 function ruleFields({ prefix, read, write, max_bytes: maxBytes }) {
   const fields = h("fieldset", { "aria-label": "Rule" },
     field("Prefix", input({ name: "prefix", value: prefix, placeholder: "Empty covers all names" })),
-    field("Read", select(WHO, { name: "read", value: read })),
-    field("Write", select(WHO, { name: "write", value: write })),
+    field("Read", who("read", read)),
+    field("Write", who("write", write)),
     field("Bytes per file", input({ name: "max_bytes", type: "number", min: 0, value: Number(maxBytes) || null, placeholder: "10 MiB" })),
     button("Remove", () => fields.remove()),
   );

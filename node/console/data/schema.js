@@ -5,7 +5,7 @@ import { count, plural } from "../lib/format.js";
 import { badge, button, card, empty, field, input, notice, select, table as plainTable } from "../lib/widgets.js";
 import { describe, fieldsOf, referredTable, saveSchema } from "./definition.js";
 import { ask, jsonField, showWarnings, textarea } from "./dialogs.js";
-import { own, parseAs, parseObject } from "./exact.js";
+import { own, parseAs, parseObject, typeOf } from "./exact.js";
 import { cell, grid, link } from "./grid.js";
 
 /** @import { Field, Table } from "./definition.js" */
@@ -123,10 +123,17 @@ function editField(table, shown, save) {
     const type = types.find((type) => type !== "null") ?? "json";
     const lines = values.values.split(/\r?\n/).filter((line) => line.trim());
     const isRetyped = values.type !== before.type;
+    // Text that was left as it was shown stands for the stored value, if the type allows that value.
+    const kept = [written.default, ...(written.enum ?? [])].filter((value) =>
+      value !== undefined && (types.length === 0 || types.some((type) => typeOf(value) === type.replace("integer", "number"))));
+    const valueOf = (/** @type {string} */ label, /** @type {string} */ typed) => {
+      const at = kept.findIndex((value) => text(value) === typed);
+      return at < 0 ? parseAs(type, label, typed) : kept[at];
+    };
     if (isRetyped) property.type = types.length > 1 ? types : types[0];
-    if (isRetyped || values.default !== before.default) property.default = values.default ? parseAs(type, "The default", values.default) : undefined;
+    if (isRetyped || values.default !== before.default) property.default = values.default ? valueOf("The default", values.default) : undefined;
     if (isRetyped || lines.join("\n") !== before.values) {
-      property.enum = lines.length > 0 ? lines.map((line) => parseAs(type, "Each allowed value", line.trim())) : undefined;
+      property.enum = lines.length > 0 ? lines.map((line) => valueOf("Each allowed value", line.trim())) : undefined;
     }
     const definition = withField(table.definition ?? {}, named, {
       property: written === false ? false : property,

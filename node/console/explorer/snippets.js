@@ -23,6 +23,8 @@ export function snippets({ signal, catalogue }, service, endpoint, read) {
     if (language === "JS") return javascript(service, endpoint, body, needsToken);
     if (language === "Python") return python(location.origin, service, endpoint, body, needsToken);
     if (new Blob([JSON.stringify(body)]).size > BODY_BYTES_MAX) return "This request is too large to show as code.";
+    // In an invalid request, the node writes each key as a flag without quotes, so a shell could run it as code.
+    if (language === "CLI" && Object.keys(body).some((key) => /[^\w-]/.test(key))) return "A field of this request has a name that cannot be a flag.";
     const { curl, cli, rust } = await (await send(`/console/snippets/${service.name}/${endpoint.name}`, { body, signal })).json();
     const header = needsToken ? ' \\\n  -H "Authorization: Bearer $COMMONS_TOKEN"' : "";
     const start = `${isStream(endpoint) ? "-N " : ""}${location.origin}`;
@@ -55,6 +57,9 @@ export const isStream = (endpoint) => endpoint.kind === "stream";
 
 /** Plain `fetch`, so that it runs with nothing installed. */
 function javascript(service, endpoint, body, needsToken) {
+  // A JavaScript literal would round a large integer, so a request that has one is written as text.
+  const text = JSON.stringify(body);
+  const isExact = JSON.stringify(JSON.parse(text)) === text;
   const lines = [
     `const url = "${location.origin}/v1/${service.name}/${endpoint.name}";`,
     "const response = await fetch(url, {",
@@ -63,7 +68,7 @@ function javascript(service, endpoint, body, needsToken) {
     '    "Content-Type": "application/json",',
     needsToken && "    Authorization: `Bearer ${process.env.COMMONS_TOKEN}`,",
     "  },",
-    `  body: JSON.stringify(${JSON.stringify(body, null, 2).replaceAll("\n", "\n  ")}),`,
+    isExact ? `  body: JSON.stringify(${JSON.stringify(body, null, 2).replaceAll("\n", "\n  ")}),` : `  body: ${JSON.stringify(text)},`,
     "});",
     isStream(endpoint) ? "for await (const chunk of response.body) process.stdout.write(chunk);" : "console.log(await response.json());",
   ];

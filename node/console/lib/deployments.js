@@ -127,7 +127,10 @@ export function actionForm(action, submit, ...fields) {
   const [result, confirm] = [h("div", { "aria-live": "polite" }), h("button.primary", action)];
   const send = async (/** @type {Values} */ values) => {
     confirm.disabled = true;
-    fill(result, await submit(values).catch((error) => notice("bad", error.message, error.body?.hint)));
+    fill(result, await submit(values).catch((error) => {
+      const advice = error.body?.outcome === "unknown" && "The call may still have taken effect, and sending it again can repeat it.";
+      return notice("bad", error.message, [error.body?.hint, advice].filter(Boolean).join(" "));
+    }));
     confirm.disabled = false;
   };
   return form("stack.deployment", send, fields, h("div.row", confirm), result);
@@ -153,7 +156,7 @@ export function settingsFields(old) {
 /**
  * Converts the values of `settingsFields` to the fields of a request.
  * @param {Values} values
- * @param {Deployment} [old]
+ * @param {{ env_vars: Record<string, string> }} [old] What the form first showed or last sent. No other variable is removed.
  */
 export function settingsOf({ env, scopes }, old) {
   const removed = Object.entries(old?.env_vars ?? {}).filter(([, value]) => isOneLine(value)).map(([name]) => [name, ""]);

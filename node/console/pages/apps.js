@@ -46,10 +46,12 @@ async function one(signal, name) {
   const read = async (signal, endpoint = "Status") => (await call(`app/${endpoint}`, { name }, signal)).service;
   const [stored, archive] = [await read(signal, "Get"), archiveInput()];
   const status = state(signal, read);
+  let shown = { env_vars: stored.env_vars };
   const update = async (/** @type {Values} */ values) => {
-    const [settings, uploaded] = [settingsOf(values, await read(signal)), await upload(name, archive)];
+    const [settings, uploaded] = [settingsOf(values, shown), await upload(name, archive)];
     const { repo, branch, path, source } = values;
     await call("app/Update", { name, ...settings, ...(uploaded ? { upload: uploaded } : { repo, branch, source, path: repo && (path || ".") }) });
+    shown = settings;
     archive.value = "";
     status.refresh();
     scrollTo(0, 0);

@@ -47,8 +47,11 @@ async function one(signal, name) {
   /** @type {(signal: AbortSignal) => Promise<Deployment>} */
   const read = async (signal) => (await call("function/Describe", { name }, signal)).function;
   let stored = await read(signal);
+  let shown = { env_vars: stored.env_vars };
   const update = async (/** @type {Values} */ values) => {
-    await slowCall("function/Update", { name, source: values.source, ...settingsOf(values, stored) });
+    const settings = settingsOf(values, shown);
+    await slowCall("function/Update", { name, source: values.source, ...settings });
+    shown = settings;
     stored = await read(signal);
     return notice("good", stored.status === "Deployed" ? `Version ${stored.version} is deployed.` : "The deployment has started.", "");
   };

@@ -91,6 +91,19 @@ async function copiedCodeRuns() {
   assert.ok(!(await page.content()).includes(token));
 }
 
+async function copiedCodeKeepsDigitsAndRunsNoKey() {
+  await page.getByRole("radio", { name: "JSON" }).check();
+  await page.getByLabel("Request as JSON").fill('{"amount": 9007199254740993}');
+  await page.getByRole("radio", { name: "JS", exact: true }).check();
+  await card("Code").getByText('body: "{\\"amount\\":9007199254740993}"').waitFor();
+  await page.getByLabel("Request as JSON").fill('{"amount": "five", "$(echo key)": 1}');
+  await page.getByRole("radio", { name: "CLI", exact: true }).check();
+  await card("Code").getByText("cannot be a flag").waitFor();
+  await page.getByLabel("Request as JSON").fill('{"amount": 1, "reference": "tip"}');
+  await page.getByRole("radio", { name: "Rust", exact: true }).check();
+  await page.getByRole("radio", { name: "Form" }).check();
+}
+
 async function aLostAnswerCountsOnce() {
   refusals.push(/ERR_FAILED .*Credit/);
   await page.route("**/v1/wallet/Credit", (route) => route.fetch().then(() => route.abort()), { times: 1 });
@@ -293,7 +306,7 @@ async function onAPhone() {
 }
 
 const STEPS = [
-  firstVisit, findAndCallByKeyboard, copiedCodeRuns, aLostAnswerCountsOnce, traceTheCall,
+  firstVisit, findAndCallByKeyboard, copiedCodeRuns, copiedCodeKeepsDigitsAndRunsNoKey, aLostAnswerCountsOnce, traceTheCall,
   deletingAsksFirst, ignoredFieldsAreShown, tailAStream, accountTokenRevoke,
   operatorsPages, suspendAndDelete, retryAParkedMessage, drainAndUndrain, oldNewsIsMarked, aKilledNodeIsSeen, removeIt, onAPhone,
 ];

@@ -290,6 +290,15 @@ async function filesAreUploadedAndEdited() {
   assert.deepEqual((await api("file/List", { project: "site" })).files, []);
 }
 
+async function savingKeepsTheRulesOfTeams() {
+  const rules = [{ prefix: "teams/$app.joined/", read: "members", write: "$app.owned", max_bytes: "0" }];
+  await api("space/SetRules", { rules });
+  await open("Files");
+  await press("Rules");
+  await confirm("Save");
+  assert.deepEqual((await api("space/ReadRules")).rules, rules);
+}
+
 async function picturesAreShown() {
   await open("Pictures");
   const buffer = await page.locator(".brand img").screenshot({ caret: "initial" });
@@ -392,6 +401,10 @@ async function anActorIsInspectedAndRepaired() {
   await type("Actor's key", MARKUP);
   await type("Method", "add");
   await type("Argument", '{"by": 2}');
+  refusals.push(/ERR_FAILED .*actor\/Call/);
+  await page.route("**/actor/Call", (route) => route.abort(), { times: 1 });
+  await press("Call");
+  await see("sending it again can repeat it");
   await press("Call");
   await see("added 2");
   await look("actor-class");
@@ -411,6 +424,25 @@ async function anActorIsInspectedAndRepaired() {
   await press("Use version 1");
   await confirm("Switch");
   assert.equal((await api("actor/Describe", { class: "Counter" })).class.version, 1);
+}
+
+/** The replies are made up, so that nothing has to be compiled. */
+async function deployingKeepsVariablesThatWereNotShown() {
+  for (const kind of ["app", "function"]) {
+    const stored = { status: "Deployed", version: 1, url: "", error: "", source: "", repo: "", scopes: [], env_vars: { OLD: "1" } };
+    await page.route(`**/v1/${kind}/*`, (route) => route.fulfill({ json: { service: stored, function: stored, logs: "", versions: [] } }));
+    await page.goto(`${address}/#/${kind}s/my-${kind}`);
+    await page.getByRole("heading", { name: `my-${kind}` }).waitFor();
+    stored.env_vars.UNSEEN = "2";
+    for (const [text, sent] of [["NEW=3", { OLD: "", NEW: "3" }], ["", { OLD: "", NEW: "" }]]) {
+      await type("Environment", text);
+      const [request] = await Promise.all([page.waitForRequest(`**/${kind}/Update`), press("Deploy")]);
+      assert.deepEqual(request.postDataJSON().env_vars, sent);
+    }
+    await page.getByRole("button", { name: "Deploy", disabled: false }).waitFor();
+    await open("Wallets");
+    await page.unroute(`**/v1/${kind}/*`);
+  }
 }
 
 async function theOtherPagesOpen() {
@@ -451,8 +483,8 @@ async function anAccountSeesOnlyItsData() {
 const STEPS = [
   seed, anOperatorSwitchesAccounts, theTokenIsRenewed, recordsAreFilteredAndPaged, aRecordIsEditedAndDeleted,
   theRightRecordIsDeleted, aRuleOpensATable, usersAreManaged, mailAndProvidersAreSet, filesAreUploadedAndEdited,
-  picturesAreShown, anIndexIsSearched, aWalletHasAStatement, aDeadLetterIsReplayed, aJobIsRun, anActorIsInspectedAndRepaired,
-  theOtherPagesOpen, leavingRevokesTheToken, anAccountSeesOnlyItsData,
+  savingKeepsTheRulesOfTeams, picturesAreShown, anIndexIsSearched, aWalletHasAStatement, aDeadLetterIsReplayed, aJobIsRun,
+  anActorIsInspectedAndRepaired, deployingKeepsVariablesThatWereNotShown, theOtherPagesOpen, leavingRevokesTheToken, anAccountSeesOnlyItsData,
 ];
 
 withPage(async (...given) => {

@@ -274,6 +274,19 @@ async function aTableIsAddedToADatabase() {
   assert.deepEqual([Object.keys(tables).sort(), Object.keys(lookups)], [["notes", "tasks", "teams"], ["owned"]]);
 }
 
+async function anImportGoesOnAfterARefusal() {
+  await api("db/ConfigureTable", { table: "app/notes", max_rows: 1 });
+  await importFile("notes.csv", Buffer.from("text\none\ntwo\n"));
+  await see("2 records can be read", modal());
+  refusals.push(/^429 .*db\/Batch/);
+  await press("Import", modal());
+  await see("Press Import to go on", modal());
+  await api("db/ConfigureTable", { table: "app/notes", max_rows: 10 });
+  await press("Import", modal());
+  await see("Imported 2 records");
+  await press("Done");
+}
+
 async function theOutboxShowsMail() {
   await api("user/SendVerificationEmail", {}, ann.access_token);
   await api("email/Send", { from: "Shop", to: "ann@example.com", subject: "Your order", html_body: `<p>Thank you</p>${MARKUP}` });
@@ -289,9 +302,18 @@ async function theOutboxShowsMail() {
   await confirm("Done");
 }
 
+async function aNewTypeKeepsTheAllowedValues() {
+  await open("tables", "app/tasks", "schema");
+  await press("Edit state");
+  await control("Type").selectOption("string");
+  await Promise.all([page.waitForResponse("**/db/SetSchema"), press("Save", modal())]);
+  assert.deepEqual((await definition()).schema.properties.state, { ...TASKS.schema.properties.state, type: "string" });
+}
+
 const STEPS = [
   seed, aRecordOpensInAForm, referencesAreLinks, theSchemaIsEdited, indexesAreEdited, aRefusalLeadsToItsRule, filesAreImported,
-  filesAreReadAsPeopleSaveThem, selectedRecordsAreChanged, aTableIsAddedToADatabase, theOutboxShowsMail,
+  filesAreReadAsPeopleSaveThem, selectedRecordsAreChanged, aTableIsAddedToADatabase, anImportGoesOnAfterARefusal,
+  theOutboxShowsMail, aNewTypeKeepsTheAllowedValues,
 ];
 
 withPage(async (...given) => {
