@@ -6,6 +6,7 @@ pub mod compiler;
 mod component;
 mod confine;
 mod link;
+mod page_map;
 mod scheduler;
 mod script;
 mod simulated;

@@ -63,6 +63,7 @@ pub fn main(cache: PathBuf) -> Result<()> {
         programs: Mutex::default(),
         requests: Mutex::default(),
     });
+    super::page_map::open();
     confine::this_process(Some(&cache))?;
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     let runtime = runtime.worker_threads(1).thread_stack_size(STACK_BYTES).enable_time().build()?;

@@ -12,7 +12,7 @@ use wasmtime::{Result, Store, Val};
 
 /// The most instances that are kept.
 const IDLE_MAX: usize = 16;
-/// A reset compares the whole memory, so for a larger one it is slower than a new instance.
+/// A reset may have to compare the whole memory, so for a larger one it can be slower than a new instance.
 const MEMORY_BYTES_MAX: usize = 8 << 20;
 
 /// The idle instances, oldest first.

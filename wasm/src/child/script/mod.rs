@@ -23,6 +23,7 @@ use service_support_guest::http::HttpResponse;
 use snapshot::{Snapshot, TopLevels};
 use source_map::SourceMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use vm::{GLOBAL, MODULE, Vm};
 use wasmtime::{AsContextMut, InstancePre, Memory, Module, Result, Store, ensure, format_err};
@@ -36,6 +37,8 @@ const GC_AFTER_BYTES: u32 = 4 << 20;
 const ROOM_BYTES: u32 = 256 << 10;
 /// A top level that is quicker than this is not worth a snapshot.
 const SNAPSHOT_FROM: Duration = Duration::from_micros(500);
+/// The same for the first run of a script, which page faults slow down. Taking a snapshot takes about this long.
+const FIRST_SNAPSHOT_FROM: Duration = Duration::from_millis(10);
 /// What is put before a CommonJS script.
 const WRAPPER: &str = "(function (exports, module, require) {";
 
@@ -57,6 +60,7 @@ pub struct Script {
     id: u64,
     bytecode: Vec<u8>,
     source_map: Option<Arc<SourceMap>>,
+    has_run: AtomicBool,
 }
 
 impl QuickJs {
@@ -150,7 +154,10 @@ impl Script {
             },
         };
         let source_map = inline_map.and_then(|map| SourceMap::parse(map, file, shift)).map(Arc::new);
-        Ok(Script { id: quickjs.top_levels.new_id(), quickjs, bytecode, source_map })
+        let id = quickjs.top_levels.new_id();
+        // The first call can use this instance, and so avoids most of its page faults.
+        quickjs.idle.put(id, &quickjs.prelude, store);
+        Ok(Script { id, quickjs, bytecode, source_map, has_run: AtomicBool::new(false) })
     }
 
     pub fn run(&self, mut call: Call, invocation: Invocation, delivery: Option<Delivery>) -> Result<HttpResponse> {
@@ -198,7 +205,8 @@ impl Script {
         let evaluated = vm.checked(evaluated)?;
         vm.call(self.quickjs.entries.load, evaluated)?;
         vm.run_jobs()?;
-        let is_worth_it = started.elapsed() >= SNAPSHOT_FROM && vm.memory().0.len() <= TopLevels::ONE_BYTES_MAX;
+        let slow = if self.has_run.swap(true, Ordering::Relaxed) { SNAPSHOT_FROM } else { FIRST_SNAPSHOT_FROM };
+        let is_worth_it = started.elapsed() >= slow && vm.memory().0.len() <= TopLevels::ONE_BYTES_MAX;
         if !is_worth_it || !vm.store.data().is_repeatable {
             return Ok(());
         }

@@ -5,6 +5,7 @@
 //! the snapshot serves only calls that have the very same ones, with their secrets resolved. A call therefore starts in
 //! exactly the state that it would have reached by itself.
 
+use crate::child::page_map::{self, PAGE_BYTES};
 use crate::lock;
 use lru::LruCache;
 use std::collections::BTreeMap;
@@ -15,7 +16,6 @@ use wasmtime::{Memory, Result, Store};
 /// QuickJS's stack is at the start of the memory, and holds nothing between calls.
 pub const STACK_END: usize = 1 << 20;
 const WASM_PAGE_BYTES: usize = 64 << 10;
-const PAGE_BYTES: usize = 4096;
 
 /// The content of a memory after its stack.
 pub struct Snapshot {
@@ -51,16 +51,19 @@ impl Snapshot {
         self.fill(&mut memory.data_mut(store)[STACK_END..self.bytes()])
     }
 
-    /// Undoes every change to a restored memory, and clears its stack. Returns false if that is impossible, because the
-    /// memory has grown.
+    /// Undoes every change to a memory that was restored from this snapshot, and clears its stack. Returns false if that
+    /// is impossible, because the memory has grown.
     pub fn reset(&self, memory: &mut [u8]) -> bool {
         if memory.len() != self.bytes() {
             return false;
         }
         let stack = std::iter::repeat_n(&[0_u8; PAGE_BYTES][..], STACK_END / PAGE_BYTES);
-        for (page, original) in memory.chunks_mut(PAGE_BYTES).zip(stack.chain(self.content.chunks(PAGE_BYTES))) {
+        let originals = stack.chain(self.content.chunks(PAGE_BYTES));
+        // Comparing every page would take longer than a short call, and would empty the processor's caches.
+        let unwritten = [vec![false; STACK_END / PAGE_BYTES], page_map::unwritten(&memory[STACK_END..])].concat();
+        for ((page, original), is_unwritten) in memory.chunks_mut(PAGE_BYTES).zip(originals).zip(unwritten) {
             // A page that is never written stays shared.
-            if *page != *original {
+            if !is_unwritten && *page != *original {
                 page.copy_from_slice(original);
             }
         }
@@ -148,5 +151,21 @@ mod tests {
         assert!(snapshot.reset(&mut memory) && memory == original);
         memory.extend([0; WASM_PAGE_BYTES]);
         assert!(!snapshot.reset(&mut memory));
+    }
+
+    #[test]
+    fn a_reset_finds_the_pages_that_each_call_wrote_to_a_mapped_snapshot() {
+        page_map::open();
+        let original = [vec![0; STACK_END], vec![7; WASM_PAGE_BYTES]].concat();
+        let (snapshot, mut store) = (Snapshot::of(&original).unwrap(), Store::<()>::default());
+        let memory = Memory::new(&mut store, wasmtime::MemoryType::new(0, None)).unwrap();
+        snapshot.restore(&mut store, memory).unwrap();
+        let memory = memory.data_mut(&mut store);
+        for pages in [[0, 3], [3, 15], [1, 2]] {
+            pages.iter().for_each(|page| memory[STACK_END + page * PAGE_BYTES + 5] = 9);
+            assert!(snapshot.reset(memory) && *memory == *original);
+        }
+        let unwritten = page_map::unwritten(&memory[STACK_END..]);
+        assert!([0, 1, 2, 3, 15].iter().all(|&page| !unwritten[page]), "{unwritten:?}");
     }
 }
