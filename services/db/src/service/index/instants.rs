@@ -2,7 +2,8 @@
 //!
 //! Before format 5, such an index filed a time with an offset of whole hours, as in `2025-04-02 09:15:00+00`, under
 //! "missing". Once format 5 is active, the first write to the part or the first query that needs it starts a scan that
-//! moves these entries. Until it ends, queries also test the records that are filed under "missing".
+//! moves these entries. Until it ends, queries also test the records that are filed under "missing". They can still miss
+//! an entry that is moved between two of their steps.
 
 use super::{BUILD_BYTES, BUILD_PAUSE, BUILD_ROWS, ENTRIES, FieldIndex, definition};
 use crate::api::inner::BuildRequest;

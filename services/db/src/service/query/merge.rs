@@ -96,9 +96,9 @@ async fn steps(cx: &Cx, requests: &[StepRequest], bindings: &Bindings) -> Result
             };
             answer = next.map_err(as_own)?;
         }
-        if request.way == 0 && split_id(answer.way).1 == Extra::Missing {
-            // This call starts the index's background scan. Errors are ignored, because the result is correct without
-            // the scan and the next query tries again.
+        if split_id(request.way).1 == Extra::Missing && request.resume.0.is_empty() {
+            // This call starts the index's background scan, which may move entries out of "missing" and so must not
+            // come before the step that reads them. Errors are ignored, because the next query tries again.
             let _ = cx.call(BuildRequest { part: request.part.clone() }).await;
         }
         steps.push(answer);

@@ -199,6 +199,18 @@ fn an_earlier_index_of_instants_learns_the_times_that_postgresql_prints() {
 }
 
 #[test]
+fn the_query_that_starts_correcting_an_index_of_instants_finds_the_first_records_too() {
+    let s = Sandbox::new(service());
+    s.set_format(Format::V4);
+    index(&s, "instant(at)");
+    upsert(&s, json!({"id": "a", "at": "2025-04-02 09:15:00+00"}));
+    s.set_format(Format::V5);
+    for _ in 0..2 {
+        assert_eq!(ids(&s, json!({"query": "instant(at) >= '2025-04-02T09:15:00Z'"})), "a");
+    }
+}
+
+#[test]
 fn groups_are_totalled_across_parts_and_under_the_read_rule() {
     let records = json!([
         {"owner": "ann", "kind": "Tea", "n": 1}, {"owner": "ann", "kind": "tea", "n": 3}, {"owner": "ann", "n": "x"},
