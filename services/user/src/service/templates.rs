@@ -46,14 +46,18 @@ pub fn set(tx: &mut Tx, req: SetMailTemplateRequest) -> Result<Done> {
     let known = KINDS.iter().find(|known| known.name == kind);
     let known = known.ok_or_else(|| BAD_MAIL.because("kind: must be verification, password_reset or magic_link"))?;
     if known.name == MAGIC_LINK.name && !tx.is_active(sdk::Format::V5) {
-        return Err(
-            UPGRADE_PENDING.refuse("kind: magic_link needs format 5, which becomes active once every node is upgraded")
-        );
+        return Err(needs_format_5("kind: magic_link"));
     }
     mails::check_text(&from_name, &subject, &text_content)?;
     let has_token = known.name == VERIFICATION.name && text_content.contains(mails::TOKEN);
-    if !text_content.is_empty() && !text_content.contains(known.placeholder) && !has_token {
-        return Err(BAD_MAIL.because(format!("text_content: must contain {}", known.placeholder)));
+    if !text_content.is_empty() && !text_content.contains(known.placeholder) {
+        if !has_token {
+            return Err(BAD_MAIL.because(format!("text_content: must contain {}", known.placeholder)));
+        }
+        // An older node would mail the placeholder itself.
+        if !tx.is_active(sdk::Format::V5) {
+            return Err(needs_format_5(&format!("text_content: {} without the link", mails::TOKEN)));
+        }
     }
     for (field, url) in [("redirect_url", &redirect_url), ("failure_redirect_url", &failure_redirect_url)] {
         mails::check_url(field, url)?;
@@ -68,6 +72,10 @@ pub fn set(tx: &mut Tx, req: SetMailTemplateRequest) -> Result<Done> {
         tx.put_at(&TEMPLATES, &template.kind, &template)?;
     }
     Ok(Done {})
+}
+
+fn needs_format_5(what: &str) -> Error {
+    UPGRADE_PENDING.refuse(format!("{what} needs format 5, which becomes active once every node is upgraded"))
 }
 
 pub fn list(view: &View, _: ListMailTemplatesRequest) -> Result<ListMailTemplatesResponse> {

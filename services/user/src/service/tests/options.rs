@@ -61,6 +61,9 @@ fn before_format_5_nothing_new_is_accepted_and_the_rest_works() {
         on.call(SetSignInOptionsRequest { options: everything() }),
         on.call(github.client_secret("b".into()).redirect_urls(vec![PAGE.into()])),
         on.call(SetMailTemplateRequest::default().kind("magic_link".into())),
+        on.call(
+            SetMailTemplateRequest::default().kind("verification".into()).text_content("$verification_token".into()),
+        ),
         on.call(ImportRequest::default()).map(|_| Done {}),
         on.call(SignInAsGuestRequest::default()).map(|_| Done {}),
     ] {
