@@ -103,7 +103,8 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
 }
 
 fn is_temporary(error: &Error) -> bool {
-    error.outcome == CallOutcome::Unknown || !error.is_refusal() && (error.code >= 500 || error.code == 429)
+    let may_pass = error.code >= 500 || error.code == 429 || error.reason == "account_suspended";
+    error.outcome == CallOutcome::Unknown || !error.is_refusal() && may_pass
 }
 
 /// A result that does not fit into a message is left out. It is not an error, because the call has succeeded.

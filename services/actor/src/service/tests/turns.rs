@@ -58,6 +58,33 @@ fn a_call_whose_node_is_lost_is_repeated_under_the_same_request_id() {
     assert_eq!(tags(&sandbox, "a").as_array().unwrap().len(), 2);
 }
 
+/// Turns every call away, as the ingress does for a suspended account.
+struct Suspended;
+
+impl Gateway for Suspended {
+    fn call(&self, _: GuestCall) -> futures::future::BoxFuture<'static, Result<String>> {
+        Box::pin(async { Err(sdk::Reason::forbidden("account_suspended").refuse("The account is suspended")) })
+    }
+
+    fn check_scopes(&self, _: &[String], _: &[String]) -> Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn committed_calls_wait_while_their_account_is_suspended() {
+    let (sandbox, gateway) = empty();
+    deploy(&sandbox, "one");
+    let calls = json!([{"service": "s", "endpoint": "First"}, {"service": "s", "endpoint": "Second"}]);
+    call(&sandbox, "a", json!({"calls": calls})).unwrap();
+    sandbox.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
+    (0..5).for_each(|_| sandbox.advance(SECOND));
+    assert_eq!(inspect(&sandbox, "a").actor.calls, 2);
+    sandbox.provide(Arc::new(gateway.shared()));
+    (0..5).for_each(|_| sandbox.advance(SECOND));
+    assert!(gateway.calls().iter().map(|call| call.endpoint.as_str()).eq(["First", "Second"]));
+}
+
 #[test]
 fn an_idle_actor_has_no_timer_or_job_and_a_deleted_one_leaves_no_rows() {
     let sandbox = sandbox();
