@@ -1,7 +1,7 @@
 //! Calls a function on a schedule, and for the events of a topic.
 //!
 //! A function keeps its own position in the topic. While it has handled every event, it only *watches* the topic, which
-//! costs nothing: the `event` service sends `Wake` with the next event. `Wake` starts the job `Consume`, which passes
+//! is cheap: the `event` service sends `Wake` with the next event. `Wake` starts the job `Consume`, which passes
 //! events to the function in order and ends with `Advance`. That command watches again, or sets a timer for a retry.
 
 use super::invoke;
@@ -10,7 +10,7 @@ use crate::api::*;
 use futures::TryFutureExt;
 use sdk::prelude::*;
 use sdk::schedule::Schedule;
-use sdk::{JobState, Retry};
+use sdk::{Format, JobState, Retry};
 use serde_json::json;
 use service_event::{AfterRequest, PublishRequest, TRIES_MAX, WatchRequest};
 use service_support_guest::deployments::{Deployed, LOG};
@@ -24,6 +24,9 @@ use wire::Outcome;
 const SCHEDULE: &str = "schedule";
 /// The name of the topic's timer and job.
 const EVENTS: &str = "events";
+/// The timer that watches the topic again. An import or a lost group can leave the topic without its watcher.
+const REWATCH: &str = "rewatch";
+const REWATCH_AFTER: Duration = Duration::from_secs(3600);
 /// The most events that one job delivers.
 const BATCH_MAX: usize = 32;
 /// The delay before the next try if the function could not be started.
@@ -161,9 +164,13 @@ fn with<const N: usize>(mut request: HttpRequest, headers: [(&str, &str); N]) ->
 }
 
 fn watch(tx: &mut Tx, record: &Record) -> Result<()> {
-    if !record.shown.topic.is_empty() {
-        let watch = WatchRequest::default().topic(record.shown.topic.clone()).function(tx.key().into());
-        tx.send(watch.after(record.position))?.or_parked();
+    if record.shown.topic.is_empty() {
+        return tx.cancel_timer(REWATCH);
+    }
+    let watch = WatchRequest::default().topic(record.shown.topic.clone()).function(tx.key().into());
+    tx.send(watch.after(record.position))?.or_parked();
+    if tx.is_active(Format::V5) {
+        tx.set_timer(REWATCH, tx.now().plus(REWATCH_AFTER), WakeRequest::default().name(tx.key().into()))?;
     }
     Ok(())
 }

@@ -20,7 +20,7 @@ endpoints! { workflow since(Format::V5):
     Handler Signal(SignalRequest) -> SignalResponse;
     reads Handler Status(StatusRequest) -> StatusResponse;
     reads Handler List(ListRequest) -> ListResponse;
-    Handler Cancel(CancelRequest) -> CancelResponse;
+    frees Handler Cancel(CancelRequest) -> CancelResponse;
     Handler Retry(RetryRequest) -> RetryResponse;
     frees Handler Delete(DeleteRequest) -> DeleteResponse;
     reads Handler Workflows(WorkflowsRequest) -> WorkflowsResponse;

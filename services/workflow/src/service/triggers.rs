@@ -12,7 +12,7 @@ use serde_json::json;
 use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
 use service_event::{AfterRequest, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
-use service_support_guest::gateway::Context;
+use service_support_guest::gateway::{Context, GuestCall, SharedGateway};
 use service_support_guest::logs;
 use std::time::Duration;
 
@@ -22,6 +22,9 @@ pub static TRIGGERS: Row<Triggers> = Row::new("triggers");
 const SCHEDULE: &str = "schedule";
 /// The name of the topic's timer and job.
 const EVENTS: &str = "events";
+/// The timer that watches the topic again. An import or a lost group can leave the topic without its watcher.
+const REWATCH: &str = "rewatch";
+const REWATCH_AFTER: Duration = Duration::from_secs(3600);
 /// The most events that one job starts runs for.
 const BATCH_MAX: usize = 32;
 /// The delay before the next try if a run could not be started.
@@ -129,15 +132,31 @@ pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
 
 /// The request id also covers a run that has finished and expired before the job is repeated.
 async fn start(job: &Job, name: &str, id: String, input: Json) -> Result<()> {
+    admit(job, name).await?;
     let cx = job.under(&format!(" start {name} {id}"));
     let context = Context { request_id: id.clone(), ..Context::default() };
     runs::start(cx, StartRequest { name: name.into(), id, input, context }).await.map(drop)
 }
 
-fn watch(tx: &mut Tx, triggers: &Triggers) -> Result<()> {
-    if !triggers.topic.is_empty() {
-        let watch = WatchRequest::default().topic(triggers.topic.clone()).after(triggers.position);
-        tx.send(watch.function(format!("{WORKFLOW_WATCHER}{}", tx.key())))?.or_parked();
+/// Fails while the account is suspended or over its storage quota. A limit on its calls does not hold up a trigger, because
+/// a batch of events that exceeded it would never be completed.
+async fn admit(cx: &Cx, name: &str) -> Result<()> {
+    let Some(gateway) = cx.node_context().resource::<SharedGateway>() else { return Ok(()) };
+    let (service, endpoint) = ("workflow".into(), "Start".into());
+    let (account, guest) = (cx.account().to_string(), format!("workflow:{name}"));
+    let call = GuestCall { account, guest, service, endpoint, depth: 1, time: BLOCKED_WAIT, ..GuestCall::default() };
+    match gateway.0.admit(call).await {
+        // A job is retried only after a 5xx error.
+        Err(error) if error.code == 403 => Err(Error { code: 503, ..error }),
+        _ => Ok(()),
     }
-    Ok(())
+}
+
+fn watch(tx: &mut Tx, triggers: &Triggers) -> Result<()> {
+    if triggers.topic.is_empty() {
+        return tx.cancel_timer(REWATCH);
+    }
+    let watch = WatchRequest::default().topic(triggers.topic.clone()).after(triggers.position);
+    tx.send(watch.function(format!("{WORKFLOW_WATCHER}{}", tx.key())))?.or_parked();
+    tx.set_timer(REWATCH, tx.now().plus(REWATCH_AFTER), WakeRequest::default().name(tx.key().into()))
 }

@@ -83,6 +83,20 @@ fn new_events_arrive_in_order_also_after_the_topic_was_deleted() {
 }
 
 #[test]
+fn events_arrive_within_an_hour_if_the_topic_has_lost_its_watcher() {
+    let mut both = Both::new();
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    both.delivered.0 = both.functions.sent().len();
+    both.publish(json!({"n": 1}));
+    both.run(0);
+    assert!(requests(&both.functions).is_empty());
+    both.run(3600);
+    both.publish(json!({"n": 2}));
+    both.run(0);
+    assert_eq!(requests(&both.functions), [r#"{"n":1}"#, r#"{"n":2}"#]);
+}
+
+#[test]
 fn a_failing_event_is_tried_five_times_and_then_set_aside() {
     let mut both = Both::new();
     both.functions.call(script("a").topic("orders".into())).unwrap();

@@ -136,6 +136,11 @@ impl Gateway for World {
         Box::pin(async { reply })
     }
 
+    fn admit(&self, call: GuestCall) -> BoxFuture<'static, Result<()>> {
+        let error = self.lock().errors.get_mut(&call.endpoint).and_then(Vec::pop);
+        Box::pin(async { error.map_or(Ok(()), Err) })
+    }
+
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<()> {
         FakeGateway::default().check_scopes(held, wanted)
     }

@@ -21,6 +21,33 @@ fn a_schedule_starts_one_run_for_each_time_and_keeps_its_timing_across_deploys()
 }
 
 #[test]
+fn a_scheduled_run_waits_while_the_account_is_over_its_quota() {
+    let test = Test::empty();
+    test.workflows.call(deploy(json!([])).schedule(Some("@every 1m".into()))).unwrap();
+    test.fail("Start", Reason::forbidden("storage_quota").refuse("full"), 1);
+    test.advance(60 * SECOND);
+    assert!(ids(&test).is_empty());
+    test.advance(10 * SECOND);
+    assert_eq!(ids(&test), ["schedule-1970-01-01T00:01:00Z"]);
+}
+
+#[test]
+fn events_start_runs_within_an_hour_if_the_topic_has_lost_its_watcher() {
+    let test = Test::empty();
+    test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
+    for runs in 1..=2 {
+        test.events.call(PublishRequest { topic: "orders".into(), ..Default::default() }).unwrap();
+        assert!(test.events.sent().is_empty());
+        test.advance(3600 * SECOND);
+        assert_eq!(ids(&test).len(), runs);
+    }
+    test.workflows.call(DeleteWorkflowRequest { name: NAME.into() }).unwrap();
+    test.advance(30 * DAY);
+    test.workflows.sweep().unwrap();
+    assert_eq!(test.workflows.row_count(), 0);
+}
+
+#[test]
 fn a_bad_trigger_deploys_nothing() {
     let test = Test::empty();
     let two = deploy(json!([])).source("two".into()).topic(Some("orders".into()));
