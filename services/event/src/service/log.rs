@@ -4,6 +4,7 @@
 //! the same name therefore lies before the new events, not among them.
 
 use super::groups::Open;
+use super::positions::{self, JUMPS};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::{first_not, moment, new_id, read_id, show_id};
@@ -82,6 +83,7 @@ pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)
     if log.first == log.next {
         trim_at(tx, tx.now())?;
     }
+    positions::skip_lost(tx, log.next)?;
     let (mut ids, mut newest) = (vec![], None);
     for (id, News { message, key }) in events {
         let at = tx.now().max(Time(log.last.0 + 1));
@@ -176,16 +178,19 @@ pub fn start(rows: &impl Read, offset: Time, after: &str) -> Result<u64> {
 }
 
 pub fn place(view: &View, req: PlaceRequest) -> Result<PlaceResponse> {
-    Ok(PlaceResponse { after: start(view, req.offset, &req.after)? })
+    Ok(PlaceResponse { after: view.get_or_default(&JUMPS)?.position(start(view, req.offset, &req.after)?) })
 }
 
+/// Returns events whose positions are consecutive.
 pub fn after(view: &View, req: AfterRequest) -> Result<AfterResponse> {
-    let found = view.scan(&EVENTS).after(&req.after).within(REPLY_BYTES).take(256)?;
+    let jumps = view.get_or_default(&JUMPS)?;
+    let (mut last, mut before) = (0, jumps.seq(req.after));
+    let found = view.scan(&EVENTS).after(&before).within(REPLY_BYTES).take(256)?;
+    let end = found.first().map_or(0, |(first, _)| jumps.next_after(*first));
     let mut events = vec![];
-    let (mut last, mut before) = (0, req.after);
-    for (seq, event) in found {
+    for (seq, event) in found.into_iter().take_while(|(seq, _)| *seq < end) {
         events.push(to_response(&req.topic, event, before > 0 && before + 1 < seq));
-        (last, before) = (seq, seq);
+        (last, before) = (jumps.position(seq), seq);
     }
     Ok(AfterResponse { events, last })
 }
@@ -245,6 +250,7 @@ pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
         Some(oldest) => trim_at(tx, oldest.at)?,
         // An empty topic is deleted together with its idle groups, because no event is waiting for them.
         None if super::share::drop_idle(tx)? && tx.get(&super::delayed::DELAYS)?.is_none() => {
+            tx.delete(&JUMPS)?;
             return tx.delete(&TOPIC).map(|()| LeaveResponse {});
         }
         None => trim_at(tx, now)?,

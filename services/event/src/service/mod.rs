@@ -7,6 +7,7 @@ mod examples;
 mod groups;
 mod log;
 mod offers;
+mod positions;
 mod queue;
 mod retry;
 mod share;
@@ -117,4 +118,5 @@ pub fn without_endpoints() -> Service {
         .table(&dead::DEAD_IDS)
         .row(&webhook::HOOKED)
         .row(&offers::RECIPIENTS)
+        .row(&positions::JUMPS)
 }

@@ -1,6 +1,7 @@
 //! Notifies a function or a workflow when its topic has a new event, so that it need not poll or keep a stream open.
 
 use super::log::TOPIC;
+use super::positions::JUMPS;
 use crate::api::*;
 use sdk::Format;
 use sdk::prelude::*;
@@ -42,7 +43,7 @@ mod workflow {
 pub fn watch(tx: &mut Tx, req: WatchRequest) -> Result<LeaveResponse> {
     let log = tx.get_or_default(&TOPIC)?;
     let mut watchers = tx.get_or_default(&WATCHERS)?;
-    if log.first < log.next && req.after + 1 < log.next {
+    if log.first < log.next && tx.get_or_default(&JUMPS)?.seq(req.after) + 1 < log.next {
         wake(tx, req.function)?;
     } else if !watchers.contains(&req.function) {
         watchers.push(req.function);

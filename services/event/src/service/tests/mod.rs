@@ -58,6 +58,33 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
+fn a_reader_whose_position_was_lost_gets_every_new_event_once() {
+    let events = events();
+    let after = |after| events.call(AfterRequest { topic: topic(), after }).unwrap();
+    let end = || events.call(PlaceRequest { topic: topic(), ..Default::default() }).unwrap().after;
+    publish(&events, "a");
+    let mut old = end() - 1;
+    for (day, kept) in [(20_001, "a"), (20_002, "bc")] {
+        // The reader has seen two events that the topic no longer has.
+        let lost = end() + 2;
+        events.advance(DAY);
+        events.set_history(day * 86_400_000_000);
+        publish(&events, "b");
+        publish(&events, "c");
+        let new = after(lost);
+        assert_eq!((values(&new.events), new.last, new.events[0].gap), ("bc".into(), end(), false));
+        // A trigger counts back from the last position of a batch.
+        assert_eq!([2, 1, 0].map(|back| values(&after(new.last - back).events)), ["bc", "c", ""]);
+        let earlier = after(old);
+        assert_eq!((values(&earlier.events), after(earlier.last)), (kept.into(), new));
+        old = earlier.last;
+        let woken = events.sent().len();
+        events.call(WatchRequest::default().topic(topic()).function("f".into()).after(lost)).unwrap();
+        assert_eq!(events.sent().len(), woken + 1);
+    }
+}
+
+#[test]
 fn events_are_read_in_the_order_of_publishing() {
     let events = events();
     let ids: Vec<String> = (0..30).map(|n| publish(&events, &format!("{n} "))).collect();
