@@ -14,7 +14,7 @@ use sdk::{Format, JobState, Retry};
 use serde_json::json;
 use service_event::{AfterRequest, PublishRequest, TRIES_MAX, WatchRequest};
 use service_support_guest::deployments::{Deployed, LOG};
-use service_support_guest::gateway::{Context, Invoker};
+use service_support_guest::gateway::{Context, GuestCall, Invoker, SharedGateway};
 use service_support_guest::http::{Header, HttpRequest, HttpResponse};
 use service_support_guest::logs;
 use std::time::Duration;
@@ -102,6 +102,9 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
     // The events of a batch have consecutive positions, but older ones may have expired.
     let start = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
     let mut progress = AdvanceRequest { name, topic, from: after, to: start, ..AdvanceRequest::default() };
+    if !batch.events.is_empty() && is_suspended(&job, &progress.name).await {
+        return job.call(AdvanceRequest { is_blocked: true, ..progress }).await.map(drop);
+    }
     for event in batch.events.into_iter().take(BATCH_MAX) {
         let loaded = job.call(LoadRequest::default().name(progress.name.clone())).await?;
         if loaded.function.topic != progress.topic {
@@ -118,6 +121,15 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
         }
     }
     job.call(progress).await.map(drop)
+}
+
+/// Returns whether the account is suspended, in which case every call of the function would fail and use up the event.
+async fn is_suspended(cx: &Cx, name: &str) -> bool {
+    let Some(gateway) = cx.node_context().resource::<SharedGateway>() else { return false };
+    let (account, guest) = (cx.account().to_string(), invoke::label(name));
+    let (service, endpoint) = ("function".into(), "Call".into());
+    let call = GuestCall { account, guest, service, endpoint, depth: 1, time: BLOCKED_WAIT, ..GuestCall::default() };
+    gateway.0.admit(call).await.is_err_and(|error| error.reason == "account_suspended")
 }
 
 pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {

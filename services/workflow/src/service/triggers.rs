@@ -12,7 +12,7 @@ use serde_json::json;
 use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
 use service_event::{AfterRequest, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
-use service_support_guest::gateway::{Context, GuestCall, SharedGateway};
+use service_support_guest::gateway::{Context, GuestCall, Invoker, SharedGateway};
 use service_support_guest::logs;
 use std::time::Duration;
 
@@ -29,6 +29,8 @@ const REWATCH_AFTER: Duration = Duration::from_secs(3600);
 const BATCH_MAX: usize = 32;
 /// The delay before the next try if a run could not be started.
 const BLOCKED_WAIT: Duration = Duration::from_secs(3);
+/// After this time a run is started even in a suspended or full account, so that its job or event does not expire first.
+const WAIT_MAX: Duration = Duration::from_secs(3 * 86_400);
 
 pub fn read(view: &View, _: ReadTriggersRequest) -> Result<Triggers> {
     view.get_or_default(&TRIGGERS)
@@ -76,6 +78,7 @@ pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
 }
 
 pub async fn fire(job: Job, FireRequest { name, time }: FireRequest) -> Result<()> {
+    admit(&job, &name, time).await?;
     start(&job, &name, format!("schedule-{time}"), Json(json!({ "time": time }))).await
 }
 
@@ -97,6 +100,9 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
     let batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
     // The events of a batch have consecutive positions, but older ones may have expired.
     let mut to = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
+    if let Some(oldest) = batch.events.first() {
+        admit(&job, &name, oldest.timestamp).await?;
+    }
     for event in batch.events.into_iter().take(BATCH_MAX) {
         let (id, input) = (format!("event-{}", event.id), Json(event.message.0.clone().into()));
         let started = match wire::exact::print(input.0.to_string()).len() {
@@ -132,16 +138,15 @@ pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
 
 /// The request id also covers a run that has finished and expired before the job is repeated.
 async fn start(job: &Job, name: &str, id: String, input: Json) -> Result<()> {
-    admit(job, name).await?;
     let cx = job.under(&format!(" start {name} {id}"));
-    let context = Context { request_id: id.clone(), ..Context::default() };
+    let context = Context { request_id: Invoker::Trigger.request_id(&id), ..Context::default() };
     runs::start(cx, StartRequest { name: name.into(), id, input, context }).await.map(drop)
 }
 
-/// Fails while the account is suspended or over its storage quota. A limit on its calls does not hold up a trigger, because
-/// a batch of events that exceeded it would never be completed.
-async fn admit(cx: &Cx, name: &str) -> Result<()> {
-    let Some(gateway) = cx.node_context().resource::<SharedGateway>() else { return Ok(()) };
+/// Fails while the account is suspended or over its storage quota, because the steps of a new run would fail.
+async fn admit(cx: &Cx, name: &str, due: Time) -> Result<()> {
+    let may_wait = cx.node_context().now() < due.plus(WAIT_MAX);
+    let Some(gateway) = cx.node_context().resource::<SharedGateway>().filter(|_| may_wait) else { return Ok(()) };
     let (service, endpoint) = ("workflow".into(), "Start".into());
     let (account, guest) = (cx.account().to_string(), format!("workflow:{name}"));
     let call = GuestCall { account, guest, service, endpoint, depth: 1, time: BLOCKED_WAIT, ..GuestCall::default() };

@@ -1,7 +1,10 @@
 //! Tests of schedules and topics.
 
 use super::*;
+use futures::future::BoxFuture;
 use service_event::{PublishRequest, WatchRequest};
+use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
+use service_support_guest::testing::FakeGateway;
 
 /// The `function` and `event` services, with the messages between them.
 struct Both {
@@ -94,6 +97,35 @@ fn events_arrive_within_an_hour_if_the_topic_has_lost_its_watcher() {
     both.publish(json!({"n": 2}));
     both.run(0);
     assert_eq!(requests(&both.functions), [r#"{"n":1}"#, r#"{"n":2}"#]);
+}
+
+struct Suspended;
+
+impl Gateway for Suspended {
+    fn admit(&self, _: GuestCall) -> BoxFuture<'static, sdk::Result<()>> {
+        Box::pin(async { Err(sdk::Reason::forbidden("account_suspended").refuse("The account is suspended")) })
+    }
+
+    fn call(&self, _: GuestCall) -> BoxFuture<'static, sdk::Result<String>> {
+        unreachable!("the function does not run")
+    }
+
+    fn check_scopes(&self, _: &[String], _: &[String]) -> sdk::Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn events_wait_while_the_account_is_suspended() {
+    let mut both = Both::new();
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    both.functions.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
+    both.publish(json!({"n": 1}));
+    (0..10).for_each(|_| both.run(60));
+    assert!(requests(&both.functions).is_empty());
+    both.functions.provide(Arc::new(FakeGateway::default().shared()));
+    both.run(3);
+    assert_eq!(requests(&both.functions), [r#"{"n":1}"#]);
 }
 
 #[test]

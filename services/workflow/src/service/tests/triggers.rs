@@ -21,14 +21,20 @@ fn a_schedule_starts_one_run_for_each_time_and_keeps_its_timing_across_deploys()
 }
 
 #[test]
-fn a_scheduled_run_waits_while_the_account_is_over_its_quota() {
+fn a_scheduled_run_waits_for_three_days_while_the_account_is_over_its_quota() {
     let test = Test::empty();
-    test.workflows.call(deploy(json!([])).schedule(Some("@every 1m".into()))).unwrap();
-    test.fail("Start", Reason::forbidden("storage_quota").refuse("full"), 1);
-    test.advance(60 * SECOND);
+    test.workflows.call(deploy(json!([])).schedule(Some("@every 240h".into()))).unwrap();
+    let full = Reason::forbidden("storage_quota").refuse("full");
+    test.fail("Start", full.clone(), 1);
+    test.advance(10 * DAY);
     assert!(ids(&test).is_empty());
     test.advance(10 * SECOND);
-    assert_eq!(ids(&test), ["schedule-1970-01-01T00:01:00Z"]);
+    assert_eq!(ids(&test), ["schedule-1970-01-11T00:00:00Z"]);
+    test.fail("Start", full, 100);
+    for (days, runs) in [(10, 1), (2, 1), (1, 2)] {
+        test.advance(days * DAY);
+        assert_eq!(ids(&test).len(), runs);
+    }
 }
 
 #[test]
