@@ -29,7 +29,7 @@ use crate::system;
 use actors::call::{Answer, Call, Dispatch};
 use bytes::Bytes;
 use futures::FutureExt;
-use sdk::end_user::{self, Audience, UserEntry};
+use sdk::end_user::{self, ACCESS_EXPIRED, Audience, EndUser, UserEntry};
 use sdk::runtime::{RawItems, Taker};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -86,6 +86,8 @@ pub enum IngressResponse {
 pub struct Items {
     items: RawItems,
     caller: Caller,
+    /// The end user as the service saw them when the stream began.
+    user: Option<Arc<EndUser>>,
     endpoint: Endpoint,
     _held: Box<(Permit, Option<Share>)>,
 }
@@ -101,6 +103,10 @@ impl Items {
     async fn recv_while_trusted(&mut self) -> Option<Result<Bytes, Error>> {
         loop {
             let trusted_until = match self.caller.confirm().await {
+                Ok(_) if self.has_user_changed() => {
+                    // Clients open a stream again after this error.
+                    return Some(Err(ACCESS_EXPIRED.refuse("the user's address has changed: open the stream again")));
+                }
                 Ok(Some(until)) => until,
                 Ok(None) => return self.items.recv().await,
                 Err(refused) => return Some(Err(refused)),
@@ -111,9 +117,14 @@ impl Items {
         }
     }
 
+    fn has_user_changed(&self) -> bool {
+        self.user.as_ref().is_some_and(|user| *user != self.caller.end_user())
+    }
+
     /// Returns the next item if one is available without waiting.
     pub fn ready(&mut self) -> Option<Result<Bytes, Error>> {
-        let item = self.caller.check_now().ok().and_then(|()| self.items.ready())?;
+        let item =
+            self.caller.check_now().ok().filter(|()| !self.has_user_changed()).and_then(|()| self.items.ready())?;
         Some(item.map_err(|error| end_users::with_public_id(error, &self.endpoint)))
     }
 
@@ -166,6 +177,7 @@ impl IngressState {
                 Some(share) if runs_as == Kind::Handler => share.for_handler(inside),
                 _ => inside,
             };
+            let user = (runs_as == Kind::Stream && caller.is_end_user()).then(|| caller.end_user());
             let pending = interceptor::dispatch(&inside, &meter, &caller, active, user_entry, call, key);
             let answer = AssertUnwindSafe(pending).catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
             meter.count(&caller, &resolved.endpoint, answer.is_err());
@@ -178,6 +190,7 @@ impl IngressState {
                     IngressResponse::Items(Items {
                         items,
                         caller,
+                        user,
                         endpoint: resolved.endpoint.clone(),
                         _held: Box::new((permit, share)),
                     })

@@ -46,6 +46,21 @@ async fn access_and_streams_end_when_the_session_user_or_publishable_token_is_re
 }
 
 #[tokio::test]
+async fn a_stream_must_be_opened_again_when_its_users_address_changes() -> Result<()> {
+    let node = node().await?;
+    let (operator, notes) = (node.caller(), json!({"table": "notes"}));
+    open_notes(&operator).await?;
+    let (user, signed) = enter(&page(&operator, "", &["user", "db"]).await?.0, "SignUp", "ann").await?;
+    let mut stream = user.follow("/v1/db/Watch", &notes).await?;
+    call(&operator, "user/Update", json!({"id": signed["user"]["id"], "email": "other@example.com"})).await?;
+    assert_eq!(stream.next().await?.context("an error")?["reason"], "access_token_expired");
+    let mut stream = user.follow("/v1/db/Watch", &notes).await?;
+    call(&user, "db/Create", json!({"table": "notes", "id": "a", "record": {"owner": signed["user"]["id"]}})).await?;
+    assert_eq!(stream.next().await?.context("a change")?["id"], "a");
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn an_end_user_is_limited_to_the_tokens_scopes_and_never_has_operator_rights() -> Result<()> {
     let node = node().await?;
     let (operator, notes) = (node.caller(), json!({"table": "notes"}));
