@@ -321,6 +321,10 @@ impl<'a> Transaction<'a> {
         data: &Data,
     ) -> Result<i64> {
         let json = exact::print(Value::Object(data.clone()).to_string());
+        // An object with only the reserved key is printed as a number, which no later read could parse as a record.
+        if !json.starts_with('{') {
+            return Err(BAD_RECORD.because("record: would have only the reserved field $commons:integer"));
+        }
         if json.len() > RECORD_BYTES_MAX {
             return Err(BAD_RECORD.because(format!("record: would be larger than {RECORD_BYTES_MAX} bytes")));
         }

@@ -61,6 +61,14 @@ fn a_record_gets_its_defaults_and_must_fit() {
 }
 
 #[test]
+fn an_update_cannot_turn_a_record_into_a_big_integer() {
+    let (s, record) = (with_tables(json!({"t": {}})), json!({"$commons:integer": "25000000000000000001", "x": 1}));
+    let id = s.ask::<CreateRequest>(json!({"table": "app/t", "id": "a", "record": record})).unwrap().id;
+    s.refuses::<UpdateRequest>(json!({"table": "app/t", "id": id, "unset": ["x"]}), BAD_RECORD, "reserved");
+    assert_eq!(records(&s, None, "t")[0]["x"], 1);
+}
+
+#[test]
 fn the_same_schema_changes_nothing_and_a_table_that_is_left_out_keeps_its_records() {
     let schema = json!({"tables": {"a": {"rules": {"read": "true"}, "indexes": [{"fields": ["n"]}]}, "b": {}}});
     let s = with_schema(schema.clone());
