@@ -252,6 +252,17 @@ function classesOf(exports) {
   return new Map(classes.map(([name, value]) => [name === "default" ? value.name : name, value]));
 }
 
+/** @param {any} Class @param {string} name */
+function hasField(Class, name) {
+  try {
+    return Object.hasOwn(new Class(), name);
+  } catch {
+    // The constructor needs a message, for example to read `this.key`, so its source has to do.
+    const sources = ownPrototypes(Class.prototype).map((prototype) => String(prototype.constructor));
+    return sources.some((source) => new RegExp(`\\b${name}\\s*=[^=]`).test(source));
+  }
+}
+
 /** @param {[string, any]} entry */
 function describeClass([name, Class]) {
   const { open = [], version = 1 } = Class;
@@ -264,6 +275,9 @@ function describeClass([name, Class]) {
   if (!Array.isArray(open)) throw new TypeError(`${name}.open must be a list of method names`);
   if (methods.includes("watch") && !open.includes("watch")) {
     throw new TypeError(`${name}.watch only decides which users may watch: add "watch" to open, or rename the method`);
+  }
+  if (open.includes("watch") && !methods.includes("watch") && hasField(Class, "watch")) {
+    throw new TypeError(`${name}.watch is a field, so it would not check who may watch: write it as a method`);
   }
   for (const method of open) {
     if (![...methods, "watch"].includes(method)) throw new TypeError(`${name}.open: there is no method ${method}`);

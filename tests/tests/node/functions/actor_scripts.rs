@@ -26,6 +26,10 @@ async fn a_message_takes_effect_whole_or_not_at_all() -> Result<()> {
     let http = node.caller();
     let deploy = async |source: &str| http.call_compiled("/v1/actor/Deploy", json!({"source": source})).await?.json();
     assert_error(&deploy("export class Lot { watch() {} }").await?, "bad_code", "rename the method");
+    for state in ["1", "this.env.START"] {
+        let field = format!("export class Lot {{ static open = ['watch']; state = {state}; watch = () => false }}");
+        assert_error(&deploy(&field).await?, "bad_code", "write it as a method");
+    }
     assert_eq!(deploy(SOURCE).await?["classes"][0]["name"], "Cart");
     let call = async |key: &str, method: &str, args: Value| {
         let request = json!({"class": "Cart", "key": key, "method": method, "args": args});
