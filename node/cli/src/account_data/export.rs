@@ -130,7 +130,7 @@ async fn service(client: &Client, asked: &Export, service: String) -> Result<Opt
         let reading = read(client, request.clone(), Some((&mut writer, &dir))).await?;
         let (consistent, is_late) = (reading.confirms(&before), Instant::now() >= give_up);
         if consistent || (is_late && asked.allow_changes.contains(&service)) {
-            let Reading { rows, key, .. } = reading;
+            let (rows, key) = (reading.rows, reading.key(&service));
             let (sha256, key_sha256) = (writer.finish().map_err(at(&dir))?, folder::sha256(&key.0));
             return Ok(Some(Exported { service, rows, sha256, consistent, key, key_sha256 }));
         }
@@ -155,7 +155,8 @@ async fn read(
     loop {
         let page = client.call(request.clone()).await?;
         reading.under_way |= page.under_way;
-        (reading.key, reading.ended_ns) = (page.key, reading.ended_ns.max(page.now.0));
+        reading.ended_ns = reading.ended_ns.max(page.now.0);
+        *reading.keys.entry(page.key).or_default() += page.rows.len();
         for row in page.rows {
             reading.add(&row);
             if let Some((writer, dir)) = &mut to {
@@ -178,10 +179,23 @@ struct Reading {
     ended_ns: i64,
     /// Whether messages were in flight when the pass began.
     under_way: bool,
-    key: wire::Bytes,
+    /// The number of rows that came with each key. A group that was rebuilt empty has lost the account's imported key.
+    keys: BTreeMap<wire::Bytes, usize>,
 }
 
 impl Reading {
+    /// Returns the key that most rows came with.
+    fn key(&self, service: &str) -> wire::Bytes {
+        let (key, rows) = self.keys.iter().max_by_key(|(_, rows)| **rows).unzip();
+        let others = self.keys.values().sum::<usize>() - rows.unwrap_or(&0);
+        if others > 0 {
+            let why =
+                "are in a group that has lost the account's key, so secrets in them cannot be read after an import";
+            output::remark(&format!("{others} rows of {service} {why}"));
+        }
+        key.cloned().unwrap_or_default()
+    }
+
     fn add(&mut self, row: &Portable) {
         let mut hash = DefaultHasher::new();
         // A shared row's content is not hashed. It is independent of other rows, and anyone can change it, for example
@@ -211,6 +225,13 @@ mod tests {
             reading.add(&Portable { table, due_ns: due * SECOND_NS, content, ..Default::default() });
         }
         reading
+    }
+
+    #[test]
+    fn the_key_of_a_group_that_was_rebuilt_empty_is_not_exported() {
+        let [imported, derived] = [1, 2].map(|byte| wire::Bytes(vec![byte]));
+        let reading = Reading { keys: [(imported.clone(), 30), (derived, 0)].into(), ..Default::default() };
+        assert_eq!(reading.key("secret"), imported);
     }
 
     #[test]
