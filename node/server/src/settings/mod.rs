@@ -71,6 +71,12 @@ fn declared(services: &[Service]) -> BTreeMap<&'static str, Declared> {
     all
 }
 
+/// Describes the settings of the node and of `services`, for the manual.
+#[doc(hidden)]
+pub fn describe(services: &[Service]) -> Vec<SettingInfo> {
+    declared(services).values().map(|declared| declared.info(None)).collect()
+}
+
 impl Declared {
     fn info(&self, stored: Option<&StoredSetting>) -> SettingInfo {
         let (Setting { key, description, kind, is_secret, .. }, default) = (*self.setting, self.default);

@@ -1,4 +1,4 @@
-//! Tests the stored form of settings, and keeps `docs/operations/settings.md` equal to the declarations.
+//! Tests the declarations and the stored form of settings.
 
 use super::*;
 use crate::accounts::settings::{ReadSettingsRequest, WriteSettingRequest};
@@ -33,28 +33,4 @@ fn settings_that_look_like_credentials_are_secret() {
         assert!(declared.setting.is_secret || !is_credential, "{key} is not secret");
         assert!(declared.setting.description.ends_with('.'), "the description of {key} is not a sentence");
     }
-}
-
-#[test]
-fn the_derived_reference_page_lists_every_setting() {
-    const MARKER: &str = "<!-- settings:begin -->\n";
-    let mut table = String::from("| Key | Type | Default | Description |\n|---|---|---|---|\n");
-    for declared in declared(&services::all()).values() {
-        let SettingInfo { key, kind, choices, secret, default_value, description, .. } = declared.info(None);
-        let kind = match kind.as_str() {
-            _ if secret => "secret".into(),
-            "choice" => format!("`{}`", choices.join("`, `")),
-            _ => kind,
-        };
-        let default = default_value.map(|value| format!("`{value}`")).unwrap_or_default();
-        let cells = [format!("`{key}`"), kind, default, description].map(|cell| cell.replace('|', "\\|"));
-        table += &format!("| {} |\n", cells.join(" | "));
-    }
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/operations/settings.md");
-    let current = std::fs::read_to_string(path).unwrap();
-    let derived = format!("{}{MARKER}{table}", current.split_once(MARKER).unwrap().0);
-    if std::env::var_os("COMMONS_WRITE_DERIVED").is_some() {
-        return std::fs::write(path, derived).unwrap();
-    }
-    assert!(current == derived, "docs/operations/settings.md is out of date: run `cargo xtask openapi`");
 }

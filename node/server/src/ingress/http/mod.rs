@@ -78,6 +78,8 @@ pub(crate) use connection::Limits;
 pub use cors::parse_origin;
 pub(crate) use https::Https;
 pub use ipnet::IpNet;
+#[doc(hidden)]
+pub use openapi::account as describe_account;
 pub use routes::Peer;
 
 use crate::ingress::IngressState;

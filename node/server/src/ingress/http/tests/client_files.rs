@@ -1,8 +1,6 @@
 //! Tests what the node serves for clients: the JavaScript module and the description of `account`.
 
 use super::*;
-use crate::ingress::http::openapi;
-use sdk::describe::openapi::{Options, document};
 use std::collections::BTreeSet;
 
 #[tokio::test]
@@ -26,14 +24,4 @@ async fn the_account_document_has_every_public_endpoint_and_no_other() {
     assert_eq!(paths, public.map(|endpoint| format!("/v1/account/{}", endpoint.public_name())).collect());
     let fields = &reply.json()["components"]["schemas"]["account.RevokeTokenRequest"]["properties"];
     assert_eq!(fields.as_object().unwrap().keys().collect::<Vec<_>>(), ["account", "id"]);
-}
-
-#[test]
-fn the_derived_account_document_is_up_to_date() {
-    let path = format!("{}/../../client/account.openapi.json", std::env::var("CARGO_MANIFEST_DIR").unwrap());
-    let want = format!("{:#}\n", document(openapi::account(), crate::VERSION, &Options::default()));
-    if std::env::var_os("COMMONS_WRITE_DERIVED").is_some() {
-        std::fs::write(&path, &want).unwrap();
-    }
-    assert!(std::fs::read_to_string(&path).unwrap() == want, "{path} is out of date: run `cargo xtask openapi`");
 }
