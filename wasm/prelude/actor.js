@@ -259,7 +259,7 @@ function hasField(Class, name) {
   } catch {
     // The constructor needs a message, for example to read `this.key`, so its source has to do.
     const sources = ownPrototypes(Class.prototype).map((prototype) => String(prototype.constructor));
-    return sources.some((source) => new RegExp(`\\b${name}\\s*=[^=]`).test(source));
+    return sources.some((source) => new RegExp(`([;{}\\n]\\s*|this\\.)${name}\\s*=[^=>]`).test(source));
   }
 }
 

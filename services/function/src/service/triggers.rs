@@ -31,6 +31,9 @@ const REWATCH_AFTER: Duration = Duration::from_secs(3600);
 const BATCH_MAX: usize = 32;
 /// The delay before the next try if the function could not be started.
 const BLOCKED_WAIT: Duration = Duration::from_secs(3);
+const SUSPENDED: &str = "account_suspended";
+/// The delay in a suspended account. It is long, because an export needs the account's timers to stand still.
+const SUSPENDED_WAIT: Duration = Duration::from_secs(300);
 
 /// Makes `new` the function's triggers. An unchanged schedule keeps its timing, and an unchanged topic keeps its
 /// position.
@@ -45,9 +48,10 @@ pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
         (shown.topic, record.position, record.failures) = (new.topic, new.after, 0);
         tx.cancel_job(EVENTS)?;
         tx.cancel_timer(EVENTS)?;
-        watch(tx, record)?;
+        return watch(tx, record);
     }
-    Ok(())
+    // A function that an earlier release deployed lacks this timer.
+    rewatch_later(tx, record)
 }
 
 fn set_tick(tx: &mut Tx, due: Option<Time>) -> Result<()> {
@@ -84,12 +88,12 @@ pub async fn fire(job: Job, req: FireRequest) -> Result<()> {
 
 pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
     let Some(record) = tx.get(&FUNCTION)? else { return Ok(Done {}) };
-    let is_waiting = tx.fired().is_none() && tx.timer(EVENTS)?.is_some();
+    let is_waiting = tx.timer(EVENTS)?.is_some_and(|due| due > tx.now());
     if record.shown.topic.is_empty() || record.shown.version == 0 {
         return Ok(Done {});
     }
     if !req.why.is_empty() {
-        wake_after(tx, BLOCKED_WAIT)?;
+        wake_after(tx, if req.why.contains(SUSPENDED) { SUSPENDED_WAIT } else { BLOCKED_WAIT })?;
     } else if !is_waiting && !is_running(tx, EVENTS)? {
         let consume = ConsumeRequest { name: req.name.clone(), topic: record.shown.topic, after: record.position };
         tx.start(EVENTS, consume, Retry::never())?.if_failed(req)?;
@@ -102,8 +106,8 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
     // The events of a batch have consecutive positions, but older ones may have expired.
     let start = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
     let mut progress = AdvanceRequest { name, topic, from: after, to: start, ..AdvanceRequest::default() };
-    if !batch.events.is_empty() && is_suspended(&job, &progress.name).await {
-        return job.call(AdvanceRequest { is_blocked: true, ..progress }).await.map(drop);
+    if !batch.events.is_empty() {
+        check_not_suspended(&job, &progress.name).await?;
     }
     for event in batch.events.into_iter().take(BATCH_MAX) {
         let loaded = job.call(LoadRequest::default().name(progress.name.clone())).await?;
@@ -123,13 +127,17 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
     job.call(progress).await.map(drop)
 }
 
-/// Returns whether the account is suspended, in which case every call of the function would fail and use up the event.
-async fn is_suspended(cx: &Cx, name: &str) -> bool {
-    let Some(gateway) = cx.node_context().resource::<SharedGateway>() else { return false };
+/// Fails if the account is suspended, in which case every call of the function would fail and use up the event.
+async fn check_not_suspended(cx: &Cx, name: &str) -> Result<()> {
+    let Some(gateway) = cx.node_context().resource::<SharedGateway>() else { return Ok(()) };
     let (account, guest) = (cx.account().to_string(), invoke::label(name));
     let (service, endpoint) = ("function".into(), "Call".into());
     let call = GuestCall { account, guest, service, endpoint, depth: 1, time: BLOCKED_WAIT, ..GuestCall::default() };
-    gateway.0.admit(call).await.is_err_and(|error| error.reason == "account_suspended")
+    match gateway.0.admit(call).await {
+        // The detail reaches `wake` as its `why`.
+        Err(error) if error.reason == SUSPENDED => Err(Error { detail: SUSPENDED.into(), ..error }),
+        _ => Ok(()),
+    }
 }
 
 pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
@@ -176,15 +184,18 @@ fn with<const N: usize>(mut request: HttpRequest, headers: [(&str, &str); N]) ->
 }
 
 fn watch(tx: &mut Tx, record: &Record) -> Result<()> {
-    if record.shown.topic.is_empty() {
+    if !record.shown.topic.is_empty() {
+        let watch = WatchRequest::default().topic(record.shown.topic.clone()).function(tx.key().into());
+        tx.send(watch.after(record.position))?.or_parked();
+    }
+    rewatch_later(tx, record)
+}
+
+fn rewatch_later(tx: &mut Tx, record: &Record) -> Result<()> {
+    if record.shown.topic.is_empty() || !tx.is_active(Format::V5) {
         return tx.cancel_timer(REWATCH);
     }
-    let watch = WatchRequest::default().topic(record.shown.topic.clone()).function(tx.key().into());
-    tx.send(watch.after(record.position))?.or_parked();
-    if tx.is_active(Format::V5) {
-        tx.set_timer(REWATCH, tx.now().plus(REWATCH_AFTER), WakeRequest::default().name(tx.key().into()))?;
-    }
-    Ok(())
+    tx.set_timer(REWATCH, tx.now().plus(REWATCH_AFTER), WakeRequest::default().name(tx.key().into()))
 }
 
 fn wake_after(tx: &mut Tx, wait: Duration) -> Result<()> {

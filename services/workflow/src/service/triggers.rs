@@ -29,6 +29,8 @@ const REWATCH_AFTER: Duration = Duration::from_secs(3600);
 const BATCH_MAX: usize = 32;
 /// The delay before the next try if a run could not be started.
 const BLOCKED_WAIT: Duration = Duration::from_secs(3);
+/// The delay in a suspended account. It is long, because an export needs the account's timers to stand still.
+const SUSPENDED_WAIT: Duration = Duration::from_secs(300);
 /// After this time a run is started even in a suspended or full account, so that its job or event does not expire first.
 const WAIT_MAX: Duration = Duration::from_secs(3 * 86_400);
 
@@ -91,7 +93,8 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
         let consume = ConsumeRequest { name: req.name.clone(), topic, after: position };
         tx.start(EVENTS, consume, Retry::never())?.if_failed(req)?;
     } else {
-        tx.set_timer(EVENTS, tx.now().plus(BLOCKED_WAIT), req.why(String::new()))?;
+        let wait = if req.why.contains("account_suspended") { SUSPENDED_WAIT } else { BLOCKED_WAIT };
+        tx.set_timer(EVENTS, tx.now().plus(wait), req.why(String::new()))?;
     }
     Ok(Done {})
 }
@@ -151,8 +154,8 @@ async fn admit(cx: &Cx, name: &str, due: Time) -> Result<()> {
     let (account, guest) = (cx.account().to_string(), format!("workflow:{name}"));
     let call = GuestCall { account, guest, service, endpoint, depth: 1, time: BLOCKED_WAIT, ..GuestCall::default() };
     match gateway.0.admit(call).await {
-        // A job is retried only after a 5xx error.
-        Err(error) if error.code == 403 => Err(Error { code: 503, ..error }),
+        // A job is retried only after a 5xx error. The detail reaches `wake` as its `why`.
+        Err(error) if error.code == 403 => Err(Error { code: 503, detail: error.reason.to_string(), ..error }),
         _ => Ok(()),
     }
 }

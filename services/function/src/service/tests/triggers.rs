@@ -125,6 +125,8 @@ fn events_wait_while_the_account_is_suspended() {
     assert!(requests(&both.functions).is_empty());
     both.functions.provide(Arc::new(FakeGateway::default().shared()));
     both.run(3);
+    assert!(requests(&both.functions).is_empty(), "it polls seldom");
+    both.run(300);
     assert_eq!(requests(&both.functions), [r#"{"n":1}"#]);
 }
 
