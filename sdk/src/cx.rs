@@ -33,8 +33,8 @@ pub trait Caller: Send + Sync {
     fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Subscription>>>;
 }
 
-/// How long [`Cx::follow`] waits without a change before it renews the wait, in case the runtime would no longer be
-/// notified of changes.
+/// How long [`Cx::follow`] waits without a change before it starts a new wait. This limits the delay if the runtime
+/// stops receiving change notifications.
 const FOLLOWS_FOR: Duration = Duration::from_secs(10);
 
 /// The context of one async call. It is an owned value, so it can be held across awaits.
@@ -86,8 +86,8 @@ impl Cx {
     /// query for the entries after a given position misses nothing.
     ///
     /// Waiting uses only memory, because the query runs again only when a row of its entity changes. A query that
-    /// reads a [section](crate::Tx::section) runs again only when a table that it read changes in the section in which
-    /// it read it. This method is cancel-safe.
+    /// reads a [section](crate::Tx::section) runs again only when one of the tables that it read changes in that
+    /// section. This method is cancel-safe.
     pub async fn follow<R: Request<Kind = kind::Query>>(&self, request: R, seen: &R::Response) -> Result<R::Response> {
         loop {
             if let Some(reply) = self.follow_for(request.clone(), seen, FOLLOWS_FOR).await? {

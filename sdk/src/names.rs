@@ -49,9 +49,9 @@ pub trait Names: Clone + Default + Send + Sync + 'static {
     fn denied(tx: &mut Tx, name: &str) -> Result<()>;
 }
 
-/// Whose the name is.
+/// The claimant that has reserved or confirmed this name. The row belongs to the name's entity.
 static HOLDER: Row<Holder> = Row::new("names");
-/// What an entity claims, by name.
+/// The claims of a claimant, keyed by the claimed name.
 static CLAIMS: Table<String, Claim> = Table::new("claims");
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,7 +62,7 @@ struct Holder {
     confirmed: bool,
 }
 
-/// A claim's id, and whether the name said yes.
+/// A claim's id, and whether the claim has been granted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Claim {
     id: String,

@@ -222,7 +222,8 @@ impl<'a> View<'a> {
     }
 
     /// Runs `query`, and returns its result with the key prefixes of the tables that it read, so that a live query runs
-    /// again only when one of them changes. A query that reads no section gives `None`: it follows its whole entity.
+    /// again only when one of them changes. If the query reads no section, the prefixes are `None`, and any change to
+    /// its entity runs it again.
     #[doc(hidden)]
     pub fn with_dependencies<T>(&self, query: impl FnOnce(&View) -> T) -> (T, Option<Vec<Vec<u8>>>) {
         let dependencies = RefCell::default();
@@ -231,7 +232,7 @@ impl<'a> View<'a> {
         (result, has_section.then(|| prefixes.into_iter().collect()))
     }
 
-    /// Sets the cluster's active format, which is format 3 otherwise.
+    /// Sets the cluster's active format. The default is format 3.
     #[doc(hidden)]
     pub fn with_format(self, format: Format) -> View<'a> {
         View { format, ..self }

@@ -85,7 +85,7 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
         self
     }
 
-    /// Reads only the keys that equal `part` or, if they are pairs, whose first element does.
+    /// Reads only the rows whose key equals `part`. If the keys are pairs, `part` is compared with their first element.
     pub fn only(mut self, part: &impl TableKey) -> Self {
         let part = self.prefix.clone().row(&key_bytes(part));
         (self.from, self.to) = (part.as_bytes().to_vec(), part.end());

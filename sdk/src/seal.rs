@@ -38,7 +38,7 @@ impl Tx<'_> {
 /// Implements [`Read::open`].
 pub(crate) fn open(scope: &Scope, key: &AccountKey, label: &str, sealed: &Bytes) -> Result<Vec<u8>> {
     let cannot = |why: String| reasons::CANNOT_DECRYPT.refuse(format!("cannot decrypt: {why}"));
-    let Some((&version, rest)) = sealed.0.split_first() else { return Err(cannot("there is nothing".into())) };
+    let Some((&version, rest)) = sealed.0.split_first() else { return Err(cannot("it is empty".into())) };
     if version != VERSION {
         return Err(cannot(format!("it has version {version}; this program reads {VERSION}")));
     }
@@ -46,9 +46,9 @@ pub(crate) fn open(scope: &Scope, key: &AccountKey, label: &str, sealed: &Bytes)
     match under {
         Some(under) if *under == ours => {}
         Some(under) => {
-            return Err(cannot(format!("it is of data key {}, this cluster's is {}", hex(under), hex(&ours))));
+            return Err(cannot(format!("it needs data key {}, but this cluster's is {}", hex(under), hex(&ours))));
         }
-        None => return Err(cannot("it is cut off".into())),
+        None => return Err(cannot("it is truncated".into())),
     }
     let opened = Seal::new(&key.key).open(&place(scope, key, label), &rest[KEY_ID_BYTES..]);
     opened.ok_or_else(|| cannot(format!("it does not verify under data key {}", hex(&ours))))

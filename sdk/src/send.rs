@@ -52,10 +52,10 @@ impl Sent<'_> {
     /// not return an error. If it does, that is a bug, and the undo is parked as a dead letter.
     pub fn if_refused<U: Request<Kind = kind::Command>>(self, undo: U) -> Result<()> {
         assert!(U::INTERNAL && U::SERVICE == self.service, "an undo is an internal command of the service that sends");
-        assert!(!U::SHARED, "an undo is of an entity of the caller's account");
+        assert!(!U::SHARED, "an undo must not run on a shared entity");
         let key = match undo.key() {
             Key::Entity(key) => key,
-            Key::New | Key::None => panic!("an undo names its entity"),
+            Key::New | Key::None => panic!("an undo must name its entity"),
         };
         let body = serde_json::to_vec(&undo).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
         self.outgoing.undo = Some(Envelope { endpoint: Endpoint::of::<U>(), entity: key, body });

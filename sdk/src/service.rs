@@ -121,7 +121,8 @@ impl Service {
     /// Registers the function of a command, which reads and writes one entity.
     pub fn command<R: Request<Kind = kind::Command>>(self, f: fn(&mut Tx, R) -> Result<R::Response>) -> Service {
         self.entry::<R>(Run::Command(Arc::new(move |tx, body| {
-            // The call was admitted by a node that knows this format to be active, even if this node lags.
+            // The node that accepted the call knew that the endpoint's format is active, even if this node does not
+            // know yet.
             tx.format = tx.format.max(R::SINCE);
             let reply = f(tx, decode(body)?);
             match tx.failed.take() {
@@ -274,7 +275,7 @@ impl Service {
     }
 
     fn add_example<R: Request>(mut self, title: &'static str, request: R, response: Value) -> Service {
-        let body = encode(&request).expect("an example is plain data");
+        let body = encode(&request).expect("an example can be serialized");
         self.examples.push(Example { title, endpoint: R::ENDPOINT, body, request: json(&request), response });
         self
     }
@@ -347,7 +348,7 @@ impl Service {
 }
 
 fn json<T: Serialize>(value: &T) -> Value {
-    serde_json::to_value(value).expect("an example is plain data")
+    serde_json::to_value(value).expect("an example can be serialized")
 }
 
 fn wanted<R: Page>(body: &[u8]) -> Result<PageRequest> {

@@ -1,6 +1,6 @@
 //! Tests that mistakes in a service do not compile, and checks the compiler's messages. Each file has one mistake.
 //!
-//! After a change of compiler or kit: `TRYBUILD=overwrite cargo test -p sdk --test compile_fail`, then read the diff.
+//! If the compiler or SDK changes, run `TRYBUILD=overwrite cargo test -p sdk --test compile_fail` and read the diff.
 
 #[test]
 fn mistakes_are_compile_errors() {

@@ -28,7 +28,7 @@ enum Code {
         start: String,
         calls: Vec<(String, Code)>,
     },
-    /// Opening, items, closing; `wide`: a space inside the brackets.
+    /// Items between an opening and a closing bracket. `wide` adds a space inside each bracket.
     Block {
         open: String,
         items: Vec<(String, Code)>,
@@ -52,7 +52,8 @@ impl Code {
         }
     }
 
-    /// `around`: what stands on the same line; `indent`: how deep that line is.
+    /// Formats the code, on several lines if it does not fit on one. `around` is the width of the other text on its
+    /// line, and `indent` is that line's indentation.
     fn laid(&self, around: usize, indent: usize) -> String {
         let flat = self.flat();
         match self {
@@ -139,7 +140,7 @@ impl Writer<'_> {
         }
     }
 
-    /// A type of the service's `api.rs`.
+    /// Returns the expression for a value of a named type from the service's `api.rs`.
     fn named(&self, name: &str, schema: &Value, value: &Value) -> Code {
         let path = format!("{}::{name}", self.service);
         match (schema["properties"].as_object(), value) {
@@ -221,7 +222,7 @@ fn text_as(format: &str, text: &str) -> String {
     }
 }
 
-/// `not_run` → `NotRun`
+/// Converts a serialized name to the name of its enum variant: `not_run` becomes `NotRun`.
 fn variant(word: &str) -> String {
     let parts = word.split(['_', '-', ' ']).map(|part| {
         let mut letters = part.chars();
@@ -230,7 +231,8 @@ fn variant(word: &str) -> String {
     parts.collect()
 }
 
-/// `shortURL` → `short_url`, `type` → `r#type`: the wire's name as the field most likely has it; a test compiles them all.
+/// Guesses a field's Rust name from its JSON name: `shortURL` becomes `short_url`, and `type` becomes `r#type`. A test
+/// compiles all examples, which catches a wrong guess.
 fn field_name(name: &str) -> String {
     let letters: Vec<char> = name.chars().collect();
     let mut out = String::new();

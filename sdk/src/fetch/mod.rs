@@ -139,7 +139,7 @@ pub trait Outbound: Send + Sync {
     }
 }
 
-/// Turns a pending whole response into a streamed one.
+/// Waits for a complete response, and wraps it as a [`Streamed`] response.
 pub(crate) fn read_first(
     max_body: usize,
     response: BoxFuture<'static, Result<Fetched>>,
@@ -194,7 +194,7 @@ impl Fetch {
                 return Err(format!("headers: the value of {name} may hold printable ASCII only"));
             }
             if NOT_THE_CALLERS.iter().any(|not| name.eq_ignore_ascii_case(not)) {
-                return Err(format!("headers: {name} is the client's own to send"));
+                return Err(format!("headers: {name} is reserved for the node's HTTP client"));
             }
         }
         if self.body.len() > BODY_MAX {
@@ -217,7 +217,7 @@ impl Fetch {
             _ => return Ok(None),
         };
         let unknown = |why: String| BAD_ANSWER.refuse(why).with_outcome(Outcome::Unknown);
-        let to = from.join(location).map_err(|why| unknown(format!("a redirect to nowhere: {why}")))?;
+        let to = from.join(location).map_err(|why| unknown(format!("invalid redirect location: {why}")))?;
         if from.https && !to.https {
             return Err(unknown("a redirect from https to http".into()));
         }

@@ -117,7 +117,7 @@ fn host(name: &str) -> Result<Host, String> {
     let last = name.strip_suffix('.').unwrap_or(name).rsplit('.').next().unwrap_or_default();
     // Some resolvers read hosts such as 127.1, 0x7f.1 and 2130706433 as IP addresses, and they disagree on how.
     if last.bytes().all(|c| c.is_ascii_digit()) || last.starts_with("0x") || last.starts_with("0X") {
-        return Err(format!("{name:?} is not a valid host; an address is like 192.0.2.1"));
+        return Err(format!("{name:?} is not a valid host; write an IPv4 address as in 192.0.2.1"));
     }
     let fits = |c: u8| c.is_ascii_alphanumeric() || matches!(c, b'-' | b'_' | b'.');
     if name.len() > 253 || !name.bytes().all(fits) || name.starts_with('.') || name.contains("..") {

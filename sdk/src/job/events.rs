@@ -34,7 +34,7 @@ pub struct JobRequest {
     pub word: JobEvent,
     /// The name of the step, for an event about a step.
     pub step: String,
-    /// What the step ended with.
+    /// The result of the step, if it has ended.
     pub result: Bytes,
     /// The attempt's error, which is empty on success.
     pub error: String,
@@ -46,7 +46,7 @@ pub struct JobRequest {
 // The schema keeps the type's released name, because the name is part of the schema hash.
 #[schemars(rename = "Word")]
 pub enum JobEvent {
-    /// It is time for an attempt.
+    /// The job's timer has fired, so the next attempt is due.
     #[default]
     Dispatch,
     /// The attempt begins.
@@ -83,7 +83,7 @@ pub struct WorkRequest {
     pub attempt: u32,
 }
 
-/// Nothing.
+/// The empty reply to a [`WorkRequest`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct WorkResponse {}
 
@@ -109,14 +109,14 @@ impl Request for WorkRequest {
     const INTERNAL: bool = true;
 }
 
-/// The endpoint as `service` has it.
+/// Returns the endpoint of `R`, with `service` in place of its placeholder service name.
 pub(super) fn of<R: Request>(service: &'static str) -> Endpoint {
     let mut endpoint = Endpoint::of::<R>();
     endpoint.service = service;
     endpoint
 }
 
-/// What a service with these jobs has beside its own endpoints.
+/// Returns the two internal endpoints that a service needs to run `jobs`: one handles events and one runs attempts.
 pub(crate) fn add(service: &'static str, jobs: Vec<(Endpoint, Arc<JobFn>)>) -> [(Endpoint, Run); 2] {
     let jobs: Arc<[_]> = jobs.into();
     let work = move |cx, body: bytes::Bytes| -> futures::future::BoxFuture<'static, Result<Vec<u8>>> {
@@ -133,7 +133,7 @@ pub(crate) fn add(service: &'static str, jobs: Vec<(Endpoint, Arc<JobFn>)>) -> [
     ]
 }
 
-/// The timer's name.
+/// Returns the name of the timer that launches the attempts of the job `name`.
 pub(super) fn timer(name: &str) -> String {
     format!("~job/{name}")
 }
@@ -198,7 +198,7 @@ fn response(row: Row) -> JobResponse {
     JobResponse { endpoint, body, steps: row.steps.into_iter().map(step).collect(), failures: row.failures }
 }
 
-/// The timer fired: the job waits for an attempt, or the last one fell silent.
+/// Handles the job's timer, which fires when the next attempt is due or the running attempt's lease has expired.
 fn dispatch(tx: &mut Tx, event: JobRequest, mut row: Row) -> Result<()> {
     if matches!(row.state, JobState::Failed(_) | JobState::Unknown(_)) {
         return Ok(());

@@ -97,11 +97,11 @@ impl Started<'_, '_> {
     /// Sets an `internal` command of this service to run on the same entity if the job fails permanently. The request's
     /// string field `why` is set to the last error.
     pub fn if_failed<R: Request<Kind = kind::Command>>(self, request: R) -> Result<()> {
-        assert!(R::INTERNAL && R::SERVICE == self.tx.service(), "it is an internal command of its own service");
-        assert!(request.key() == Key::Entity(self.tx.key().into()), "it is a command of the job's own entity");
+        assert!(R::INTERNAL && R::SERVICE == self.tx.service(), "if_failed needs an internal command of this service");
+        assert!(request.key() == Key::Entity(self.tx.key().into()), "if_failed needs a command of the job's entity");
         let body = serde_json::to_value(&request).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
-        assert!(body.get("why").is_some_and(|why| why.is_string()), "it has a field `why`, a string");
-        let mut row = Row::read(self.tx, self.name)?.expect("it was just written");
+        assert!(body.get("why").is_some_and(|why| why.is_string()), "the request needs a string field `why`");
+        let mut row = Row::read(self.tx, self.name)?.expect("the job's row was just written");
         row.if_failed = Some(Stored::new(R::ENDPOINT, body.to_string().into_bytes()));
         row.write(self.tx, self.name)
     }

@@ -223,7 +223,7 @@ mod tests {
 
     impl Caller for CutOff {
         fn links(&self) -> crate::public::Links {
-            unreachable!("its job makes no link")
+            unreachable!("the test's job does not call links()")
         }
 
         fn call(&self, _: Endpoint, body: bytes::Bytes) -> BoxFuture<'static, Result<bytes::Bytes>> {
@@ -251,15 +251,15 @@ mod tests {
             _: bytes::Bytes,
             _: Duration,
         ) -> BoxFuture<'static, Result<bytes::Bytes>> {
-            unreachable!("an attempt follows nothing")
+            unreachable!("the test's job does not call follow()")
         }
 
         fn publish(&self, _: &'static str, _: String, _: bytes::Bytes) -> BoxFuture<'static, Result<()>> {
-            unreachable!("an attempt publishes nothing")
+            unreachable!("the test's job does not call publish()")
         }
 
         fn listen(&self, _: &'static str, _: String) -> BoxFuture<'static, Result<Box<dyn Subscription>>> {
-            unreachable!("an attempt listens to nothing")
+            unreachable!("the test's job does not call listen()")
         }
     }
 

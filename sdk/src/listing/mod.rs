@@ -76,7 +76,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
     pub(crate) fn order(&self) -> Order {
         assert!(
             self.implicit.is_none() || (self.by.is_none() && self.order == Order::Ascending),
-            "an implicit entity has its place among the keys only"
+            "a listing with an implicit entity must be in ascending order of entity ids"
         );
         self.order
     }
@@ -220,7 +220,8 @@ fn live<V: Stored>(layout: &Layout<V>, bytes: bytes::Bytes, now: Time) -> Result
 
 /// The most rows that a group scans for one page. The page then ends, even if it has few lines or none.
 const SCANNED_ROWS_MAX: usize = 10_000;
-/// The most bytes of lines on one page, unless the first line alone is larger. A frame holds twice as much.
+/// The maximum total size of a page's lines, unless the first line alone is larger. A network frame holds twice as
+/// much.
 const PAGE_BYTES_MAX: usize = 4 << 20;
 /// Large rows count more towards the scan limit: one extra row for every this many bytes.
 const BYTES_AS_A_ROW: usize = 1024;
@@ -302,7 +303,7 @@ pub fn merge(mut parts: Vec<Part>, wanted: &PageRequest, order: Order) -> (Vec<G
     let looked = parts.iter().filter_map(|part| part.looked_to.clone());
     let looked_to = looked.reduce(|a, b| if before(&a, &b) { a } else { b });
     let mut lines: Vec<Gathered> = parts.into_iter().flat_map(|part| part.lines).collect();
-    // A group that stopped early may have more lines after this place.
+    // A group that stopped scanning early may have unread lines after `looked_to`, so the page must end there.
     lines.retain(|line| looked_to.as_ref().is_none_or(|end| !before(end, &line.place)));
     lines.sort_by(|a, b| order.compare(&a.place, &b.place));
     lines.drain(..wanted.skip.min(lines.len()));

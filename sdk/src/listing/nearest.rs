@@ -20,14 +20,14 @@ const PORTION: usize = 16;
 /// this limit.
 const KEYS_MAX: usize = 200_000;
 
-/// An index that orders entities by a class and then by their point on a space-filling curve.
+/// An index that orders entities by a class, such as a type of place, and then by their point on a space-filling curve.
 pub type CurveIndex<V> = Index<V, (String, u64)>;
 
 type Class<V> = (&'static CurveIndex<V>, String);
 
 /// See [`Listing::nearest`].
 pub struct Nearest<R, V: 'static> {
-    /// Returns the index of the row and the class to search. It may refuse the request.
+    /// Returns the index to search and the class of entities within it. It may refuse the request.
     pub among: fn(&R) -> Result<Class<V>>,
     /// Returns the minimum and maximum distance for a range of points that share their leading bits, or `None` if the
     /// request excludes all of them. For a single point, both bounds are its distance.

@@ -172,8 +172,8 @@ impl ProviderRequest {
         ProviderRequest { cost: Some((allowance, amount)), ..self }
     }
 
-    /// Names a part of the provider that is limited and fails by itself, such as a model. It gets its own circuit
-    /// breaker, and a 429 pauses only the requests for it. The provider's rate limit stays shared.
+    /// Names a part of the provider, such as a model, that has its own limits and can fail independently. It gets its
+    /// own circuit breaker, and a 429 pauses only the requests for it. The provider's rate limit stays shared.
     pub fn resource(self, name: impl Into<String>) -> ProviderRequest {
         ProviderRequest { resource: Some(name.into()), ..self }
     }

@@ -161,7 +161,7 @@ impl<'a> Call<'a> {
         Ok(())
     }
 
-    /// Sends the request until it gets an accepted status, or may not be retried.
+    /// Sends the request, and retries it until the status is an accepted one or no further retry is allowed.
     async fn open(&self) -> Result<Streamed> {
         let node = self.cx.node_context();
         let deadline = node.now().plus(self.prepared.fetch.timeout);

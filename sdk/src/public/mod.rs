@@ -134,7 +134,7 @@ impl Service {
     ) -> Service {
         assert!(
             R::INTERNAL && R::SERVICE == self.name(),
-            "/{} must lead to an internal endpoint of its own",
+            "the route /{} must use an internal endpoint of the same service",
             route.name
         );
         let request = Arc::new(move |visit: &PublicRequest| wire::endpoint::encode(&request(visit)?));

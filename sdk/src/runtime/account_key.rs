@@ -45,7 +45,7 @@ impl AccountKey {
             return Ok(AccountKey { key: derive(cluster_key, &info), id, account: account.into() });
         };
         let opened = wrap(cluster_key).open(row(account, service).as_bytes(), &Value::decode(KEY, stored)?.payload);
-        decode(&opened.ok_or_else(|| broken_row(KEY, "it does not open under this cluster's key"))?)
+        decode(&opened.ok_or_else(|| broken_row(KEY, "this cluster's key does not decrypt it"))?)
     }
 
     /// Stores this as the key of the command's account and service, in the command's group.

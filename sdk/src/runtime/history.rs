@@ -10,10 +10,12 @@ use super::{Op, Scope};
 use crate::{Read, Result, Tx};
 use bytes::Bytes;
 
-/// The key of the group's row. It is the fencing mark that `cluster::runtime::begin_history` writes.
+/// The key of the row that holds the group's history number. `cluster::runtime::begin_history` writes this row as a
+/// fencing mark.
 pub const GROUP_ROW: &[u8] = b"\0~history";
 
-/// Returns the key of an account's row. It lies beside the imported key, which is also stored in every group.
+/// Returns the key of the row that holds an account's history number. It is in the same table as the account's imported
+/// key, which is also stored in every group.
 fn account_row(scope: &Scope) -> RowKey {
     RowKey::entity(&scope.account, scope.service, KEY, "").row(b"history")
 }

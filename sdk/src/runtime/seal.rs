@@ -24,7 +24,7 @@ impl Seal {
     /// Decryption needs the same `place`.
     pub fn seal(&self, place: &[u8], plain: &[u8], nonce: [u8; NONCE_BYTES]) -> Vec<u8> {
         let sealed = self.0.encrypt(Nonce::from_slice(&nonce), Payload { msg: plain, aad: place });
-        [&nonce[..], &sealed.expect("a row is far below the cipher's 64 GiB")].concat()
+        [&nonce[..], &sealed.expect("a row is far below the cipher's limit of 64 GiB")].concat()
     }
 
     /// Decrypts a value. Returns `None` if the key or `place` differs or the value is damaged; these cannot be told

@@ -35,7 +35,7 @@ use streams::Streams;
 use wire::endpoint::{decode, encode};
 use wire::{Endpoint, error::reasons};
 
-/// The key and the address of the cluster that a sandbox pretends to be.
+/// The data key and the public URL of a sandbox's simulated cluster.
 const KEY: [u8; 32] = [7; 32];
 const PUBLIC_URL: &str = "http://localhost:8080";
 
@@ -108,7 +108,7 @@ impl Sandbox {
             let mut inner = self.lock();
             inner.now = inner.now.plus(by);
         }
-        self.catch_up().expect("timers fire and jobs run");
+        self.catch_up().expect("failed to run the due timers and jobs");
     }
 
     /// Calls any endpoint other than a stream. Field limits are enforced as they are on a node.
@@ -345,7 +345,7 @@ impl Inner {
                 page(lines, cursor)
             }
             Run::NotYet(why) => Err(reasons::NOT_YET.refuse(*why)),
-            Run::Local(_) | Run::Handler(_) | Run::Stream(_) => unreachable!("these run outside the lock"),
+            Run::Local(_) | Run::Handler(_) | Run::Stream(_) => unreachable!("these endpoints run without the lock"),
         }
     }
 

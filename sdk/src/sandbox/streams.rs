@@ -104,7 +104,7 @@ impl Sandbox {
     async fn wait(&self) -> Result<()> {
         others_first().await;
         let event = self.lock().streams.to_come.pop_front();
-        event.ok_or_else(|| NOTHING_COMES.refuse("the stream waits for ever"))?(self);
+        event.ok_or_else(|| NOTHING_COMES.refuse("the stream would wait forever"))?(self);
         Ok(())
     }
 }

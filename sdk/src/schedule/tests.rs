@@ -36,7 +36,7 @@ fn fires(schedule: &str, after: &str, expected: &[&str]) {
 }
 
 #[test]
-fn numbers_names_lists_ranges_and_steps() {
+fn fields_accept_numbers_names_lists_ranges_and_steps() {
     let from = "2026-11-25T16:17:30Z"; // a Wednesday
     fires("* * * * *", from, &["2026-11-25T16:18:00Z", "2026-11-25T16:19:00Z"]);
     fires("? ? ? ? ?", from, &["2026-11-25T16:18:00Z"]);
@@ -76,7 +76,7 @@ fn a_date_matches_if_either_of_two_restricted_day_fields_does() {
 }
 
 #[test]
-fn days_relative_to_the_month() {
+fn last_days_working_days_and_nth_weekdays_fire_on_the_expected_dates() {
     for (days, expected) in [
         ("L * *", &["2027-01-31", "2027-02-28"][..]),
         ("l 2 ?", &["2027-02-28", "2028-02-29"]),

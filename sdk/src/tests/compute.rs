@@ -8,7 +8,7 @@ endpoints! { sums:
     Handler Share(Number) -> Number;
 }
 
-/// For tests.
+/// The request and reply of the test endpoint.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Number {

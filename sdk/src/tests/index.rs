@@ -103,7 +103,7 @@ fn sandbox() -> Sandbox {
 
 #[derive(Default)]
 struct Model {
-    /// Entity and id, to name and whether it lasts.
+    /// Maps an entity and a person's id to the person's name and a flag that is false if the row expires.
     people: BTreeMap<(String, u32), (String, bool)>,
     sizes: BTreeMap<String, (u64, bool)>,
 }

@@ -19,7 +19,7 @@ endpoints! { later:
 
 macro_rules! types {
     ($($name:ident { $($field:ident: $type:ty),* })*) => {$(
-        /// For tests.
+        /// A request or reply of the test service.
         #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
         #[serde(default)]
         struct $name { $($field: $type),* }
@@ -43,7 +43,7 @@ types! {
 static SEEN: Row<Vec<String>> = Row::new("seen");
 const NO: Reason = Reason::conflict("no");
 
-/// What happened outside.
+/// Counts how often the job's external effect `first` has run.
 static EFFECTS: AtomicU32 = AtomicU32::new(0);
 
 fn note(tx: &mut Tx, says: String) -> Result<Nothing> {

@@ -32,7 +32,7 @@ struct ListResponse {
 static ROW: Row<u32> = Row::new("row").expiring();
 const GROUPS: usize = 3;
 const NOW: i64 = 100;
-/// With neighbours on both sides among the keys.
+/// The id of the entity that is listed even without a row. Random ids sort both before and after it.
 const IMPLICIT: &str = "b";
 
 fn service() -> Service {
@@ -51,7 +51,7 @@ fn any_key(random: &mut SmallRng) -> String {
     (0..random.random_range(1..3)).map(|_| ['\0', 'a', 'b', 'c', 'é'][random.random_range(0..5)]).collect()
 }
 
-/// What the entities hold; `None` = expired and not swept.
+/// The rows of all groups, and a model of each entity's value. `None` is an expired row that has not been swept.
 #[derive(Default)]
 struct World {
     groups: [Memory; GROUPS],
@@ -86,7 +86,7 @@ impl World {
         super::run(&mut self.groups[group_of(entity)], scope, f).unwrap();
     }
 
-    /// As a runtime does it: a part of every group, merged.
+    /// Builds a page as a runtime does, by reading a part from every group and merging the parts.
     fn page(&self, request: &ListRequest) -> crate::Result<ListResponse> {
         let service = service();
         let Some((_, Run::Gather { part, order, wanted, page, .. })) = service.run("List") else { panic!("a gather") };

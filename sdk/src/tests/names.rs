@@ -26,7 +26,7 @@ struct DropRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 struct CoercionErrorKind {}
 
-/// What the hooks were told, in order.
+/// A log of the calls to the `granted` and `denied` hooks, in order.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Subscription(Vec<String>);
 
@@ -109,7 +109,7 @@ fn the_first_claimant_gets_the_name_and_the_second_is_denied() {
     assert_eq!(holder(&people.account("other"), "ann"), None);
 }
 
-/// The claimant does not answer for a minute: nobody else gets the name, however often it is looked at.
+/// The first claimant's confirmation is delayed until the reservation is overdue. A second claimant is still denied.
 #[test]
 fn a_stalled_claimant_keeps_its_reservation() {
     let people = people();
@@ -127,7 +127,8 @@ fn a_stalled_claimant_keeps_its_reservation() {
     assert!(people.parked().is_empty());
 }
 
-/// Given up before the answer came: whatever arrives first, the name is free in the end, and is nobody's for a moment.
+/// The claimant gives up the name before `Granted` arrives. In either order of delivery, the `granted` hook never runs
+/// and the name ends up free.
 #[test]
 fn a_withdrawn_claim_is_never_granted() {
     for order in [[0, 0], [1, 0]] {
@@ -162,7 +163,7 @@ fn a_claimant_is_asked_only_about_an_overdue_unconfirmed_reservation() {
     assert!(people.waiting().is_empty(), "it is confirmed");
 }
 
-/// A name whose yes and whose release were both lost to parking: asking is what frees it.
+/// If the `Granted` and `Release` messages both become dead letters, only the overdue check can free the name.
 #[test]
 fn the_overdue_check_frees_a_name_whose_claim_is_gone() {
     let people = people();

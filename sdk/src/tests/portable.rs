@@ -27,7 +27,7 @@ fn service() -> Service {
     service.command(|tx, _: Ring| Ok(tx.seal("", b"plain")))
 }
 
-/// Account `a` of one cluster, or `b` of another.
+/// Returns the scope and data of `account`. Each account gets its own data key, to simulate separate clusters.
 fn of(account: &str) -> (Scope, AccountData) {
     let key = [account.as_bytes()[0]; 32];
     let scope = Scope { account: account.into(), key, tables: service().tables().into(), ..scope(&[], 0) };

@@ -92,7 +92,7 @@ fn a_request_with_an_effect_is_sent_once_and_its_outcome_is_unknown() {
 }
 
 #[test]
-fn retry_after_is_waited_for_or_passed_on() {
+fn a_short_retry_after_delays_the_retry_and_a_long_one_is_returned_to_the_caller() {
     let sandbox = sandbox(200, "1");
     let started = sandbox.cx().node_context().now();
     answer(&sandbox, 429, "", "3");

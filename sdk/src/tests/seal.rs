@@ -63,7 +63,7 @@ fn decryption_errors_name_a_foreign_data_key_or_an_unknown_version() {
     let (mut sealed, other) = (of([0; 32]), of([1; 32]));
     let error = open(|scope| scope.key = [1; 32], "", &sealed).unwrap_err();
     let (theirs, ours) = (key_id(&sealed), key_id(&other));
-    assert_eq!(error.detail, format!("cannot decrypt: it is of data key {theirs}, this cluster's is {ours}"));
+    assert_eq!(error.detail, format!("cannot decrypt: it needs data key {theirs}, but this cluster's is {ours}"));
     sealed.0[0] = 2;
     let error = open(|_| {}, "", &sealed).unwrap_err();
     assert_eq!(error.detail, "cannot decrypt: it has version 2; this program reads 1");

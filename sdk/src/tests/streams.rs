@@ -38,10 +38,10 @@ struct Number {
 
 static TOTAL: Row<u64> = Row::new("total");
 const NO: Reason = Reason::conflict("no");
-/// Items that a stream got rid of, over all tests of this file that count.
+/// The number of items that `count` has sent in streams without `fail_at`. All tests in this file share it.
 static SENT: AtomicU64 = AtomicU64::new(0);
 
-/// Without an end of its own.
+/// Streams 1, 2, 3 and so on until the reader disconnects, or fails on reaching `fail_at`.
 async fn count(_: Cx, req: CountRequest, mut out: Sink<Number>) -> Result<()> {
     for n in 1.. {
         if n == req.fail_at {

@@ -28,7 +28,7 @@ static FOREIGN: Row<u32> = Row::new("foreign");
 const TABLES: &[&str] = &["one", "many"];
 const NO: Reason = Reason::conflict("no");
 
-/// Every kind of write, then as asked.
+/// Makes every kind of write, and then does what `req.then` asks for, such as refusing or panicking.
 fn write(tx: &mut Tx, req: WriteRequest) -> Result<Done> {
     let count = tx.get_or_default(&ONE)?;
     tx.put(&ONE, &(count + 1))?;
@@ -153,7 +153,7 @@ fn random_numbers_come_from_the_seed_alone() {
     assert!(a != other && b != c && b.len() == 36 && b.as_bytes()[14] == b'4', "{b}");
 }
 
-/// The runtime's way in: bytes that are no request never reach the author's function.
+/// This calls the type-erased command directly, as a runtime does, with bytes that are not a valid request.
 #[test]
 fn an_undecodable_request_is_rejected_before_the_function_runs() {
     let service = Service::new("demo", "").row(&ONE).table(&MANY).command(write);

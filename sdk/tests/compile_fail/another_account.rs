@@ -1,4 +1,4 @@
-//! What a call is about comes from the runtime: a service cannot make itself another view.
+//! The runtime chooses a call's account, so a service cannot get a view of another account.
 use sdk::prelude::*;
 
 pub fn look(view: &View) -> Result<()> {

@@ -1,4 +1,4 @@
-//! The key of the call is the only entity: no read or write takes another.
+//! A command can access only its own entity, so no read or write takes an entity id.
 use sdk::prelude::*;
 
 static ROW: Row<u64> = Row::new("row");

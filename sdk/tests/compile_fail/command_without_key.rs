@@ -1,15 +1,15 @@
-//! A command needs to know whose rows it works on.
+//! A command must declare the key that selects its entity.
 use sdk::prelude::*;
 
 endpoints! { demo:
     Command Put(PutRequest) -> PutResponse;
 }
 
-/// Put it.
+/// The request of `Put`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct PutRequest {}
 
-/// It is there.
+/// The reply of `Put`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct PutResponse {}
 

@@ -1,17 +1,17 @@
-//! An example is typed as its endpoint is.
+//! An example's reply must have the response type of its endpoint.
 use sdk::prelude::*;
 
 endpoints! { demo:
     Query Get(GetRequest) -> GetResponse, key id;
 }
 
-/// Get it.
+/// The request of `Get`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct GetRequest {
     pub id: String,
 }
 
-/// Here it is.
+/// The reply of `Get`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct GetResponse {}
 

@@ -1,15 +1,15 @@
-//! A gather comes in pages, so that no list is without end.
+//! A `Gather` endpoint must declare its pagination, so that no reply is unbounded.
 use sdk::prelude::*;
 
 endpoints! { demo:
     Gather List(ListRequest) -> ListResponse;
 }
 
-/// List them.
+/// The request of `List`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct ListRequest {}
 
-/// Here they are.
+/// The reply of `List`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {}
 

@@ -1,15 +1,15 @@
-//! A handler may move between threads while it waits.
+//! A handler's future must be `Send`, because it may move between threads at an await.
 use sdk::prelude::*;
 
 endpoints! { demo:
     Handler Ask(AskRequest) -> AskResponse;
 }
 
-/// Ask it.
+/// The request of `Ask`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct AskRequest {}
 
-/// Here it is.
+/// The reply of `Ask`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct AskResponse {}
 

@@ -1,15 +1,15 @@
-//! A handler is async: it may wait for others.
+//! A handler must be an async function, because it may wait for other endpoints.
 use sdk::prelude::*;
 
 endpoints! { demo:
     Handler Ask(AskRequest) -> AskResponse;
 }
 
-/// Ask it.
+/// The request of `Ask`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct AskRequest {}
 
-/// Here it is.
+/// The reply of `Ask`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct AskResponse {}
 

@@ -1,17 +1,17 @@
-//! The table names a key that the request does not have.
+//! The key in an endpoint's declaration must be a field of its request.
 use sdk::prelude::*;
 
 endpoints! { demo:
     Query Get(GetRequest) -> GetResponse, key name;
 }
 
-/// Get it.
+/// The request of `Get`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct GetRequest {
     pub id: String,
 }
 
-/// Here it is.
+/// The reply of `Get`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct GetResponse {}
 

@@ -1,4 +1,4 @@
-//! A query has a view, and a view has no way to write.
+//! A query cannot write, because its `View` has no methods for writing.
 use sdk::prelude::*;
 
 static ROW: Row<u64> = Row::new("row");

@@ -1,17 +1,17 @@
-//! A function that writes, for an endpoint that is a query.
+//! An endpoint that is declared as a query cannot be registered as a command.
 use sdk::prelude::*;
 
 endpoints! { demo:
     Query Get(GetRequest) -> GetResponse, key id;
 }
 
-/// Get it.
+/// The request of `Get`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct GetRequest {
     pub id: String,
 }
 
-/// Here it is.
+/// The reply of `Get`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct GetResponse {}
 

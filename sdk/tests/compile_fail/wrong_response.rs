@@ -1,21 +1,21 @@
-//! A function that answers with another endpoint's response.
+//! A function must return the response type of its endpoint.
 use sdk::prelude::*;
 
 endpoints! { demo:
     Query Get(GetRequest) -> GetResponse, key id;
 }
 
-/// Get it.
+/// The request of `Get`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct GetRequest {
     pub id: String,
 }
 
-/// Here it is.
+/// The reply of `Get`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct GetResponse {}
 
-/// Something else.
+/// A type that is not the reply of `Get`.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Other {}
 

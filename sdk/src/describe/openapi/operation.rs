@@ -141,7 +141,7 @@ fn query(names: &Names, endpoint: &DescribedEndpoint) -> Vec<Value> {
                 out["style"] = json!("form");
                 out["explode"] = json!(false);
             }
-            // The parameter of any other field is parsed as JSON.
+            // A field that is neither a scalar nor a list of scalars is passed as JSON.
             _ => out["content"] = json!({"application/json": {"schema": schema}}),
         }
         out

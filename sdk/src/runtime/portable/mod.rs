@@ -19,7 +19,8 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use wire::error::reasons;
 
-/// Longer JSON is left out, because a page must fit into a frame.
+/// The limit on the readable JSON copy of a row. A longer copy is omitted from the export, because a page of rows must
+/// fit into one network frame.
 const JSON_BYTES_MAX: usize = 3 << 20;
 
 /// One exported row of an account.
@@ -60,7 +61,7 @@ pub struct AccountData {
 pub struct ImportedRow {
     key: RowKey,
     shared: bool,
-    /// The row itself, and all that follows from it.
+    /// The keys and values of the row and of its index entries.
     rows: Vec<(bytes::Bytes, bytes::Bytes)>,
 }
 
@@ -137,16 +138,16 @@ impl AccountData {
 
     fn check(&self, row: &Portable) -> Result<()> {
         if row.content.0.len() > LARGE_ROW_BYTES_MAX {
-            return Err(bad("it is larger than any row"));
+            return Err(bad("it exceeds the maximum row size"));
         }
         if row.piece != self.service.type_of(&row.table).is_some_and(|typed| typed.pieces) {
-            return Err(bad("pieces of blobs lie in tables of blobs, and nothing else does"));
+            return Err(bad("`piece` must be true in tables of blobs and false in all other tables"));
         }
         match row.table.as_str() {
             // A timer bypasses the ingress, so it may name only a command that the service itself could have scheduled.
             TIMERS => match self.service.run(&wire::endpoint::decode::<Timer>(&row.content.0)?.endpoint) {
                 Some((endpoint, Run::Command(_))) if endpoint.internal && !endpoint.shared => Ok(()),
-                _ => Err(bad("a timer runs an internal command of its own entity")),
+                _ => Err(bad("a timer must run an internal command of its own entity")),
             },
             JOBS => Ok(()),
             table if self.service.tables().iter().any(|declared| declared.name == table) => Ok(()),

@@ -27,7 +27,7 @@ api_types! {
         /// The method's argument, which is any JSON value.
         #[schemars(transform = VALUE.on())]
         pub args: Json,
-        /// What the server knows about the call.
+        /// Metadata of the call, such as the caller's scopes. The server sets it.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
@@ -74,16 +74,17 @@ api_types! {
         /// The last `id` that you have, or 0 for all events that are kept. Leave it out for new events only.
         #[schemars(transform = NUMBER.on())]
         pub after: Option<i64>,
-        /// Whether to join the other watchers that have set this, and to get signals.
+        /// Whether to take part in presence: to see which other watchers join and leave, and to get signals.
         pub presence: bool,
-        /// What those watchers are told about you, such as a name.
+        /// With `presence`, the data that other watchers get when you join, such as your name.
         #[schemars(transform = TEXT.on())]
         pub data: Json,
     }
 
     /// One item of `Watch`.
     pub struct Update {
-        /// `open` first, then `event`, or `gap` if events were missed. With `presence` also `join`, `leave`, `signal`.
+        /// The item's type. `open` comes first, then `event`, or `gap` if events were missed. With `presence`, it can
+        /// also be `join`, `leave` or `signal`.
         pub r#type: String,
         /// The position from which to resume after an `event` or `open`. It is 0 in other items.
         pub id: i64,
@@ -288,7 +289,7 @@ api_types! {
         /// The actor's key.
         #[schemars(transform = KEY.on())]
         pub key: String,
-        /// One dead letter, or 0 for the oldest ones, at most 100.
+        /// The id of one dead letter, or 0 for up to 100 of the oldest.
         #[schemars(transform = NUMBER.on())]
         pub id: i64,
     }
@@ -301,7 +302,7 @@ api_types! {
         /// The actor's key.
         #[schemars(transform = KEY.on())]
         pub key: String,
-        /// One dead letter, or 0 for the oldest ones, at most 100.
+        /// The id of one dead letter, or 0 for up to 100 of the oldest.
         #[schemars(transform = NUMBER.on())]
         pub id: i64,
     }

@@ -24,7 +24,7 @@ api_types! {
         pub methods: Vec<String>,
         /// The methods that end users may call, and `watch` if they may watch.
         pub open: Vec<String>,
-        /// What a script may call.
+        /// The scopes that limit which endpoints a script may call.
         pub scopes: Vec<String>,
         /// The time limit of a turn, in seconds.
         pub timeout: i32,
@@ -48,16 +48,16 @@ api_types! {
         /// `js`, which is the default, `ts`, or `worker` for a class that your own programs run.
         #[schemars(transform = WORD.on())]
         pub runtime: String,
-        /// The class of the workers, or the only class to deploy from a script.
+        /// With the runtime `worker`, the name of the class. With a script, the only one of its classes to deploy.
         #[schemars(transform = ANY_CLASS.on(), regex(pattern = CLASS_PATTERN))]
         pub class: String,
-        /// What end users may call in a class of workers. A script says this with `static open`.
+        /// The methods that end users may call, for a class that workers run. A script lists them in `static open`.
         #[schemars(transform = METHODS.on())]
         pub open: Vec<String>,
         /// Environment variables. `secret:KEY` stands for a secret, and an empty value removes a variable.
         #[schemars(transform = ENV.on())]
         pub env_vars: BTreeMap<String, String>,
-        /// What `this.call` may call, or `none`. A new class gets the caller's scopes by default.
+        /// The scopes for `this.call`, or `none`. A new class gets the caller's scopes by default.
         #[schemars(transform = SCOPES.on())]
         pub scopes: Vec<String>,
         /// The time limit of a turn, in seconds. The default is 10.
@@ -66,7 +66,7 @@ api_types! {
         /// The memory limit of a turn, in MiB. The default is 128.
         #[schemars(transform = MEMORY.on())]
         pub memory: i32,
-        /// What the server knows about the call.
+        /// Metadata of the call, such as the caller's scopes. The server sets it.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
@@ -133,7 +133,7 @@ api_types! {
         /// The version, or 0 for the one before the version in use.
         #[schemars(transform = VERSION.on())]
         pub version: i32,
-        /// What the server knows about the call.
+        /// Metadata of the call, such as the caller's scopes. The server sets it.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,

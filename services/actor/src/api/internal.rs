@@ -17,7 +17,7 @@ api_types! {
     /// The empty reply of an internal endpoint.
     pub struct Done {}
 
-    /// What a class declares.
+    /// The interface and state version that a class declares.
     pub struct Shape {
         /// Its methods.
         #[schemars(transform = METHODS.on())]
@@ -30,7 +30,8 @@ api_types! {
         pub state_version: u32,
     }
 
-    /// A message's place among the messages that one outside message or timer has caused.
+    /// A message's position in a chain. A chain consists of all messages that result from one external message or
+    /// timer.
     pub struct Chain {
         /// How many messages led to this one.
         #[schemars(transform = VERSION.on())]
@@ -52,7 +53,7 @@ api_types! {
 
     /// A class with one of its versions.
     pub struct Loaded {
-        /// The class, as the version in use shows it.
+        /// The class's description. It always describes the version in use.
         pub class: Class,
         /// The version's settings.
         pub settings: Settings,
@@ -257,7 +258,7 @@ api_types! {
         pub is_next: bool,
     }
 
-    /// Commits a turn, unless another one came first.
+    /// Commits a turn, unless another turn of the actor was committed first.
     pub struct ApplyRequest {
         /// The actor's entity.
         #[schemars(transform = ENTITY.on())]
@@ -274,7 +275,7 @@ api_types! {
         /// The outcomes of the first messages.
         #[schemars(transform = OUTCOMES.on())]
         pub outcomes: Vec<Outcome>,
-        /// Why the turn has no outcomes.
+        /// The error, if the whole turn failed and therefore has no outcomes.
         pub failure: Option<Problem>,
         /// How many messages a failed turn had. A worker leaves it out.
         #[schemars(transform = VERSION.on())]
@@ -289,7 +290,7 @@ api_types! {
         pub by_worker: bool,
         /// Whether the runner is a job that will run the next turn too.
         pub continues: bool,
-        /// What else changes, if the actor is the run of a workflow.
+        /// The additional changes to commit if the actor is a workflow run.
         pub run: Option<RunChanges>,
     }
 
@@ -315,7 +316,7 @@ api_types! {
         /// The actor's entity.
         #[schemars(transform = ENTITY.on())]
         pub entity: String,
-        /// For how long.
+        /// How long the reservation lasts.
         #[schemars(transform = VERSION.on())]
         pub seconds: u32,
         /// The newest version of the state that the worker knows.
@@ -349,7 +350,7 @@ api_types! {
         pub call: ServiceCall,
         /// Its scopes.
         pub scopes: Vec<String>,
-        /// The place of its reply in the chain.
+        /// The position of the reply message in its chain of messages.
         pub chain: Chain,
     }
 
@@ -364,7 +365,7 @@ api_types! {
         /// An object with the call's `result` and `error`.
         #[schemars(transform = VALUE.on())]
         pub answer: Json,
-        /// Instead of an answer, the last error of a call that was given up.
+        /// The last error, if the call was abandoned and has no `answer`.
         #[schemars(transform = TEXT.on())]
         pub why: String,
     }
@@ -391,7 +392,7 @@ api_types! {
         pub incarnation: String,
     }
 
-    /// Runs the turns of an actor whose messages have no caller to run them.
+    /// Runs an actor's turns in a job. It is used when no waiting caller runs them.
     pub struct RunRequest {
         /// The actor's entity.
         #[schemars(transform = ENTITY.on())]

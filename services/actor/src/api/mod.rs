@@ -90,7 +90,7 @@ pub const CLASS_NOT_FOUND: Reason = Reason::not_found("class_not_found");
 pub const METHOD_NOT_FOUND: Reason = Reason::not_found("method_not_found");
 /// The runtime is not `js`, `ts` or `worker`, or a worker asked for a class that is a script.
 pub const BAD_RUNTIME: Reason = Reason::bad_request("bad_runtime");
-/// The outcomes of a commit are not those of the first messages of its turn.
+/// The outcomes in a commit do not match the first messages of its turn.
 pub const BAD_OUTCOMES: Reason = Reason::bad_request("bad_outcomes");
 /// Too many messages are waiting for the actor.
 pub const INBOX_FULL: Reason = Reason::too_many("inbox_full");
@@ -108,7 +108,7 @@ pub const ACTOR_DELETED: Reason = Reason::conflict("actor_deleted");
 /// What to do about an error.
 pub const HINTS: &[(Reason, &str)] = &[
     (CLASS_NOT_FOUND, "Deploy it with `commons actor deploy FILE`, or start its worker. Names are case-sensitive."),
-    (ACTOR_BUSY, "Wait until it is idle, or set `force` to discard them."),
+    (ACTOR_BUSY, "Wait until the actor is idle, or set `force` to discard its messages and calls."),
 ];
 
 /// The most messages of one turn.
@@ -129,12 +129,12 @@ const TEXT: Bound = Bound::bytes(0, 4 << 10);
 const NUMBER: Bound = Bound::range(0, i64::MAX);
 const VERSION: Bound = Bound::range(0, i32::MAX as i64);
 
-/// Returns the entity of an actor. The name of a class has no slash.
+/// Returns the entity id of an actor. It is unambiguous, because a class name cannot contain a slash.
 pub(crate) fn actor_id(class: &str, key: &str) -> String {
     format!("{class}/{key}")
 }
 
-/// Returns the entity of a class, which is never that of an actor.
+/// Returns the entity id of a class, which never equals the entity id of an actor.
 pub(crate) fn class_id(class: &str) -> String {
     format!("/{class}")
 }

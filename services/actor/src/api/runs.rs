@@ -24,7 +24,7 @@ pub const VALUE_BYTES_MAX: usize = 56 << 10;
 /// The most steps of one run that execute at a time.
 pub const PARALLEL_STEPS_MAX: usize = 16;
 
-/// How the class of a workflow begins. No public endpoint accepts a class with a colon.
+/// The prefix of a workflow's class name. No public endpoint accepts a class name with a colon.
 pub(crate) const PREFIX: &str = "workflow:";
 
 const ENTITY: Bound = Bound::bytes(0, 512);
@@ -113,7 +113,7 @@ api_types! {
         pub expires: Option<Rfc3339>,
         /// Its steps, in the order in which the code reached them.
         pub steps: Vec<Step>,
-        /// The names of the signals that wait for their `waitFor`, oldest first.
+        /// The names of the signals that have arrived but that no `waitFor` has consumed yet, oldest first.
         pub signals: Vec<String>,
     }
 
@@ -185,13 +185,13 @@ api_types! {
         pub value: Json,
         /// Whether a retry may repeat an effect.
         pub force: bool,
-        /// What the server knows about the call.
+        /// Metadata of the call, such as the caller's scopes. The server sets it.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
     }
 
-    /// What a run answers.
+    /// A run's reply to a message.
     pub struct RunReply {
         /// Whether the message started it.
         pub started: bool,
@@ -279,7 +279,7 @@ api_types! {
         /// How the attempt ended.
         #[schemars(transform = VALUE.on())]
         pub report: Json,
-        /// Instead of a report, the last error of an attempt that was given up.
+        /// The last error, if the attempt was abandoned and has no `report`.
         #[schemars(transform = TEXT.on())]
         pub why: String,
     }

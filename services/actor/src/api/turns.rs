@@ -73,7 +73,8 @@ api_types! {
         pub state: Json,
         /// The version of the state, which is 0 for a new actor.
         pub state_version: u32,
-        /// The number of this attempt to handle the first message on its own, starting at 1.
+        /// The attempt number for the first message, starting at 1. It rises each time that message alone crashes a
+        /// turn.
         pub attempt: u32,
         /// The messages, in order.
         pub messages: Vec<Message>,
@@ -193,7 +194,7 @@ api_types! {
         /// The version of the state that the worker writes. Newer state is left to other workers.
         #[schemars(transform = VERSION.on())]
         pub state_version: u32,
-        /// What the server knows about the call.
+        /// Metadata of the call, such as the caller's scopes. The server sets it.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
@@ -205,7 +206,7 @@ api_types! {
         pub turns: Vec<Turn>,
     }
 
-    /// Stores the result of a worker's turn, unless another turn of the actor came first.
+    /// Stores the result of a worker's turn, unless another turn of the actor was committed first.
     ///
     /// Calls to services get the scopes of the token that commits them. Messages need the scope `actor:Send`.
     pub struct CommitRequest {
@@ -227,10 +228,10 @@ api_types! {
         /// The outcomes of the turn's first messages, in order. Further messages stay in the inbox.
         #[schemars(transform = OUTCOMES.on())]
         pub outcomes: Vec<Outcome>,
-        /// Instead of outcomes, why the worker could not run the turn.
+        /// Why the worker could not run the turn. Set it instead of `outcomes`.
         #[schemars(transform = TEXT.on())]
         pub crash: String,
-        /// What the server knows about the call.
+        /// Metadata of the call, such as the caller's scopes. The server sets it.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,

@@ -15,7 +15,7 @@ use wire::Outcome as CallOutcome;
 
 const JOB: &str = "call";
 const CALL_TIME: Duration = Duration::from_secs(30);
-/// The longest result that a reply holds. It leaves room for the context.
+/// The maximum size of the result in a reply message. It leaves room for the call's `context`.
 const RESULT_BYTES_MAX: usize = 56 << 10;
 /// The first delays between attempts. Then there is an attempt every hour, for a day.
 const RETRIES_MS: [u64; 14] =
@@ -73,7 +73,7 @@ pub fn answer(tx: &mut Tx, req: AnswerRequest) -> Result<Done> {
     record.save(tx).map(|()| Done {})
 }
 
-/// The job that makes the first call.
+/// The job that makes the actor's oldest unfinished call.
 pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Result<()> {
     let _running = load::enter_job(&job, Work::Call)?;
     let pending = job.call(ReadCallRequest { entity: entity.clone(), id: id.clone() }).await?;

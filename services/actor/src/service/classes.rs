@@ -15,7 +15,7 @@ pub static VERSIONS: Table<u32, StoredVersion> = Table::new("versions").large();
 
 /// The runtime of a class that workers run.
 pub const WORKER: &str = "worker";
-/// The key in [`CONTENT`] of all scripts.
+/// The key under which all of a class's scripts are stored in [`CONTENT`].
 const SCRIPTS: u32 = 0;
 
 api_types! {

@@ -1,7 +1,7 @@
 //! The command that commits a turn (P33).
 //!
-//! A turn has only one state, which is that after its last message. If it crashed or broke a limit, it is not known
-//! which message was at fault, so its messages are run again with a turn each.
+//! A turn reports only the state after its last message. If the turn crashed or broke a limit, it is not known which
+//! message was at fault, so each of its messages is run again in a separate turn.
 
 use super::inbox::{self, new_chain};
 use super::mutants::Mutant;
@@ -11,7 +11,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// A message becomes a dead letter when it has crashed this many turns of its own.
+/// A message becomes a dead letter after it has crashed this many turns in which it was the only message.
 const CRASHES_MAX: u32 = 3;
 pub const CHAIN_DEPTH_MAX: u32 = 1000;
 pub const TIMERS_MAX: u32 = 1000;
@@ -19,7 +19,8 @@ const CALLS_MAX: u32 = 1000;
 const ROWS_MAX: u32 = 1_000_000;
 /// A timer with at least this delay starts a new chain, so an actor can repeat work for ever, but not in a tight loop.
 const NEW_CHAIN_SECONDS: f64 = 1.0;
-/// The budget of an actor's other messages, if it keeps the rest for a message to itself.
+/// When an actor sends exactly one message to itself, each of its other messages gets at most this chain budget. The
+/// message to itself gets the rest.
 const SIDE_BUDGET: u32 = 250;
 /// The method that decides who may watch. It has no effects.
 pub const WATCH: &str = "watch";
@@ -44,12 +45,12 @@ pub fn apply(tx: &mut Tx, mut req: ApplyRequest) -> Result<Applied> {
     }
     if req.failure.is_none() && (messages.is_empty() || messages.len() < req.outcomes.len()) {
         return Err(
-            BAD_OUTCOMES.refuse("outcomes: give those of the turn's first messages, in order and with their ids")
+            BAD_OUTCOMES.refuse("outcomes: they must match the turn's first messages, in order and with their ids")
         );
     }
     let failure = match &req.failure {
         Some(failure) => Some((failure.clone(), if req.by_worker { record.reserved } else { req.attempted })),
-        // The built-in class of workflows keeps to limits of its own.
+        // Workflow runs skip this check, because their built-in class enforces its own limits.
         None if req.run.is_some() => None,
         None => broken_limit(tx, &record, &req, &messages)?.map(|problem| (problem, messages.len() as u32)),
     };
@@ -77,7 +78,7 @@ pub fn fail(tx: &mut Tx, record: &mut Record, attempted: u32, mut error: Problem
     }
     if error.reason == CRASHED.word {
         record.crashes += 1;
-        // Later messages must not join this one, or its next crash would not be counted.
+        // This message must be alone in its next turn too, or its next crash would not be counted.
         record.alone_before = record.alone_before.max(record.inbox.first + 1);
         if record.crashes < CRASHES_MAX {
             return Ok(());
@@ -158,7 +159,7 @@ fn send(tx: &mut Tx, Outgoing { class, key, method, args }: Outgoing, chain: Cha
     Ok(())
 }
 
-/// Returns the name of the runtime's timer for one of the actor's.
+/// Returns the name of the SDK timer that implements the actor's timer `name`.
 pub fn timer_name(name: &str) -> String {
     format!("timer/{name}")
 }
@@ -187,7 +188,7 @@ fn continues_chain(timer: &Timer) -> bool {
 }
 
 /// Divides a message's budget between the messages that it causes, so that a chain is bounded however it branches.
-/// Returns the link for those to the actor itself and the link for the others, or `None` if the chain must end.
+/// Returns one [`Chain`] for messages to the actor itself and one for all others, or `None` if the chain must end.
 fn next_links(entity: &str, chain: &Chain, outcome: &Outcome) -> Option<(Chain, Chain)> {
     let timers = outcome.timers.iter().filter(|timer| continues_chain(timer)).count();
     let own = timers + outcome.sends.iter().filter(|outgoing| is_to(entity, outgoing)).count();
@@ -202,7 +203,7 @@ fn next_links(entity: &str, chain: &Chain, outcome: &Outcome) -> Option<(Chain, 
     Some((link(if own == 1 { left - share * (all - 1) } else { share }), link(share)))
 }
 
-/// Returns the limit that the turn would break, apart from those of single fields.
+/// Returns an error for the limit that the turn would exceed, if any. Limits on single fields are not checked here.
 fn broken_limit(tx: &Tx, record: &Record, req: &ApplyRequest, messages: &[Queued]) -> Result<Option<Problem>> {
     let exceeded = |detail: String| Ok(Some(problem(LIMIT_EXCEEDED, detail)));
     let (mut effects, mut timers, mut calls, mut rows) = (0, record.timers, record.calls.len(), record.rows);

@@ -10,13 +10,13 @@ use service_support_guest::deployments::{Deployed, is_retry, or};
 use service_support_guest::directory::normal;
 use service_support_guest::settings::{Settings, scopes_for};
 
-/// Every actor can send messages to all others, so whoever deploys or runs one must be allowed to.
+/// Every actor can send messages to all others, so whoever deploys or runs an actor needs this scope.
 pub const SEND_SCOPE: &str = "actor:Send";
 const TIMEOUT_SECS: u32 = 10;
 const STEP_TIMEOUT_SECS: u32 = 30;
 const CLASSES_MAX: usize = 64;
 
-/// What a deploy takes from a script.
+/// The kind of export that is deployed from a script.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Kind {
     Class,
@@ -29,7 +29,7 @@ impl Kind {
         if self == Kind::Workflow { format!("{}{export}", runs::PREFIX) } else { export.into() }
     }
 
-    /// Returns how errors name one and several exports, and an example of one.
+    /// Returns the singular and plural noun for this kind of export, and an example, for use in error messages.
     fn words(self) -> (&'static str, &'static str, &'static str) {
         match self {
             Kind::Class => ("class", "classes", "export class Counter { … }"),

@@ -14,7 +14,8 @@ pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallRespons
     runner::call_as(&cx, Some(loaded), req, Some(shown(&user))).await.map_err(without_details)
 }
 
-/// Fails unless the class lets the user watch this actor. A class without a method `watch` lets every user.
+/// Fails unless the class lets the user watch this actor. If `watch` is open and the script does not define that
+/// method, every user may watch.
 pub async fn check_watch(cx: &Cx, user: &EndUser, class: &str, key: &str) -> Result<()> {
     let loaded = open(cx, class, WATCH).await?;
     if loaded.class.runtime != WORKER && !loaded.class.methods.iter().any(|method| method == WATCH) {
@@ -23,7 +24,7 @@ pub async fn check_watch(cx: &Cx, user: &EndUser, class: &str, key: &str) -> Res
     let request = CallRequest::default().class(class.into()).key(key.into()).method(WATCH.into());
     match runner::call_as(&fresh(cx), Some(loaded), request, Some(shown(user))).await.map_err(without_details)?.result.0
     {
-        // A script answers with a boolean, and a worker that agrees with null.
+        // A script returns a boolean. A worker returns null to allow watching.
         serde_json::Value::Bool(false) => Err(NOT_ALLOWED.because("the actor's method watch did not return true")),
         _ => Ok(()),
     }

@@ -6,7 +6,8 @@ use sdk::prelude::*;
 use std::time::Duration;
 
 pub const EVENTS_KEPT: u64 = 1000;
-/// How long the ids of a deleted actor's events are not used again, so that its watchers miss nothing.
+/// How long a deleted actor's last event id is kept. If the actor is created again, its ids continue from there, so
+/// that its watchers miss nothing.
 const IDS_KEPT: Duration = Duration::from_secs(86_400);
 const PAGE_BYTES_MAX: usize = 256 << 10;
 const PAGE_EVENTS_MAX: usize = 100;
@@ -17,7 +18,8 @@ pub fn append(tx: &mut Tx, events: &[Event]) -> Result<()> {
     }
     let (mut last, history) = (tx.get_or_default(&LAST_EVENT)?, tx.history()?.unsigned_abs());
     if last < history {
-        // A watcher may hold the id of an event that a restore has lost. The ids that are kept have no gaps.
+        // A watcher may hold the id of an event that a restore has lost, so new ids start above the history number. The
+        // older events are deleted, because the stored ids must be consecutive.
         tx.delete_table(&EVENTS);
         last = history;
     }
@@ -43,7 +45,7 @@ pub fn read(view: &View, req: EventsRequest) -> Result<Events> {
         let incarnation = view.get_or_default(&ACTOR)?.incarnation;
         return Ok(Events::default().last(last.max(history) as i64).incarnation(incarnation));
     };
-    // The position may be one of an actor that was deleted long ago.
+    // A position beyond the last event may come from an actor with the same key that was deleted long ago.
     let from = if after > last.max(history) { 0 } else { after }.max(last.saturating_sub(EVENTS_KEPT));
     let found = view.scan(&EVENTS).after(&from).within(PAGE_BYTES_MAX).take(PAGE_EVENTS_MAX)?;
     let Some(&(first, _)) = found.first() else { return Ok(Events::default()) };

@@ -1,8 +1,8 @@
-//! How messages enter an inbox, and who is asked to run them.
+//! Adds messages to an inbox, and chooses the runner that handles them.
 //!
-//! The first waiting message decides. If it has a caller, that caller's handler is the runner, and otherwise a job is.
-//! An actor whose class has workers is offered to them instead. While the inbox is not empty, a timer is set that starts
-//! a job if that runner is lost (P36).
+//! The choice depends on the first waiting message. If it has a caller, that caller's handler is the runner, and
+//! otherwise a job is. An actor whose class has workers is offered to them instead. While the inbox is not empty, a
+//! timer is set that starts a job if that runner is lost (P36).
 
 use super::mutants::Mutant;
 use super::rows::*;
@@ -43,7 +43,8 @@ pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
         return Err(INBOX_FULL.refuse(detail).retry_after_ms(200));
     }
     if req.keep_seconds > 0 {
-        // The result is stored later and for as long, so a retry that gets this reply also finds the result (P34).
+        // The result is stored later than this reply and kept equally long, so a retry that gets this reply also finds
+        // the result (P34).
         tx.keep_reply_until(tx.now().plus(Duration::from_secs(req.keep_seconds.into())));
     }
     let (id, is_first) = (tx.new_id(), record.inbox.is_empty());
@@ -90,7 +91,7 @@ pub fn push(tx: &mut Tx, record: &mut Record, mut queued: Queued) -> Result<u64>
 }
 
 pub fn add_dead_letter(tx: &mut Tx, record: &mut Record, message: Message, error: Problem) -> Result<()> {
-    // Ids reach callers, so they continue above those that a restore has lost.
+    // Callers see these ids, so after a restore they continue above the history number and never repeat a lost id.
     record.last_dead_letter = record.last_dead_letter.max(tx.history()?.unsigned_abs()) + 1;
     record.dead_letters += 1;
     let letter = DeadLetter { id: record.last_dead_letter as i64, message, error, time: tx.now() };
@@ -113,7 +114,7 @@ pub fn schedule(tx: &mut Tx, record: &mut Record, continues: bool) -> Result<()>
     }
 }
 
-/// Cancels what would run the actor's next turn.
+/// Cancels the timer and the job that would run the actor's next turn.
 pub fn stop(tx: &mut Tx) -> Result<()> {
     tx.cancel_timer(WAKE)?;
     cancel_job(tx)
