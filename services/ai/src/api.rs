@@ -38,7 +38,7 @@ const TEXT: Bound = Bound::bytes(1, TEXT_BYTES_MAX).missing(MISSING_FIELD, "miss
 const TEXTS: Bound = Bound::items(1, 100).missing(MISSING_FIELD, "missing texts").each(&PROMPT);
 const MODEL: Bound = Bound::bytes(0, 256);
 const NAME: Bound = Bound::bytes(0, 256);
-/// Some gateways put a signature into the id.
+/// The limit for the id of a tool call. It is large, because some gateways put a signature into the id.
 const CALL_ID: Bound = Bound::bytes(0, 64 << 10);
 const OBJECT: Bound = Bound::bytes(0, 64 << 10);
 const TOOLS: Bound = Bound::items(0, 128).each(&OBJECT);
@@ -211,7 +211,7 @@ api_types! {
         pub response_format: JsonObject,
     }
 
-    /// One piece of the reply or, as the last item, all of them.
+    /// One piece of the reply. The last item of the stream repeats all pieces.
     pub struct StreamResponse {
         /// The pieces. Join them without a separator.
         pub words: Vec<String>,
@@ -321,7 +321,7 @@ api_types! {
         /// The number of pictures, from 1 to 10. Any other value means 1.
         #[schemars(transform = Bound::range(i32::MIN as i64, i32::MAX as i64).on())]
         pub limit: i32,
-        /// `256x256`, `512x512` or `1024x1024`, which any other value means. OpenAI's models need the largest.
+        /// `256x256`, `512x512` or `1024x1024`. Any other value means `1024x1024`, which OpenAI's models require.
         #[schemars(transform = SHORT.on())]
         pub size: String,
     }

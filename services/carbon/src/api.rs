@@ -13,7 +13,7 @@ endpoints! { carbon since(Format::V4):
     internal Query Read(ReadRequest) -> ReadResponse, key(ledger, "one for the account");
 }
 
-/// An account's purchases are one entity, which numbers them.
+/// Returns the key of the single entity that stores and numbers an account's purchases.
 fn ledger<R>(_: &R) -> String {
     "purchases".into()
 }
@@ -146,7 +146,7 @@ api_types! {
         pub why: String,
     }
 
-    /// The purchase is marked.
+    /// The purchase is marked as `unknown`.
     pub struct AbandonResponse {}
 
     /// Read a purchase.
@@ -160,11 +160,11 @@ api_types! {
     pub struct ReadResponse {
         /// The purchase.
         pub purchase: Purchase,
-        /// The status of the refusal, if it has failed.
+        /// The status code of the refusal, if the purchase has failed.
         pub code: u32,
         /// The reason of the refusal.
         pub reason: String,
-        /// How long the refusal asks to wait.
+        /// How long to wait before a retry, according to the refusal.
         pub retry_after_ms: u32,
     }
 }

@@ -148,7 +148,8 @@ pub struct HistoryResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SendRequest {
-    /// An id of your choice that makes retries safe. For 24 hours, the same user and id return the first message.
+    /// An id of your choice that makes retries safe. If the same user sends it again within 24 hours, the call returns
+    /// the original message.
     #[schemars(transform = SOMEONE.on())]
     pub client: String,
     /// The id of the group to send to.

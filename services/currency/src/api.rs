@@ -60,7 +60,8 @@ api_types! {
         pub code: String,
         /// How much of each currency one unit of `code` buys.
         pub rates: BTreeMap<String, f64>,
-        /// The day of the ECB's rates, as `YYYY-MM-DD`. The others can be from a day close to it.
+        /// The day of the European Central Bank's rates, as `YYYY-MM-DD`. Rates from other banks can be from a day
+        /// close to it.
         pub effective_date: String,
         /// The provider or data set that answered.
         pub source: String,

@@ -1,4 +1,5 @@
-//! Limits on the work that actors do on this node. They only share the node fairly, and safety never depends on them.
+//! Limits on the work that actors do on this node. The limits exist only for fairness, and safety never depends on
+//! them.
 
 use crate::api::runs::workflow_name;
 use sdk::prelude::*;
@@ -11,7 +12,7 @@ use std::time::Duration;
 /// How many jobs of one kind an account may run on a node. All accounts and services share the node's 256 jobs.
 const JOBS_MAX: u32 = 40;
 
-/// What is counted for each account.
+/// A kind of work, which is counted separately for each account.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Work {
     /// A job that runs turns.
@@ -20,7 +21,7 @@ pub enum Work {
     Call,
     /// A job that runs a step of a workflow.
     Step,
-    /// A runner of this actor.
+    /// A runner of the actor with this entity key.
     Turn(String),
 }
 
@@ -30,7 +31,7 @@ type Key = (Arc<str>, Work);
 #[derive(Default)]
 struct Counts(Mutex<BTreeMap<Key, u32>>);
 
-/// Counts as work in progress until it is dropped.
+/// A guard that counts one piece of work as in progress until the guard is dropped.
 pub struct Running(Arc<Counts>, Key);
 
 impl Counts {

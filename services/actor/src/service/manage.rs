@@ -10,7 +10,7 @@ use sdk::prelude::*;
 
 const PAGE: Limit = Limit { default: 100, max: 1000 };
 const PAGE_BYTES_MAX: usize = 256 << 10;
-/// The limits of the dead letters that one call replays or deletes.
+/// The most dead letters that one call replays or deletes, and their maximum size in bytes.
 const BATCH: (usize, usize) = (100, 1 << 20);
 
 pub fn list() -> Listing<ListRequest, Record> {
@@ -61,7 +61,7 @@ pub fn rows(view: &View, req: RowsRequest) -> Result<RowsResponse> {
     Ok(RowsResponse { rows: found.into_iter().map(|(key, value)| Entry { key, value }).collect(), more })
 }
 
-/// Returns the first text after all those that start with `prefix`, if there is one.
+/// Returns the smallest string that sorts after every string that starts with `prefix`, if there is one.
 fn end_of(prefix: &str) -> Option<String> {
     let mut end = prefix.trim_end_matches(char::MAX).to_string();
     let next = (end.pop()?..=char::MAX).nth(1)?;
@@ -69,7 +69,7 @@ fn end_of(prefix: &str) -> Option<String> {
     Some(end)
 }
 
-/// Deletes everything but the stored results, so that retries are still answered alike.
+/// Deletes the actor. The stored results of its calls are kept, so that a retried call still gets the same reply.
 pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
     let Some(record) = tx.get(&ACTOR)? else { return Ok(DeleteResponse {}) };
     let (waiting, unfinished) = (record.inbox.len(), record.calls.len());

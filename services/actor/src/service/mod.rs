@@ -110,7 +110,7 @@ pub fn service() -> Service {
         .user_handler(Audience::SignedIn, end_users::call)
         .user_handler(Audience::SignedIn, presence::signal_as_user)
         .user_stream(Audience::SignedIn, watch::watch_as_user)
-        // `Call` has no list, because a class chooses the reasons of its refusals.
+        // `Call` declares no error reasons, because each class chooses the reasons of its own refusals.
         .refuses::<DeployRequest>(&[BAD_RUNTIME, BAD_SOURCE, BAD_ENV, BAD_CODE, BUSY])
         .refuses::<SendRequest>(&[CLASS_NOT_FOUND, INBOX_FULL])
         .refuses::<WatchRequest>(&[CLASS_NOT_FOUND])

@@ -15,11 +15,11 @@ pub enum Mutant {
     PostAgain,
     /// A result is not stored for retries (P34).
     ForgetResult,
-    /// A new message overtakes the last one that waits (P34).
+    /// A new message overtakes the last waiting message (P34).
     Overtake,
     /// A call to a service gets a new request id in each attempt (P34).
     CallAgain,
-    /// A runner keeps the code that it has loaded (P35).
+    /// A runner keeps using the code that it has loaded, even after a deploy (P35).
     KeepCode,
     /// Nothing starts a new runner when a runner is lost (P36).
     NeverWake,

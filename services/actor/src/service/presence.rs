@@ -1,8 +1,9 @@
 //! Presence and signals, which travel on buses and are never stored.
 //!
-//! The watchers of an actor share a topic. Each announces itself there when it joins and then at intervals, and keeps
-//! its own list of the others. Each also has a topic of its own, on which it is greeted by those who were there first
-//! and gets the signals that its client sends. Its stream relays those, so only a user who may watch can signal.
+//! The watchers of an actor, also called *peers*, share a topic. Each watcher announces itself there when it joins and
+//! then at intervals, and keeps its own list of the others. Each watcher also has a private topic. On it, the existing
+//! watchers answer its first announcement, and its client's signals arrive. The watcher's stream relays these signals
+//! to the shared topic, so only a user who may watch can signal.
 
 use crate::api::*;
 use sdk::Bus;
@@ -11,20 +12,20 @@ use service_support_guest::code::digest;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The bus whose topics are actors.
+/// The bus with one topic for each actor, which all its watchers share.
 pub static ROOM: Bus<Note> = Bus::new("actor-room");
-/// The bus whose topics are peers.
+/// The bus with one private topic for each watcher.
 pub static DIRECT: Bus<Note> = Bus::new("actor-peer");
 
 pub const ANNOUNCE_EVERY: Duration = Duration::from_secs(10);
-/// A peer that has been silent for this long has left, probably with its node.
+/// A peer that has been silent for this long is treated as gone. Its node has probably failed.
 const SILENT_MAX: Duration = Duration::from_secs(25);
 const PEERS_MAX: usize = 1000;
 
 /// A message on the buses. Add variants only at the end.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Note {
-    /// A new peer, which the others must greet.
+    /// A new peer has joined. Each of the other peers must answer with `Here`.
     Join(Update),
     Here(Update),
     Leave(String),
@@ -33,7 +34,7 @@ pub enum Note {
     Relay(String, Update),
 }
 
-/// Returns a watcher's public id, from which its secret cannot be derived.
+/// Returns a watcher's public id. The secret `connection` cannot be derived from it.
 pub fn peer_of(connection: &str) -> String {
     digest(connection.as_bytes())[..24].into()
 }
@@ -61,10 +62,10 @@ async fn publish(cx: &Cx, user: String, req: SignalRequest) -> Result<SignalResp
     Ok(SignalResponse {})
 }
 
-/// One watcher, and the others that it knows.
+/// One watcher, and the other watchers that it knows of.
 pub struct Presence {
     entity: String,
-    /// The `join` item that the others get for this watcher.
+    /// The `join` update that the other watchers get for this watcher.
     own: Update,
     /// The user of each peer, and when the peer was last heard.
     peers: BTreeMap<String, (String, Time)>,
@@ -84,7 +85,7 @@ impl Presence {
         cx.publish(&ROOM, &self.entity, &Note::Leave(self.own.peer.clone())).await
     }
 
-    /// Handles a note, and returns the item that it causes.
+    /// Handles a message from a bus, and returns the update to send to this watcher's client, if any.
     pub async fn hear(&mut self, cx: &Cx, note: Note) -> Result<Option<Update>> {
         let own = &self.own;
         Ok(match note {
@@ -114,7 +115,7 @@ impl Presence {
         is_new.then_some(update)
     }
 
-    /// Announces this watcher, and returns the items for the peers that have fallen silent.
+    /// Announces this watcher, and returns a `leave` update for each peer that has been silent for too long.
     pub async fn tick(&mut self, cx: &Cx) -> Result<Vec<Update>> {
         cx.publish(&ROOM, &self.entity, &Note::Here(self.own.clone())).await?;
         let now = cx.node_context().now();

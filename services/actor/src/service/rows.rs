@@ -13,7 +13,7 @@ pub static INBOX: Table<u64, Queued> = Table::new("inbox").large();
 /// The outcomes of callers' messages by message id, without their effects. They outlive the actor.
 pub static RESULTS: Table<String, Outcome> = Table::new("results").large().expiring();
 pub static TIMERS: Table<String, StoredTimer> = Table::new("timers").large();
-/// The unfinished calls to services, in order. Only the first one is being made.
+/// The unfinished calls to services, in order. Only the first call is in progress.
 pub static CALLS: Table<u64, PendingCall> = Table::new("calls").large();
 pub static EVENTS: Table<u64, Event> = Table::new("events");
 /// The id of the last event. It expires some time after the actor is deleted.
@@ -23,13 +23,13 @@ pub static DEAD_LETTERS: Table<u64, DeadLetter> = Table::new("dead_letters").lar
 
 /// How deeply JSON may be nested. It is well below what the readers of messages and exports accept.
 pub const NESTING_MAX: usize = 64;
-/// How long the router may repeat an internal command.
+/// How long the router may keep retrying an internal command.
 const ROUTER_RETRY_TIME: Duration = Duration::from_secs(60);
 
 api_types! {
     /// An actor's counters, and what its runners need to know.
     pub struct Record {
-        /// A random value that differs after a deletion.
+        /// A random value that distinguishes this actor from a deleted actor with the same key.
         pub incarnation: String,
         /// A random value that every turn replaces (P33).
         pub revision: String,
@@ -45,13 +45,13 @@ api_types! {
         pub rows: u32,
         pub dead_letters: u32,
         pub last_dead_letter: u64,
-        /// Messages before this position get a turn each, because a turn of several of them has failed.
+        /// Each message before this inbox position runs in a separate turn, because a turn that included it has failed.
         pub alone_before: u64,
-        /// How often the first message has crashed a turn of its own.
+        /// How many times the first message in the inbox has crashed a turn in which it ran alone.
         pub crashes: u32,
         /// How often the actor was woken since its last turn.
         pub wakes: u32,
-        /// Whether its class was one of workers when a runner last looked.
+        /// Whether the actor's class was run by workers, and not as a script, when a runner last checked.
         pub has_workers: bool,
         /// The number of messages in the turn that a worker has reserved, or 0.
         pub reserved: u32,
@@ -88,7 +88,7 @@ impl Span {
         self.first == self.end
     }
 
-    /// Returns the position of a new last item.
+    /// Extends the span by one item, and returns that item's position.
     pub fn push(&mut self) -> u64 {
         self.end += 1;
         self.end - 1
@@ -157,7 +157,8 @@ pub fn keep_reply_briefly(tx: &mut Tx) {
     tx.keep_reply_until(tx.now().plus(ROUTER_RETRY_TIME));
 }
 
-/// Returns a context for calls that differ between the attempts of a handler or job (P12).
+/// Returns a context with a random request id, for calls that may differ between the attempts of a handler or job
+/// (P12).
 pub fn fresh(cx: &Cx) -> Cx {
     cx.under(&format!(" turn {}", sdk::hex(&cx.node_context().random::<16>())))
 }

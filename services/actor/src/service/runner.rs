@@ -1,4 +1,5 @@
-//! The runners on the nodes: the handler of a call, and the job for messages without a caller.
+//! The two runners that execute an actor's turns on a node: the handler of `Call`, and a job for messages without a
+//! caller.
 
 use super::classes::{self, WORKER};
 use super::inbox::WAKE_AFTER;
@@ -15,11 +16,13 @@ use service_support_guest::reasons::TOO_BUSY;
 use std::time::Duration;
 use wire::Outcome as CallOutcome;
 
-/// How long a result is kept if its call cannot be retried. It is longer than any call.
+/// How long the result of a call without a request id is kept. Such a call cannot be retried, and no call lasts this
+/// long.
 const UNRETRIED_KEPT: Duration = Duration::from_secs(120);
-/// A job makes way for other actors after this many turns.
+/// A job ends after this many turns, so that other actors get to run.
 const JOB_TURNS_MAX: u32 = 16;
-/// In this many attempts, which take about three seconds, a job leaves a turn to a caller who is running it.
+/// During this many attempts, which take about three seconds, a job does not run an actor that a caller is already
+/// running.
 const JOB_YIELDS_MAX: u32 = 5;
 /// How often a caller tries again to run a turn after a temporary error, and the delay before it does.
 const RETRIES_MAX: u32 = 50;
@@ -107,7 +110,8 @@ async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted) -
 pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
     let (cx, (class, key)) = (&fresh(&job), split(&entity));
     let _job = load::enter_job(cx, Work::Run)?;
-    // A caller's turn ends with the caller's deadline, so callers who retry a slow turn could keep the job out for ever.
+    // A caller's turn is aborted at the caller's deadline. If the job always yielded, callers that keep retrying a slow
+    // turn could block it for ever.
     let runners_max = if job.attempt() > JOB_YIELDS_MAX { u32::MAX } else { 1 };
     let running = load::enter(cx, Work::Turn(entity.clone()), runners_max);
     let _running = running.ok_or_else(|| TOO_BUSY.refuse("this node is already running the actor"))?;
@@ -137,14 +141,15 @@ struct Turned {
     has_more: bool,
 }
 
-/// Runs and commits the actor's next turn. `known` is the class as a caller read it, with the id of its message.
+/// Runs and commits the actor's next turn. `known` holds the class that a caller has already loaded, and the id of that
+/// caller's message.
 async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, continues: bool) -> Result<Turned> {
     let NextTurn { turn, code } = cx.call(ReadTurnRequest { entity: entity.into() }).await?;
     if turn.messages.is_empty() {
         return Ok(Turned::default());
     }
-    // The class is read after the messages (P35). An earlier read serves only for the reader's own message, and only if
-    // the last turn did not run other code.
+    // The class must be read after the messages (P35). A class that the caller loaded earlier is valid only for the
+    // caller's own message, and only if the last turn did not run a different revision.
     let is_valid = |(loaded, id): &(Loaded, String)| {
         turn.messages.iter().all(|message| message.id == *id) && (code.is_empty() || code == loaded.revision)
     };
@@ -176,7 +181,7 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, contin
     let outcomes = ran.output.as_ref().map(|output| output.outcomes.iter().map(without_effects).collect());
     let outcomes: Vec<Outcome> = outcomes.unwrap_or_default();
     let applied = match commit(cx, request.clone(), ran).await {
-        // The output is beyond the limits of the request's fields.
+        // The turn's output exceeds the limits of `ApplyRequest`, so a failure is committed instead.
         Err(error) if [400, 413].contains(&error.code) => {
             let output = Err(problem(LIMIT_EXCEEDED, error.detail.trim_start_matches("outcomes[0].")));
             commit(cx, request, Ran { output, logs: vec![] }).await?
@@ -190,7 +195,7 @@ fn without_effects(outcome: &Outcome) -> Outcome {
     Outcome::default().id(outcome.id.clone()).result(outcome.result.clone()).error(outcome.error.clone())
 }
 
-/// Commits a turn, and logs its lines and exceptions unless it will be run again.
+/// Commits a turn, and writes its log lines and exceptions to the class's log unless the turn will be run again.
 pub async fn commit(cx: &Cx, request: ApplyRequest, Ran { output, mut logs }: Ran) -> Result<Applied> {
     let (entity, has_failed) = (request.entity.clone(), output.is_err());
     let request = match output {

@@ -1,4 +1,4 @@
-//! Runs a class's script in the engine. `wasm/prelude/actor.js` is the other side.
+//! Runs a class's script in the engine. The JavaScript side of this interface is `wasm/prelude/actor.js`.
 
 use super::load::label;
 use super::rows::problem;
@@ -19,7 +19,7 @@ use std::sync::OnceLock;
 /// The entrypoint that makes the prelude run a script's classes.
 pub const ENTRYPOINT: &str = "commons:actor";
 
-/// The URL of every request to a script, which never sees it.
+/// The placeholder URL of every request to a script. The script never sees it.
 pub const URL: &str = "http://localhost/";
 
 /// The response of a turn.
@@ -74,7 +74,7 @@ pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
 pub async fn run_confined(cx: &Cx, loaded: &Loaded, body: String, turn: Option<&Turn>) -> Result<Report> {
     let read = || read_code(cx, loaded).boxed();
     let (label, settings, digest) = (label(&loaded.class.name), &loaded.settings, &loaded.code.digest);
-    // A turn gets its whole time limit whoever waits for it, because running out of time counts as a crash.
+    // A turn gets its full time limit regardless of the caller's deadline, because a timeout counts as a crash.
     execute(cx, &Context::default(), &Guest { label, settings, digest, code: &read }, body, turn).await
 }
 
@@ -90,7 +90,8 @@ async fn execute(cx: &Cx, caller: &Context, guest: &Guest<'_>, body: String, tur
     };
     let host = TurnHost { cx, code: guest.code, turn, refusal, interrupted: OnceLock::new() };
     let mut report = guest.run_confined(cx, caller, HttpRequest::post_json(URL.into(), body), &host).await?;
-    // The script has had no effect, so it can wait for the memory as it waits for a busy engine.
+    // Other scripts are using the engine's memory. This script has had no effect, so it can be retried as if the engine
+    // were busy.
     if matches!(&report.result, Err(Failure::Limit(why)) if why == MEMORY_IN_USE) {
         report.result = Err(Failure::Busy(MEMORY_IN_USE.into()));
     }
@@ -107,7 +108,7 @@ struct TurnHost<'a, 'code> {
     cx: &'a Cx,
     code: &'a ReadCode<'code>,
     turn: Option<&'a Turn>,
-    /// What the script is told about any other call.
+    /// The error message that the script gets for any call other than a read of its rows.
     refusal: &'static str,
     /// The error of a read that may succeed later. The turn is discarded, even if the script has caught the error.
     interrupted: OnceLock<Error>,

@@ -10,7 +10,8 @@ use sdk::{EndUser, Listener};
 use service_support_common::inner::{self, as_own};
 use std::time::Duration;
 
-/// How long the class's permission for an end user is trusted. It is asked again only when there is something to do.
+/// How long an end user's permission to watch is cached. After that, the class is asked again only when there is an
+/// update to send or a signal to relay.
 const PERMITTED_FOR: Duration = Duration::from_secs(10);
 
 enum Input {
@@ -63,7 +64,7 @@ async fn start(cx: Cx, user: Option<EndUser>, req: WatchRequest, mut out: Sink<U
     }
     let ended = if out.send(open).await.is_ok() { watcher.forward(inputs, &mut out).await } else { Ok(()) };
     if let Some(presence) = &watcher.presence {
-        // If this fails, the others notice that the watcher has fallen silent.
+        // If this fails, the other watchers remove this one when its announcements stop.
         let _ = presence.leave(&watcher.cx).await;
     }
     ended

@@ -22,10 +22,11 @@ pub static QUEUED: Table<u64, String> = Table::new("queued");
 /// The position of each key in the queue.
 pub static POSITIONS: Table<String, u64> = Table::new("positions");
 
-/// The part of a call's time that `Take` keeps for reserving turns.
+/// The time that `Take` sets aside before the call's deadline for reserving turns.
 const RESERVE_TIME: Duration = Duration::from_secs(1);
-/// Reservations that end together are offered again at random times within this many milliseconds. Otherwise the turns
-/// of a worker that one message has killed would meet that message again, and become dead letters with it.
+/// Actors whose reservations expire together are offered again at random times within this many milliseconds.
+/// Otherwise, if one message crashes a worker, that worker's other turns would be taken together with the same message
+/// again, and their messages would become dead letters too.
 const SPREAD_MS: u64 = 2000;
 
 pub fn hand_over(tx: &mut Tx, _: HandOverRequest) -> Result<Done> {
@@ -111,7 +112,7 @@ pub async fn take(cx: Cx, req: TakeRequest) -> Result<TakeResponse> {
         let keys =
             inner::call(cx, PopRequest { entity: entity.clone(), limit: req.limit.unsigned_abs().max(1) }).await?.keys;
         let turns = keys.iter().map(|key| reserve_turn(cx, reserve.clone().entity(actor_id(&req.class, key))));
-        // After an error, the actor is offered again.
+        // Errors are ignored, because an actor that could not be reserved is offered to the workers again.
         let turns: Vec<Turn> = join_all(turns).await.into_iter().flatten().flatten().collect();
         if !turns.is_empty() || left.is_zero() && keys.is_empty() {
             return Ok(TakeResponse { turns });

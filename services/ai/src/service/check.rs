@@ -9,11 +9,11 @@ use sdk::provider::{Provider, ProviderRequest};
 use sdk::settings::Setting;
 use serde_json::{Value, json};
 
-/// The most models that a failed check names.
+/// The most model names that the error of a failed check lists.
 const NAMED_MAX: usize = 10;
 
-/// A server's list proves only that it has a model. It may also accept aliases, names of deployments or, like llama.cpp,
-/// any name. A model that is not listed is therefore tried with a few tokens.
+/// A server's list of models can be incomplete: the server may also accept aliases, names of deployments or, like
+/// llama.cpp, any name. A model that is not listed is therefore tested with a request of a few tokens.
 pub async fn check(cx: Cx) -> Result<String> {
     let settings = cx.settings();
     let listed = models(&cx, provider::server(&cx)?).await?;
@@ -30,7 +30,7 @@ pub async fn check(cx: Cx) -> Result<String> {
     }
     for setting in [&MODERATION_MODEL, &IMAGE_MODEL] {
         if let Some(model) = settings.configured(setting)?.filter(|model| !is_listed(&listed, model)) {
-            detail += &format!("; it does not list {model} of {}, which was not tried", setting.key);
+            detail += &format!("; it does not list {model} (set in {}), which was not tried", setting.key);
         }
     }
     if has_own_server || names_embedding_model {
@@ -53,7 +53,7 @@ async fn succeeds(cx: &Cx, request: ProviderRequest) -> Result<()> {
 
 fn unlisted(setting: &Setting, model: &str, listed: &[String], tried: Result<()>) -> Result<String> {
     let key = setting.key;
-    let Err(error) = tried else { return Ok(format!("; it does not list {model} of {key}, but accepts that name")) };
+    let Err(error) = tried else { return Ok(format!("; it does not list {model} (set in {key}), but accepts it")) };
     let named = listed.iter().take(NAMED_MAX).cloned().collect::<Vec<_>>().join(", ");
     let detail = format!("{key} is {model}, which is not among the server's models ({named}): {}", error.detail);
     Err(Error { detail, ..error })

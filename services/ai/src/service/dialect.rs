@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
-/// Callers can name models, so the number that is remembered needs a bound.
+/// The most models whose quirks a node remembers. The bound is needed because callers can name any model.
 const MODELS_MAX: usize = 256;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,7 +26,7 @@ enum Quirk {
     RefusesStreamOptions,
 }
 
-/// Each quirk, with the word by which a refusal reveals it.
+/// Each quirk, with the word that identifies it in the server's error message.
 const QUIRKS: [(Quirk, &str); 4] = [
     (Quirk::NeedsCompletionTokens, "max_completion_tokens"),
     (Quirk::RefusesTemperature, "temperature"),
@@ -34,7 +34,7 @@ const QUIRKS: [(Quirk, &str); 4] = [
     (Quirk::RefusesStreamOptions, "stream_options"),
 ];
 
-/// The quirks that this node has met, by server and model.
+/// The quirks that this node has detected, by server and model.
 #[derive(Default)]
 struct Known(Mutex<BTreeMap<(String, String), BTreeSet<Quirk>>>);
 
@@ -58,8 +58,8 @@ impl Quirk {
     }
 }
 
-/// Builds the request for a prompt and passes it to `send`, again after each refusal that a quirk explains. The account
-/// is charged `prompt.tokens` once.
+/// Builds the request for a prompt and passes it to `send`. If the server refuses it because of a quirk, the request is
+/// adapted and sent again. The account is charged `prompt.tokens` only once.
 pub async fn send<T, F>(cx: &Cx, mut prompt: Prompt, send: impl Fn(ProviderRequest) -> F) -> Result<T>
 where
     F: Future<Output = Result<T>>,

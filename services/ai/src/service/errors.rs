@@ -1,4 +1,4 @@
-//! Explains the model server's errors, in its own words but without the cluster's keys.
+//! Explains the model server's errors. The server's own message is quoted, with the cluster's API keys removed.
 
 use crate::api::*;
 use sdk::Fetched;
@@ -19,7 +19,7 @@ pub fn explain(feature: &str, keys: &[String], error: Error, response: &Fetched)
     let is_unknown_model = says(&["model_not_found", "invalid_model", "deploymentnotfound", "not a valid model"])
         || says(&["model"]) && says(&["not found", "does not exist"]);
     let error = match response.status {
-        // The reason for a rejected key is about the key, and concerns only the operator.
+        // The server's message about a rejected API key is not passed on, because it concerns only the operator.
         401 | 407 => return error,
         400 | 413 | 422 if says(&["context_length", "context length", "context_size"]) => {
             TOO_LONG.because("the text does not fit into the model's context")

@@ -1,7 +1,7 @@
 //! The pictures of a prompt, which the model server always gets as `data:` URLs.
 //!
-//! The node downloads a picture itself, under the check for forbidden addresses. Some servers cannot download, and the
-//! others would do so from inside the operator's network.
+//! The node downloads each picture itself, and refuses forbidden addresses. Some model servers cannot download
+//! pictures, and the others would do so from inside the operator's network.
 
 use crate::api::*;
 use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD, Engine};
@@ -15,7 +15,7 @@ const COUNT_MAX: usize = 20;
 pub async fn inline(cx: &Cx, messages: &mut [Message]) -> Result<usize> {
     let count = messages.iter().map(|message| message.images.len()).sum();
     if count > COUNT_MAX {
-        return Err(TOO_LONG.because(format!("images: a conversation may have {COUNT_MAX} pictures")));
+        return Err(TOO_LONG.because(format!("images: a conversation may have at most {COUNT_MAX} pictures")));
     }
     let mut bytes_left = IMAGE_BYTES_MAX;
     for message in messages {

@@ -35,7 +35,7 @@ impl Prompt {
             return Err(TOO_LONG.because(format!("max_tokens: must be at most {most}, the value of ai.max_tokens")));
         }
         let model = provider::model(cx, &req.model, &provider::MODEL)?;
-        // Nothing is downloaded for a call that cannot be made.
+        // Check that a model server is configured before downloading any picture.
         provider::server(cx)?;
         let pictures = pictures::inline(cx, &mut messages).await? as u64;
         let mut body = json!({"model": model, "messages": messages.into_iter().map(encode).collect::<Value>()});
@@ -131,7 +131,8 @@ fn encode_call(ToolCall { id, function: FunctionCall { name, arguments }, extra_
 fn tools(given: Vec<JsonObject>, choice: &str) -> Result<(Vec<Value>, Option<&'static str>)> {
     let mut functions = vec![];
     for (index, JsonObject(mut tool)) in given.into_iter().enumerate() {
-        // Other types run at the provider, and have prices that the allowance does not count.
+        // Other types of tool are refused, because they run at the provider and the daily token limit does not cover
+        // their cost.
         let is_function = tool.remove("type").is_none_or(|kind| kind == "function");
         let mut function = tool.remove("function").unwrap_or(Value::Object(tool));
         if !is_function || function["name"].as_str().is_none_or(str::is_empty) {

@@ -11,7 +11,8 @@ use std::time::Duration;
 pub const NAME: &str = "openai-compatible";
 const OPENAI: &str = "https://api.openai.com/v1";
 pub const CACHED_FOR: Duration = Duration::from_secs(600);
-/// Few texts have more bytes per token, so the estimate that is counted before a call is rarely too high.
+/// The bytes per token that are assumed before a call. Few texts have more, so the estimated token count is rarely too
+/// high.
 const BYTES_PER_TOKEN: usize = 6;
 
 pub static API: Setting = Setting::url(
@@ -85,7 +86,7 @@ pub fn keys(cx: &Cx) -> Result<Vec<String>> {
     Ok([cx.settings().get(&KEY)?, cx.settings().get(&EMBEDDING_KEY)?].into_iter().flatten().collect())
 }
 
-/// Makes the errors of a request give the server's reason. `feature` names what is requested.
+/// Adds the server's own explanation to any error of `request`. `feature` names what is requested.
 pub fn explained(cx: &Cx, feature: &'static str, request: ProviderRequest) -> Result<ProviderRequest> {
     let keys = keys(cx)?;
     Ok(request.explain(move |error, response| errors::explain(feature, &keys, error, response)))

@@ -1,4 +1,4 @@
-//! Reads what a model says, whole or in pieces, in the forms that the common servers send.
+//! Parses a model's reply, whole or streamed, in the formats that the common servers send.
 
 use crate::api::*;
 use sdk::prelude::*;
@@ -55,7 +55,7 @@ struct FunctionPiece {
 /// The parts of a reply other than its text, as far as they have arrived.
 #[derive(Default)]
 pub struct Collected {
-    /// Each call, with the index by which the server continues it.
+    /// Each tool call, with the index that the server uses to send further pieces of it.
     calls: Vec<(Option<usize>, ToolCall)>,
     pub finish_reason: String,
     pub usage: Option<Usage>,
@@ -74,7 +74,7 @@ impl Collected {
         tool_calls.into_iter().flatten().for_each(|piece| self.add_call(piece, is_whole));
         let text = match content {
             Some(Value::String(text)) => text,
-            // The parts that hold a model's reasoning have another type.
+            // Only parts of the type `text` are used, which excludes the model's reasoning.
             Some(Value::Array(parts)) => {
                 parts.iter().filter(|part| part["type"] == "text").filter_map(|part| part["text"].as_str()).collect()
             }
@@ -83,7 +83,8 @@ impl Collected {
         Some(if text.is_empty() { refusal.unwrap_or_default() } else { text })
     }
 
-    /// Some servers leave out the index, or give every call the same one, so another id also starts a new call.
+    /// Adds a piece of a tool call. Some servers omit the index, or give every call the same index, so a different id
+    /// also starts a new call.
     fn add_call(&mut self, piece: CallPiece, is_whole: bool) {
         let FunctionPiece { name, arguments } = piece.function.unwrap_or_default();
         let (id, name) = (piece.id.unwrap_or_default(), name.unwrap_or_default());

@@ -26,7 +26,7 @@ struct Body {
     abstract_text: String,
     #[serde(rename = "AbstractURL", deserialize_with = "nullable")]
     abstract_url: String,
-    /// This is an object for answers that only DuckDuckGo's own page can show.
+    /// The answer. It is an object instead of a string if only DuckDuckGo's own page can show it.
     answer: Value,
     #[serde(deserialize_with = "nullable")]
     definition: String,

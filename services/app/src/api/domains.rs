@@ -10,7 +10,7 @@ use wire::{Reason, Rfc3339, api_types};
 pub const BAD_DOMAIN: Reason = Reason::bad_request("bad_domain");
 /// No TXT record of the domain names your account. The detail gives the record to create.
 pub const DOMAIN_NOT_VERIFIED: Reason = Reason::bad_request("domain_not_verified");
-/// Another of your apps has the domain, or another account that the TXT records still name.
+/// The domain belongs to another of your apps, or to another account that its TXT records still name.
 pub const DOMAIN_TAKEN: Reason = Reason::conflict("domain_taken");
 /// The account has as many domains as the setting `app.domains_per_account` allows.
 pub const TOO_MANY_DOMAINS: Reason = Reason::conflict("too_many_domains");
@@ -65,7 +65,7 @@ api_types! {
         pub error: String,
     }
 
-    /// Some domains.
+    /// A list of domains.
     pub struct DomainsResponse {
         /// The domains in alphabetical order.
         pub domains: Vec<Domain>,
@@ -76,12 +76,12 @@ api_types! {
         /// The app's name.
         #[schemars(transform = NAME.on())]
         pub name: String,
-        /// The domain. The app does not have to have it.
+        /// The domain. It is not an error if the app does not have this domain.
         #[schemars(transform = DOMAIN.on())]
         pub domain: String,
     }
 
-    /// The app does not have the domain.
+    /// The app is no longer served at the domain.
     pub struct RemoveDomainResponse {}
 
     /// A domain and the app that it leads to.
@@ -124,7 +124,7 @@ api_types! {
         /// The domain.
         #[schemars(transform = TEXT.on())]
         pub domain: String,
-        /// The latest time at which the app was created.
+        /// If set, only the domains of apps that were created at or before this time match.
         pub app_created: Option<Rfc3339>,
     }
 

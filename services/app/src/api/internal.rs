@@ -55,9 +55,9 @@ api_types! {
         /// The folder in the repository.
         #[schemars(transform = TEXT.on())]
         pub path: String,
-        /// Whether the download may use the account's GitHub links.
+        /// Whether the download may use the account's linked GitHub credentials.
         pub uses_links: bool,
-        /// Whether it was given as `source`.
+        /// Whether the version is a script that was given as `source`.
         pub is_script: bool,
     }
 
@@ -79,7 +79,8 @@ api_types! {
         pub is_spa: bool,
         /// Whether there are static files.
         pub has_files: bool,
-        /// The patterns of the paths that never get the single-page fallback. Written since format 5, like those below.
+        /// The patterns of the paths that never get the single-page fallback. This field and the following ones are
+        /// written since format 5.
         #[schemars(transform = ROUTES.on())]
         pub routes: Vec<String>,
         /// The declared headers, with the most specific pattern first.
@@ -88,7 +89,7 @@ api_types! {
         /// The redirects, with the most specific pattern first.
         #[schemars(transform = RULES.on())]
         pub redirects: Vec<RedirectRule>,
-        /// Whether the module's response leaves before the work of `waitUntil` has ended.
+        /// Whether the module's response is sent before the work passed to `waitUntil` has finished.
         pub respond_early: bool,
     }
 
@@ -135,7 +136,8 @@ api_types! {
         /// The digest of its bytes.
         #[schemars(transform = WORD.on())]
         pub digest: String,
-        /// The length of a gzip copy that follows it in the content, or 0 if there is none. Written since format 5.
+        /// The length of the gzip copy that follows the file in the content, or 0 if there is none. Written since
+        /// format 5.
         #[schemars(transform = OFFSET.on())]
         pub gzip_bytes: u64,
     }
@@ -170,7 +172,7 @@ api_types! {
         pub request_id: String,
     }
 
-    /// Returns the first of some files that exists.
+    /// Returns the file at the first of `paths` that exists.
     pub struct FindRequest {
         /// The app's name.
         #[schemars(transform = ID.on())]
@@ -189,7 +191,7 @@ api_types! {
         pub file: Option<File>,
     }
 
-    /// Reads the first piece of a span. It has the fields of `Span`, in the same order.
+    /// Reads the first piece of a byte range of an app's content. It has the fields of `Span`, in the same order.
     pub struct ReadContentRequest {
         /// The app's name.
         #[schemars(transform = ID.on())]
@@ -257,7 +259,7 @@ api_types! {
         /// The piece, if any.
         #[schemars(transform = PIECE.on())]
         pub content: Bytes,
-        /// Further files.
+        /// The files to add to the version.
         #[schemars(transform = FILES.on())]
         pub files: Vec<File>,
     }
@@ -286,7 +288,7 @@ api_types! {
         pub lines: Vec<LogLine>,
     }
 
-    /// Uses another stored version.
+    /// Switches an app to another stored version.
     pub struct SwitchRequest {
         /// The app's name.
         #[schemars(transform = ID.on())]

@@ -99,7 +99,7 @@ api_types! {
         pub port: i32,
         /// `Deploying`, `Running`, `Updating` or `DeploymentError`. The last working version stays in use.
         pub status: String,
-        /// The address of the app's own host, or `backend` if the cluster has no domain for apps.
+        /// The URL of the app's own host. It equals `backend` if the cluster has no domain for apps.
         pub url: String,
         /// The address below the cluster's public URL, where pages are sandboxed and run no script.
         pub backend: String,
@@ -169,7 +169,7 @@ api_types! {
         pub service: App,
     }
 
-    /// Deploys a new version of an app. Visitors get the old one until the new one has answered.
+    /// Deploys a new version of an app. Visitors get the old version until the new one has passed its health check.
     ///
     /// Without a new source, the app's repository is downloaded again, or its files stay the same if it has none. Your
     /// token needs all scopes of the new version.
@@ -283,7 +283,7 @@ api_types! {
         pub regions: Vec<String>,
     }
 
-    /// Holds a name for a year, so that no other account gets it as its id.
+    /// Reserves a name for a year, so that no other account can use it as the id of an app.
     ///
     /// Repeat the call to extend the time.
     pub struct ReserveRequest {

@@ -81,7 +81,7 @@ impl Bundle {
     }
 
     fn add_files(&mut self, folder: &str, files: Files, compresses: bool) -> Result<()> {
-        // The compressed copies get the room that the files leave below the limit of a version.
+        // The compressed copies may use only the space that the uncompressed files leave within a version's size limit.
         let plain_bytes = self.content.len() + files.values().map(Vec::len).sum::<usize>();
         let mut room = if compresses { (BYTES_MAX as usize).saturating_sub(plain_bytes) } else { 0 };
         let is_hidden = |path: &str| path.split('/').any(|name| name.starts_with('.') && name != ".well-known");
@@ -144,7 +144,7 @@ fn detect(files: &Files) -> Result<(Option<String>, Option<String>)> {
 
 fn has_build_script(package: &[u8]) -> bool {
     let text = String::from_utf8_lossy(&wire::text_file::to_utf8(package)).into_owned();
-    // A damaged file must not lead to the sources being published.
+    // Malformed JSON is searched as text, so that a damaged package.json does not cause the sources to be published.
     serde_json::from_str::<serde_json::Value>(&text)
         .map_or_else(|_| text.contains("\"build\""), |package| package["scripts"]["build"].is_string())
 }

@@ -1,7 +1,7 @@
-//! Decides how long browsers may keep a file for which `app.toml` says nothing.
+//! Decides how long browsers may cache a file for which `app.toml` has no rule.
 //!
-//! A file whose name holds a hash of its content is kept for a year. Mistaking a name for a hash would hide updates
-//! from visitors, so doubtful names count as plain.
+//! A file whose name holds a hash of its content is cached for a year. Mistaking a word for a hash would hide updates
+//! from visitors, so an ambiguous name is treated as having no hash.
 
 /// A browser must ask whether its copy is current.
 pub const NONE: &str = "no-cache";
@@ -25,7 +25,8 @@ fn has_hash(path: &str) -> bool {
     if !is_code && !MEDIA.contains(&extension) {
         return false;
     }
-    // webpack and Parcel write names such as `main.3f2a1b9c.chunk.js`. In a picture's name, `20240131a` is a date.
+    // webpack and Parcel write names such as `main.3f2a1b9c.chunk.js`. In the name of a media file a hash needs two
+    // letters, because `20240131a` is a date.
     let is_hexadecimal = |part: &str| {
         let letters = part.bytes().filter(|c| (b'a'..=b'f').contains(c)).count();
         let digits = part.bytes().filter(u8::is_ascii_digit).count();

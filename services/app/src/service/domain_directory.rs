@@ -13,7 +13,8 @@ pub static REVISION: Row<String> = Row::new("domains_revision");
 
 #[derive(Serialize, Deserialize)]
 pub struct Entry {
-    /// The encoded [`sdk::Owner`], by which a message from an app's entity finds its account's domains.
+    /// The encoded [`sdk::Owner`]. It identifies the account's domains when an app's entity sends a message to the
+    /// directory.
     owner: Bytes,
     attachment: Attachment,
 }
@@ -30,7 +31,7 @@ pub fn attach(tx: &mut Tx, AttachRequest { attachment, named, limit }: AttachReq
             return Err(DOMAIN_TAKEN.because(detail));
         }
         _ if of_caller(tx)?.len() >= limit as usize => {
-            let detail = format!("an account may have {limit} domains, which app.domains_per_account sets");
+            let detail = format!("an account may have at most {limit} domains (setting app.domains_per_account)");
             return Err(TOO_MANY_DOMAINS.because(detail));
         }
         _ => {}

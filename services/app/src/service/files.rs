@@ -80,7 +80,7 @@ async fn send(
     let asked = |name: &str| header(request, name).filter(|_| is_found);
     if file.gzip_bytes > 0 {
         headers.push(Header::new("vary", "Accept-Encoding"));
-        // Ranges count the bytes of the plain file.
+        // A range request is never compressed, because its offsets refer to the uncompressed file.
         if header(request, "accept-encoding").is_some_and(accepts_gzip) && asked("range").is_none() {
             headers.push(Header::new("content-encoding", "gzip"));
             (file.at, file.bytes) = (file.at + file.bytes, file.gzip_bytes);

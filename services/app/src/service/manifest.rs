@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub const MANIFEST: &str = "app.toml";
 const HEALTH_BYTES_MAX: usize = 256;
-/// The most names of declared headers, which leaves room for the node's own in a response.
+/// The most distinct header names that an app may declare. It leaves room in a response for the node's own headers.
 const HEADER_NAMES_MAX: usize = 50;
-/// The headers that the node sets, that instruct a proxy, or that reach beyond one app. A name that ends in a hyphen is
-/// a prefix.
+/// The headers that an app may not declare, because the node sets them, they instruct a proxy, or they affect more than
+/// one app. A name that ends in a hyphen is a prefix.
 const RESERVED_HEADERS: [&str; 22] = [
     "accept-ranges",
     "alt-svc",
@@ -83,7 +83,7 @@ impl Manifest {
         if count > RULES_MAX || wire::endpoint::encode(&layout)?.len() > RULES_BYTES_MAX {
             let kib = RULES_BYTES_MAX >> 10;
             return Err(invalid(&format!(
-                "there may be {RULES_MAX} routes, headers and redirects, of {kib} KiB in all"
+                "there may be at most {RULES_MAX} routes, headers and redirects, of {kib} KiB in total"
             )));
         }
         Ok(layout)
@@ -108,7 +108,7 @@ impl Manifest {
             return Err(invalid(&format!("{pattern:.200} has the header {name:.100} twice")));
         }
         if all.iter().map(|rule| &rule.name).collect::<BTreeSet<_>>().len() > HEADER_NAMES_MAX {
-            return Err(invalid(&format!("there may be {HEADER_NAMES_MAX} different headers")));
+            return Err(invalid(&format!("there may be at most {HEADER_NAMES_MAX} different headers")));
         }
         all.sort_by_key(|rule| specificity(&rule.pattern));
         Ok(all)
@@ -153,7 +153,7 @@ fn check_header(HeaderRule { name, value, .. }: &HeaderRule) -> Result<()> {
     } else if !value.bytes().all(|c| c == b' ' || c.is_ascii_graphic()) {
         "must have one line of printable ASCII as its value"
     } else if RESERVED_HEADERS.iter().any(is_reserved) {
-        "cannot be declared, because the node sets it or it reaches beyond this app"
+        "cannot be declared, because the node sets it or it affects more than this app"
     } else if name == "strict-transport-security" && value.to_ascii_lowercase().contains("includesubdomains") {
         "cannot have includeSubDomains, because other apps or the API may be served below this app's host"
     } else {

@@ -26,7 +26,7 @@ pub fn is_route(layout: &Layout, path: &str) -> bool {
     layout.routes.iter().any(|pattern| matched(pattern, path).is_some())
 }
 
-/// Returns the declared headers of a path and of the file that answers it, under any of that file's addresses. For each
+/// Returns the declared headers whose patterns match `path` or any path at which `file` is served. For each header
 /// name, the most specific pattern decides.
 pub fn headers(layout: &Layout, path: &str, file: &str, is_shared_origin: bool) -> Vec<Header> {
     let file = format!("/{file}");

@@ -40,7 +40,7 @@ fn not_uploaded(error: Error) -> Error {
     }
 }
 
-/// Returns the subtype of the media type, and the file.
+/// Draws the avatar, and returns its media subtype, such as `svg+xml`, and the bytes of the file.
 fn draw(req: &GenerateRequest, mut rng: NameRng) -> Result<(&'static str, Vec<u8>)> {
     let background = Color::parse("background", &req.background)?;
     let drawing = match req.style {

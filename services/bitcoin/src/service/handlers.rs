@@ -70,7 +70,7 @@ pub async fn transaction(cx: Cx, request: TransactionRequest) -> Result<Transact
     if hash.len() != 64 || !hash.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         return Err(INVALID_HASH.because("invalid hash"));
     }
-    // A confirmed transaction changes too, when its outputs are spent.
+    // Even a confirmed transaction is cached only briefly, because its outputs may be spent later.
     let start = || ESPLORA.get("/tx").segment(&hash).cache(MINUTE / 2, DAY).per_account();
     let not_found = TRANSACTION_NOT_FOUND.because("transaction not found");
     let reply = start().json::<Tx>(&cx).await.map_err(if_not_found(not_found))?;

@@ -8,7 +8,8 @@ use service_support_common::versions;
 
 /// The value under a key.
 pub static ENTRY: Row<Entry> = Row::new("entry").expiring().large();
-/// The last version of a removed key, which is kept until the clock has passed it. See [`versions`].
+/// The last version of a removed key. Versions are derived from the clock, so it is kept only while it is ahead of the
+/// clock. See [`versions`].
 pub static FLOOR: Row<i64> = Row::new("floor").expiring();
 
 /// A stored value. Its expiry time is stored with the row.

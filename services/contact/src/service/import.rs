@@ -14,8 +14,8 @@ use wire::Outcome;
 /// How many `Create` calls run at once. It is well below what a shard's mailbox holds.
 const CONCURRENT_CREATES: usize = 500;
 
-/// The released `ImportResponse` cannot list skipped contacts, so this version rejects the file if any contact would be
-/// skipped.
+/// The first version of `Import`. Its response cannot list skipped contacts, so it rejects the file if any contact
+/// would be skipped.
 pub async fn import(cx: Cx, req: ImportRequest) -> Result<ImportResponse> {
     // vCard is the default value of `format`, so it may also mean that the caller did not specify a format.
     let format = Some(req.format).filter(|format| *format != Format::Vcard);

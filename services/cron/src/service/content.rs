@@ -46,7 +46,7 @@ pub fn validate(callback: &str, given: Content) -> Result<Content> {
             return Err(BAD_CONTENT.because(format!("headers: {name:?} is given twice")));
         }
     }
-    // The client's own check refuses line breaks, malformed names and the headers that control the connection.
+    // The HTTP client's check refuses line breaks, malformed names and the headers that control the connection.
     let probe = Fetch { headers: headers.clone().into_iter().collect(), ..Fetch::get(callback) };
     probe.check().map_err(|error| BAD_CONTENT.because(error.detail))?;
     if !body.is_empty() {

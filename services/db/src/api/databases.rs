@@ -24,8 +24,8 @@ api_types! {
     /// Create a database, or replace its schema. Sending the same schema again changes nothing.
     ///
     /// The table `orders` of the database `shop` is named `shop/orders` in other calls. New indexes are built, and
-    /// existing records are checked, in the background. A table that is left out keeps its records, and can only be
-    /// read with an ordinary token, emptied or dropped.
+    /// existing records are checked, in the background. A table that the new schema omits keeps its records. It can
+    /// then only be read, emptied or dropped, and end users cannot read it.
     pub struct SetSchemaRequest {
         /// The name of the database: letters, digits, `_` and `-`.
         #[schemars(transform = DATABASE.on())]
@@ -141,7 +141,7 @@ api_types! {
     /// The database is deleted.
     pub struct DropDatabaseResponse {}
 
-    /// Read all records of a database, page by page. The pages are not one snapshot, as a backup is.
+    /// Read all records of a database, page by page. Unlike a backup, the pages are not a consistent snapshot.
     pub struct ExportDatabaseRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]
@@ -173,11 +173,11 @@ api_types! {
         pub cursor: String,
     }
 
-    /// The records that do not fit, among the next 500.
+    /// The records that violate the schema or references, among the next 500 records of the table.
     pub struct ValidateRecordsResponse {
         /// The records, in the order of their creation.
         pub misfits: Vec<Misfit>,
-        /// The cursor for the next page, which may follow an empty one. It is empty on the last page.
+        /// The cursor for the next page. It is empty on the last page. A page can be empty although more pages follow.
         pub cursor: String,
     }
 
@@ -218,7 +218,7 @@ api_types! {
         /// The user's id, or empty if the caller is not signed in.
         #[schemars(transform = USER.on())]
         pub user: String,
-        /// The address that the user has proved, or empty.
+        /// The user's verified email address, or empty.
         #[schemars(transform = USER.on())]
         pub email: String,
         /// The one value to test. If it is empty, all values are returned.

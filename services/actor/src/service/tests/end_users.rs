@@ -1,4 +1,4 @@
-//! What end users can reach and learn.
+//! Tests of what end users can call and see.
 
 use super::*;
 use crate::service::presence::{DIRECT, Note, Presence, ROOM, peer_of};
@@ -15,7 +15,7 @@ fn watch() -> WatchRequest {
 }
 
 #[test]
-fn only_open_methods_can_be_called_and_a_missing_class_looks_closed() {
+fn users_can_call_only_open_methods_and_cannot_tell_whether_a_class_exists() {
     let sandbox = empty().0;
     let try_call = |method: &str| sandbox.call_as_user(&ann(), request("a", json!({})).method(method.into()));
     let missing = try_call("do").unwrap_err();
@@ -42,7 +42,7 @@ fn a_user_sees_refusals_but_not_exceptions() {
 }
 
 #[test]
-fn the_class_decides_who_may_watch_and_is_asked_again() {
+fn the_class_decides_who_may_watch_and_the_permission_is_rechecked() {
     let emit = |sandbox: &Sandbox| drop(call(sandbox, "a", json!({"events": [{"name": "e"}]})).unwrap());
     let closes = |sandbox: &Sandbox| {
         deploy(sandbox, "closed");

@@ -40,7 +40,7 @@ fn only_the_message_that_crashes_becomes_a_dead_letter_and_it_can_be_replayed() 
 }
 
 #[test]
-fn a_message_beyond_a_limit_fails_alone() {
+fn a_message_that_exceeds_a_limit_fails_without_affecting_other_messages() {
     let sandbox = sandbox();
     let (big, timer) = ("x".repeat(60 << 10), json!({"seconds": 99, "method": "do"}));
     for _ in 0..4 {
@@ -84,7 +84,7 @@ fn a_full_inbox_refuses_callers_and_keeps_other_actors_messages_as_dead_letters(
 }
 
 #[test]
-fn a_chain_ends_at_its_depth_and_a_branching_one_within_its_budget() {
+fn a_chain_of_messages_stops_at_the_depth_limit_or_when_its_message_budget_is_spent() {
     let sandbox = sandbox();
     for (key, branches, chain, ends) in [
         ("line", 1, Chain { depth: CHAIN_DEPTH_MAX - 20, budget: 99 }, 1),
@@ -100,7 +100,7 @@ fn a_chain_ends_at_its_depth_and_a_branching_one_within_its_budget() {
 }
 
 #[test]
-fn messages_wait_while_the_engine_is_busy_or_others_use_its_memory() {
+fn messages_wait_while_the_engine_is_busy_or_other_scripts_use_its_memory() {
     let sandbox = sandbox();
     sandbox.provide(Arc::new(engine(|_, _| (vec![], Failure::Busy("busy".into()).into()))));
     send(&sandbox, "a", json!({"tag": 1}));

@@ -19,8 +19,8 @@ use std::time::Duration;
 const CLASS: &str = "Box";
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Runs the class `Box`, whose state is the list of the `tag`s of its messages. A message's arguments are also its
-/// outcome, and its result is the script's text unless they say otherwise.
+/// Simulates the class `Box`, whose state is the list of the `tag`s of its messages. Each message's arguments are
+/// parsed as the outcome to return. If they set no result, the result is the script's source text.
 fn answer(code: &str, invocation: &Invocation) -> Report {
     let body = &invocation.request.as_ref().expect("a request").body.0;
     if code == COUNTER {
@@ -122,13 +122,13 @@ fn delete(sandbox: &Sandbox, key: &str, force: bool) -> Result<DeleteResponse> {
 }
 
 #[test]
-fn the_examples_are_right() {
+fn examples_match_the_actual_replies() {
     let sandbox = empty().0;
     sandbox.provide(Arc::new(SharedGateway(Arc::new(AllowingGateway))));
     sandbox.run_examples();
 }
 
-/// The examples have no caller, and so no scopes.
+/// A gateway that passes every scope check. The examples need it, because they have no caller and therefore no scopes.
 struct AllowingGateway;
 
 impl Gateway for AllowingGateway {
@@ -152,7 +152,7 @@ fn nothing_is_stored_before_format_5() {
 }
 
 #[test]
-fn a_deploy_adds_a_version_only_if_something_changes_and_keeps_what_is_left_out() {
+fn a_deploy_adds_a_version_only_if_something_changes_and_keeps_omitted_settings() {
     let sandbox = empty().0;
     let first = DeployRequest::default().source("one".into()).scopes(vec!["wallet".into()]).timeout(3);
     sandbox.call(first.context(with_scopes(&["admin"]))).unwrap();

@@ -58,7 +58,7 @@ fn a_call_whose_node_is_lost_is_repeated_under_the_same_request_id() {
     assert_eq!(tags(&sandbox, "a").as_array().unwrap().len(), 2);
 }
 
-/// Turns every call away, as the ingress does for a suspended account.
+/// A gateway that refuses every call, as the ingress does for a suspended account.
 struct Suspended;
 
 impl Gateway for Suspended {
@@ -148,7 +148,7 @@ fn a_turn_from_before_a_deletion_cannot_change_the_new_actor() {
 }
 
 #[test]
-fn waiting_messages_meet_the_new_code_and_a_class_can_be_deleted_without_its_state() {
+fn waiting_messages_run_on_newly_deployed_code_and_deleting_a_class_keeps_actor_state() {
     let sandbox = sandbox();
     let waiting = post(&sandbox, "a", 600);
     deploy(&sandbox, "two");

@@ -37,7 +37,7 @@ fn a_turn_goes_to_one_worker_and_is_committed_once() {
 }
 
 #[test]
-fn a_message_waits_for_workers_but_is_a_dead_letter_after_killing_three() {
+fn a_message_waits_for_a_worker_and_becomes_a_dead_letter_after_three_workers_time_out() {
     let sandbox = workers().0;
     send(&sandbox, "a", json!({}));
     (0..50).for_each(|_| sandbox.advance(300 * SECOND));
@@ -51,7 +51,7 @@ fn a_message_waits_for_workers_but_is_a_dead_letter_after_killing_three() {
 }
 
 #[test]
-fn a_slow_worker_loses_its_turn_to_the_next() {
+fn a_slow_worker_cannot_commit_a_turn_that_another_worker_has_taken_over() {
     let sandbox = workers().0;
     send(&sandbox, "a", json!({}));
     let slow = take(&sandbox, 1).remove(0);
@@ -61,7 +61,7 @@ fn a_slow_worker_loses_its_turn_to_the_next() {
 }
 
 #[test]
-fn newer_state_is_left_to_newer_workers() {
+fn a_worker_gets_no_turn_whose_state_version_is_newer_than_its_own() {
     let sandbox = workers().0;
     send(&sandbox, "a", json!({}));
     sandbox.call(commit_of(&take(&sandbox, 2)[0]).state_version(2)).unwrap();

@@ -1,4 +1,5 @@
-//! What a run has done so far. It is stored as JSON in the actor's state and rows, so keep every serde name.
+//! The journal of a workflow run, which records what the run has done so far. It is stored as JSON in the actor's state
+//! and rows, so no serde name may change.
 
 use super::name_and_id;
 use crate::api::Entry;
@@ -12,10 +13,11 @@ use std::time::Duration;
 
 /// The most steps, sleeps and waits of a run. Every turn replays them all.
 pub const STEPS_MAX: usize = 1000;
-/// The most bytes of all results and used signals of a run.
+/// The maximum total size of a run's step results and consumed signals.
 const RESULTS_BYTES_MAX: usize = 2 << 20;
 const ERROR_BYTES_MAX: usize = 1000;
-/// How long after its first attempt a step's calls are certain to be remembered, and so are safe to repeat.
+/// For this long after a step's first attempt, the replies to its calls are certain to be stored, so the calls are safe
+/// to repeat.
 const REPEATABLE_FOR: Duration = JOB_CALLS_KEPT.saturating_sub(Duration::from_secs(12 * 3600));
 /// How long a finished run is kept, unless its workflow says otherwise.
 const KEPT_BY_DEFAULT: Duration = Duration::from_secs(30 * 86_400);
@@ -54,7 +56,8 @@ pub enum StepStatus {
     TimedOut,
     Failed,
     Unknown,
-    /// The run ended first. This is shown but never stored, so that a retried run can continue.
+    /// The run ended before the step finished. This status is shown but never stored, so that a retried run can
+    /// continue.
     Cancelled,
 }
 
@@ -62,7 +65,8 @@ pub enum StepStatus {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct State {
-    /// A random value, from which the ids of attempts and of their calls are made. It differs if the id is used again.
+    /// A random value from which the ids of attempts and of their calls are derived. A later run that reuses this run's
+    /// id gets a different seed.
     pub seed: String,
     pub status: Status,
     pub input: Json,
@@ -83,7 +87,7 @@ pub struct State {
     pub replayed: Option<u32>,
     /// How many attempts have been started.
     pub attempts: u32,
-    /// How many replays in a row have been cut off.
+    /// How many replays in a row have crashed or timed out.
     pub crashes: u32,
 }
 
@@ -98,7 +102,7 @@ pub struct StoredStep {
     pub position: u32,
     /// Its place among the finished steps, starting at 1. A replay hands out results in this order.
     pub order: u32,
-    /// The order of the last result that the function had seen when it asked for this step.
+    /// The `order` of the last result that the workflow function had received when it requested this step.
     pub after: u32,
     /// The signal that a wait is for.
     pub signal: String,
@@ -106,10 +110,12 @@ pub struct StoredStep {
     /// The id of the last attempt.
     pub attempt: String,
     pub attempts: u32,
-    /// The attempts that failed, and those that did not find the step, since the run was started or retried.
+    /// `failures` counts the failed attempts, and `misses` the attempts whose replay did not reach the step. Both are
+    /// reset when a retry of the run repeats the step.
     pub failures: u32,
     pub misses: u32,
-    /// How many attempts each of its calls was refused in. Every refusal gives the call a new request id.
+    /// For each call of the step, the number of attempts in which it was refused. Every refusal gives the call a new
+    /// request id.
     pub refusals: BTreeMap<String, u32>,
     pub result: Json,
     pub error: Option<StepError>,
@@ -183,7 +189,7 @@ impl StepError {
         StepError { is_unknown: true, ..StepError::of(crate::api::LIMIT_EXCEEDED, message) }
     }
 
-    /// Returns the error of an attempt that was cut off.
+    /// Returns the error of an attempt that was interrupted, so that its outcome is unknown.
     pub fn unknown(message: impl Into<String>) -> StepError {
         let unknown = StepError::of(Reason::internal("interrupted"), message);
         StepError { is_unknown: true, is_final: false, ..unknown }
@@ -236,7 +242,7 @@ impl Journal {
         self.steps.values().filter(|step| step.status == StepStatus::Running).count()
     }
 
-    /// Fails if the results of the run would be too large with this one.
+    /// Fails if adding `result` would make the run's results exceed their size limit.
     pub fn check_room(&self, result: &Json) -> Result<(), String> {
         let used: usize = self.steps.values().map(|step| bytes(&step.result)).sum();
         if used + bytes(result) <= RESULTS_BYTES_MAX {
@@ -251,7 +257,7 @@ impl Journal {
         (state.status, state.expires) = (status, Some(state.updated.plus(kept)));
     }
 
-    /// Returns when the run next has something to do without a message.
+    /// Returns the next time at which the run expires, or a sleep, timeout or retry is due.
     pub fn next_due(&self) -> Option<Time> {
         self.state.expires.or_else(|| self.steps.values().filter_map(|step| step.due).min())
     }

@@ -12,17 +12,18 @@ use std::time::Duration;
 pub const START: &str = "start";
 /// The message of the run's timer.
 pub const ALARM: &str = "alarm";
-/// The message with which an attempt ends.
+/// The message that reports the result of an attempt.
 pub const REPORT: &str = "report";
 
-/// The limits of the signals that wait for their `waitFor`.
+/// The limits on stored signals that no `waitFor` has consumed yet.
 const SIGNALS_MAX: usize = 1000;
 const SIGNALS_BYTES_MAX: usize = 128 << 10;
 pub const RETRIES_MAX: u32 = 20;
 const BACKOFF_SECONDS_MAX: f64 = 3600.0;
-/// A step fails when this many attempts have not found it. One miss is normal after a deploy.
+/// A step fails after this many attempts whose replay did not reach it. One such miss is normal after a deploy.
 const MISSES_MAX: u32 = 10;
-/// The most calls of a step whose refusals are counted. Further ones keep their request ids.
+/// Refusals are counted for at most this many calls of a step. Any further calls keep their request ids after a
+/// refusal.
 pub const REFUSALS_MAX: usize = 50;
 
 /// The arguments of any message.
@@ -34,7 +35,7 @@ pub struct Args {
     pub force: bool,
     /// The time for which the timer was set.
     pub due: Time,
-    /// The id of the attempt that reports.
+    /// The id of the attempt that `report` describes.
     pub attempt: String,
     pub report: Report,
 }
@@ -111,15 +112,15 @@ impl Journal {
 
     fn add_signal(&mut self, name: String, value: Json) -> Result<()> {
         self.check_running()?;
-        // A wait that times out returns null, so a signal never does.
+        // A wait returns null when it times out, so a signal without a value is delivered as `true`.
         let signal = (name, if value.0.is_null() { Json(json!(true)) } else { value });
         let signals = &self.state.signals;
         let is_full = signals.len() >= SIGNALS_MAX || bytes(&Json(json!([signals, signal]))) > SIGNALS_BYTES_MAX;
-        // Signals that nothing waits for must not keep out the one that the run needs.
+        // A signal that the run is waiting for is accepted even if unused signals have reached the limit.
         let is_awaited = self.next_wait(&signal.0).is_some() && signals.iter().all(|(name, _)| *name != signal.0);
         if is_full && !is_awaited {
             let kib = SIGNALS_BYTES_MAX >> 10;
-            return Err(TOO_MANY_SIGNALS.because(format!("a run holds {SIGNALS_MAX} unused signals with {kib} KiB")));
+            return Err(TOO_MANY_SIGNALS.because(format!("unused signals are limited to {SIGNALS_MAX} and {kib} KiB")));
         }
         if is_awaited {
             self.end_wait(signal);
@@ -129,8 +130,8 @@ impl Journal {
         Ok(())
     }
 
-    /// Returns the key of the wait that gets a signal. Later waits come first, because an earlier one that is still
-    /// open has usually lost a race.
+    /// Returns the key of the wait that receives a signal. Later waits take precedence, because an earlier wait that is
+    /// still open has usually lost a `Promise.race`.
     fn next_wait(&self, signal: &str) -> Option<String> {
         let is_open = |step: &StoredStep| step.kind == Kind::Signal && step.order == 0 && step.signal == signal;
         let waits = self.steps.iter().filter(|(_, step)| is_open(step));
@@ -149,7 +150,7 @@ impl Journal {
         }
     }
 
-    /// Gives the oldest early signal that is now awaited to its wait, and returns whether there was one.
+    /// Delivers the oldest stored signal that the run is now waiting for, and returns whether there was such a signal.
     pub fn use_signal(&mut self) -> bool {
         let open = self.steps.values().filter(|step| step.kind == Kind::Signal && step.order == 0);
         let awaited: Vec<&String> = open.map(|step| &step.signal).collect();
@@ -159,7 +160,8 @@ impl Journal {
         true
     }
 
-    /// Ends what is due at the timer's time. Using the present instead would let a timeout overtake a waiting signal.
+    /// Ends the sleeps, waits and retry delays that are due at `time`, for which the timer was set. With the current
+    /// time instead, a wait could time out although its signal is already in the inbox.
     fn pass_time(&mut self, time: Time) {
         if !self.is_running() {
             return;
@@ -204,7 +206,7 @@ impl Journal {
                 *step.refusals.entry(call).or_default() += 1;
             }
         }
-        // Only a refusal settles the doubt about an earlier attempt.
+        // If an earlier attempt's outcome is unknown, the step's outcome stays unknown unless this attempt was refused.
         let is_refusal = (400..429).contains(&error.code);
         error.is_unknown |= !is_refusal && step.error.as_ref().is_some_and(|earlier| earlier.is_unknown);
         step.failures += 1;
@@ -216,7 +218,7 @@ impl Journal {
         (step.status, step.error) = (StepStatus::Retrying, Some(error));
     }
 
-    /// Continues a failed run. The steps at whose failure it ended are run again.
+    /// Continues a failed run. The failed steps that ended the run are run again.
     fn retry(&mut self, force: bool, code: &str, now: Time) -> Result<()> {
         if self.state.status != Status::Failed {
             return Err(RUN_NOT_FAILED.because(format!("the run has the status {}", word(self.state.status))));

@@ -59,7 +59,7 @@ pub fn delete_class(tx: &mut Tx, _: DeleteWorkflowRequest) -> Result<DeleteRespo
 pub async fn call(cx: Cx, req: CallRunRequest) -> Result<RunReply> {
     let CallRunRequest { name, id, method, signal, value, force, context } = req;
     let class = format!("{PREFIX}{name}");
-    // Only a new run needs its workflow. The others can be cancelled or deleted without it.
+    // Only starting a run needs the deployed workflow. An existing run can be cancelled or deleted without it.
     let loaded = if method == messages::START { Some(classes::load(&cx, &class).await?) } else { None };
     let args = Json(json!(messages::Args { signal, value, force, ..Default::default() }));
     let reply = runner::call_as(&cx, loaded, CallRequest { class, key: id, method, args, context }, None).await?;
@@ -85,7 +85,7 @@ pub fn list() -> Listing<RunsRequest, Run> {
 /// Stores the part of a turn that ordinary actors do not have. The caller must save the record.
 pub fn commit(tx: &mut Tx, record: &mut Record, changes: RunChanges) -> Result<()> {
     let Some(summary) = changes.summary else {
-        // The turn has deleted the rows and the timer. A record without a state goes once its inbox is empty.
+        // The turn has deleted the run's rows and timer. A record without a state is deleted once its inbox is empty.
         record.state_version = 0;
         tx.delete(&STATE)?;
         return tx.delete(&RUN);

@@ -1,6 +1,7 @@
-//! Replays a workflow's function, and starts what it waits for. `wasm/prelude/workflow.js` is the other side.
+//! Replays a workflow's function, and starts the steps that it waits for. The JavaScript side of this interface is the
+//! prelude, `wasm/prelude/workflow.js`.
 //!
-//! The script's own code can change what the prelude answers, so every limit is checked here too.
+//! The user's script can tamper with the prelude's reply, so every limit is checked here too.
 
 use super::journal::*;
 use super::name_and_id;
@@ -46,7 +47,7 @@ pub struct Wanted {
 pub struct End {
     result: Json,
     error: Option<String>,
-    /// The step whose error it has thrown.
+    /// The step whose error the function has thrown.
     step: String,
 }
 
@@ -99,7 +100,7 @@ impl Journal {
             let (position, policy, state) = (self.steps.len() as u32, wanted.policy.clone(), &mut self.state);
             let step = self.steps.entry(key(wanted.kind, &wanted.name));
             let step = step.or_insert_with(|| wanted.into_step(position, state.updated));
-            // A step that the function has returned without awaiting gets one attempt.
+            // If the function has returned without awaiting a step, that step still gets one attempt.
             let is_wanted = step.status == StepStatus::Pending && (replayed.end.is_none() || step.attempts == 0);
             if is_wanted && in_flight < PARALLEL_STEPS_MAX {
                 step.policy = policy;
@@ -108,7 +109,7 @@ impl Journal {
                 attempts.extend(attempt);
             }
         }
-        // Attempts in flight are awaited, so that a finished run says what each of its steps has done.
+        // The run ends only when no attempt is in flight, so that a finished run shows the outcome of each step.
         let Some(End { result, error, step }) = replayed.end.filter(|_| in_flight == 0) else { return };
         self.end(if error.is_none() { Status::Completed } else { Status::Failed });
         match error {

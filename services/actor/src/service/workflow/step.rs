@@ -1,7 +1,7 @@
 //! The job that makes one attempt of a step (P38).
 //!
-//! If the job's node is lost, the job runs again under the same attempt. Its calls have the same request ids in all
-//! attempts, and a step that may run only once records in the job that it begins.
+//! If the job's node is lost, the job runs again as the same attempt. The step's calls have the same request ids in all
+//! attempts. For a step that may run only once, the job durably records that the step has begun.
 
 use super::journal::{Journal, Kind, StepError, StepStatus, StoredStep, cut, key};
 use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
@@ -24,7 +24,7 @@ use service_support_guest::http::HttpRequest;
 use service_support_guest::run::Guest;
 use std::time::Duration;
 
-/// A job that finds its node busy waits a tenth longer each time, for seven hours in total.
+/// The first delay before a job is retried on a busy node. Each further delay is 10% longer, for seven hours in total.
 const FIRST_WAIT: Duration = Duration::from_millis(200);
 const WAITS: usize = 99;
 const REASON_BYTES_MAX: usize = 64;
@@ -58,7 +58,8 @@ pub fn end(tx: &mut Tx, req: EndStepRequest) -> Result<Done> {
 }
 
 pub async fn run(job: Job, req: RunStepRequest) -> Result<()> {
-    // A job is retried only after a 5xx error, and none of these errors is the step's own.
+    // These errors do not come from the step's code. Each becomes a 503, because a job is retried only after a 5xx
+    // error.
     attempt(&job, req).await.map_err(|error| Error { code: 503, ..error })
 }
 
@@ -85,7 +86,7 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
         true => job.run_once("step", effect).await?,
         false => Report { is_repeated: job.attempt() > 1, ..effect.await? },
     };
-    // The lines come first, so that they can be read once the run has gone on.
+    // Write the log before reporting, so that the lines can already be read when the run continues.
     classes::log(cx, class, id, lines).await;
     cx.call(end.report(Json(json!(report)))).await.map(drop)
 }
@@ -112,9 +113,10 @@ async fn execute(
     let mut report: Report = match ran.result {
         Ok(response) => script::parse(&response).unwrap_or_else(|why| failed(StepError::unstored(why))),
         Err(error) if error.outcome == wire::Outcome::NotRun => return Err(error),
-        // Other guests are at fault, so the attempt is repeated as it is after a lost node.
+        // Other guests are using the engine's memory, so the job repeats this attempt, as it would after losing its
+        // node.
         Err(error) if !step.policy.once && error.detail.starts_with(MEMORY_IN_USE) => return Err(error),
-        // The next replay meets the same error, and fails the run.
+        // The next replay gets the same error, which then fails the run.
         Err(error) if error.is(&BAD_ENV) || error.is(&BAD_CODE) => Report { is_missed: true, ..Report::default() },
         Err(error) => failed(StepError { reason: error.reason.into(), ..StepError::unknown(error.detail) }),
     };

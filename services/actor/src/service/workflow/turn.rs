@@ -12,9 +12,9 @@ use serde_json::{Value, json};
 use service_support_guest::engine::{Failure, Report};
 use std::time::Duration;
 
-/// The most replays of one turn. Each early signal needs one.
+/// The most replays in one turn. Each signal that arrived before its wait needs another replay.
 const REPLAYS_MAX: usize = 16;
-/// A run fails when this many replays in a row have been cut off. Fewer may be the fault of a busy node.
+/// A run fails when this many replays in a row have crashed or timed out. Fewer failures may be caused by a busy node.
 const CRASHES_MAX: u32 = 3;
 const AFTER_CRASH: Duration = Duration::from_secs(1);
 
@@ -30,7 +30,8 @@ struct Progress {
 /// Handles the messages of a turn. `loaded` is the workflow's class, unless it has been deleted.
 pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, RunChanges)> {
     let entity = &actor_id(&turn.class, &turn.key);
-    // If another turn has come between the two reads, this one is not committed.
+    // The journal is read separately from `turn`. If another turn commits between the two reads, this turn's commit
+    // fails.
     let old = match turn.state.0.is_null() {
         true => None,
         false => Journal::decode(cx.call(ReadRunRequest { entity: entity.clone() }).await?)?,
@@ -40,12 +41,13 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, 
     for message in &turn.messages {
         let existed = run.is_some();
         handled.push((message.id.clone(), messages::handle(&mut run, message, &TurnContext { entity, code, now })));
-        // A new run with the same id waits for the next turn, so that the rows of the two never mix.
+        // The run was deleted. A new run with the same id must wait for the next turn, so that the two runs' rows never
+        // mix.
         if existed && run.is_none() {
             break;
         }
     }
-    // All effects belong to the last message that was not refused.
+    // The turn's row writes and its timer are attached to the outcome of the last message that was not refused.
     let last = handled.iter().rposition(|(_, started)| started.is_ok());
     let mut progress = Progress::default();
     if let Some(journal) = run.as_mut().filter(|journal| journal.is_running() && last.is_some()) {
@@ -74,7 +76,7 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, 
 fn alarm(due: Option<Time>, cx: &Cx) -> Timer {
     let timer = Timer::default().name(ALARM.into());
     let Some(due) = due else { return timer };
-    // A timer takes at most ten years, which a clock that is behind could otherwise exceed.
+    // A timer's delay is limited to ten years. The delay could otherwise exceed that if this node's clock is behind.
     let seconds = cx.node_context().now().until(due).as_secs_f64().min(315_360_000.0);
     timer.seconds(seconds).method(ALARM.into()).args(Json(json!(Args { due, ..Args::default() })))
 }
@@ -98,7 +100,8 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
     Ok(Progress { again: Some(journal.state.updated), ..progress })
 }
 
-/// Returns `None` if the replay was cut off and deserves another try. An error means that it could not be started.
+/// Returns `None` if the replay crashed or timed out and should be retried. An error means that it could not be
+/// started.
 async fn replay(
     cx: &Cx,
     loaded: Option<&Loaded>,

@@ -4,7 +4,8 @@ use super::*;
 use sdk::provider::PROVIDER_LIMITED;
 use wire::{Outcome, Source};
 
-/// Returns a sandbox whose server answers a body that contains one of the words with that word's refusal.
+/// Returns a sandbox with a fake model server. Each refusal is a word, a status and a body, and the server sends it if
+/// the request contains that word.
 fn refusing(refusals: &'static [(&'static str, u16, &'static str)], otherwise: &'static str) -> Sandbox {
     let on = recorded();
     on.answer_fetches(move |fetch| {
@@ -16,7 +17,7 @@ fn refusing(refusals: &'static [(&'static str, u16, &'static str)], otherwise: &
 }
 
 #[test]
-fn a_reasoning_model_is_adapted_to_once_and_charged_once() {
+fn a_reasoning_models_quirks_are_remembered_and_resent_requests_are_charged_once() {
     let on = refusing(
         &[
             (
@@ -103,7 +104,7 @@ fn the_check_fails_for_a_model_that_the_server_does_not_have() {
         assert_eq!(on.check_provider().unwrap(), "the server answered (models: 2)");
     }
     on.configure("ai.model", "an-alias");
-    assert!(on.check_provider().unwrap().contains("does not list an-alias of ai.model, but accepts"));
+    assert!(on.check_provider().unwrap().contains("does not list an-alias (set in ai.model), but accepts"));
     for key in ["ai.embedding_model", "ai.model"] {
         on.configure(key, "lama3");
         let detail = on.check_provider().unwrap_err().detail;

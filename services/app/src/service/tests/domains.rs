@@ -38,7 +38,7 @@ fn domains(sandbox: &Sandbox) -> Vec<String> {
 }
 
 #[test]
-fn a_domain_needs_a_record_that_names_the_account_and_follows_that_record() {
+fn a_domain_needs_a_txt_record_for_the_account_and_can_change_owner_when_the_record_changes() {
     let (ours, domain) = (sandbox(), "xn--bcher-kva.test");
     let theirs = ours.account("other");
     [&ours, &theirs].into_iter().for_each(|account| create(account, NAME));
@@ -78,7 +78,7 @@ fn the_clusters_own_hosts_and_malformed_names_are_refused() {
 }
 
 #[test]
-fn domains_are_limited_and_go_with_their_app_but_not_with_an_earlier_one_of_its_name() {
+fn domains_are_limited_and_are_deleted_with_their_app_but_not_with_an_earlier_app_of_the_same_name() {
     let sandbox = sandbox();
     sandbox.configure("app.domains_per_account", "1");
     publish(&sandbox, &[("a.test", "account=local"), ("b.test", "account=local")]);

@@ -122,7 +122,7 @@ fn a_bad_rule_fails_the_deployment_and_names_its_cause() {
         ("redirects.'/a' = { to = '/b', status = 200 }", "status 301"),
         ("redirects.'/a' = { too = '/b' }", "a redirect is"),
         ("routes = ['/api/*']", "need a module"),
-        (&many, "there may be 300"),
+        (&many, "there may be at most 300"),
     ] {
         let error = deploy(&sandbox, &[("index.html", "home"), ("app.toml", manifest)]).error;
         assert!(error.contains(cause), "{manifest}: {error}");

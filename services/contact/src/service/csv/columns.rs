@@ -1,6 +1,6 @@
 //! What the columns of a CSV file mean, judged by their headings.
 //!
-//! A heading is folded and split into words. Numbers and qualifiers such as `home` are set aside, and the remaining
+//! A heading is normalised and split into words. Numbers and qualifiers such as `home` are set aside, and the remaining
 //! words are joined and looked up in [`HEADINGS`]. `Home Phone 2`, `home_phone` and `PHONE (home)` therefore all mean a
 //! phone number with the label `home`.
 
@@ -152,7 +152,7 @@ impl Column {
     }
 }
 
-/// Splits a heading into folded words and numbers.
+/// Splits a heading into words and numbers, in lower case and without accents.
 fn words(heading: &str) -> Vec<String> {
     let mut spaced = String::new();
     for c in heading.chars() {

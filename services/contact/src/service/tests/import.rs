@@ -203,7 +203,7 @@ fn an_address_book_with_photos_is_imported_in_one_call() {
 }
 
 #[test]
-fn during_an_upgrade_the_released_endpoint_reads_the_same_files() {
+fn during_an_upgrade_the_first_version_of_import_reads_the_same_files() {
     let on = Sandbox::new(service());
     on.set_format(sdk::Format::V3);
     let response = on.call_json("Import", json!({"content": "Name;Email\nA;a@example.org"})).unwrap();

@@ -160,7 +160,7 @@ fn a_vcard_written_by_another_program_is_imported() {
 }
 
 #[test]
-fn the_released_import_refuses_a_file_with_one_bad_contact() {
+fn the_first_version_of_import_refuses_a_file_with_one_bad_contact() {
     let on = Sandbox::new(service());
     for bad in ["FN:b", "b", "BEGIN:VCARD", "BEGIN:VCARD\nEND:VCARD"] {
         refused(import(&on, Format::Vcard, &format!("BEGIN:VCARD\nFN:a\nEND:VCARD\n{bad}")), BAD_IMPORT);

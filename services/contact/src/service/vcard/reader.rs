@@ -44,7 +44,7 @@ pub fn read(text: &str) -> Result<Book, String> {
             if property.is("END", "VCARD") {
                 has_end = true;
             } else if property.is("AGENT", "") && properties.next_if(is_begin).is_some() {
-                // Version 2.1 writes an assistant's card inside the card.
+                // In version 2.1, `AGENT` can hold a nested card, such as an assistant's. The nested card is skipped.
                 properties.find(|nested| nested.is("END", "VCARD"));
                 draft.warn("AGENT", NESTED);
             } else if card.len() <= PROPERTIES_MAX {
