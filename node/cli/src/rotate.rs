@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use wire::ids::NodeId;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
-/// The most attempts to reach the meta group's leader, which follow a redirect or a wait for an election.
+/// The most attempts to reach the meta group's leader. Each redirect and each wait for an election uses one attempt.
 const HOPS: usize = 40;
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// An unchanged progress message is repeated after this long.

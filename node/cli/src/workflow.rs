@@ -34,7 +34,7 @@ pub enum Verb {
         /// The signal's value, as JSON
         #[arg(default_value = "null", value_parser = argument, allow_negative_numbers = true)]
         json: Value,
-        /// The id under which the signal is sent once
+        /// The request id; a retry with the same id does not send the signal twice
         #[arg(long, value_name = "ID")]
         request_id: Option<String>,
     },
@@ -70,7 +70,7 @@ pub enum Verb {
     },
 }
 
-/// Options that are left out keep their value when the workflow exists.
+/// When an existing workflow is deployed again, omitted options keep their current values.
 #[derive(Args)]
 pub struct Deploy {
     /// The script

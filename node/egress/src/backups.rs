@@ -1,7 +1,7 @@
 //! The HTTP client with which backups reach an S3 server.
 //!
 //! It follows the `outbound.*` settings. `--outbound`, the address guard and the limits of services' calls do not
-//! apply, because only the operator chooses the server, and none of them must stop a backup.
+//! apply, because only the operator chooses the server, and because they must never block a backup.
 //!
 //! Release 0.1.1 ignored `outbound.proxy` for backups, so a cluster may have a proxy that cannot reach its bucket. If
 //! connecting through the proxy fails, the client therefore tries a direct connection. It then keeps using the route

@@ -5,19 +5,19 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-/// Whom this node calls.
+/// The addresses that this node may call, as set by `--outbound`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Reach {
     /// Public addresses only
     Public,
     /// This machine and private networks too
     Private,
-    /// Nobody
+    /// No outbound calls
     Off,
 }
 
 impl Reach {
-    /// As it is typed.
+    /// Returns the value as it is written after `--outbound`.
     pub fn word(self) -> &'static str {
         match self {
             Reach::Public => "public",
@@ -31,13 +31,14 @@ impl Reach {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Public,
-    /// Of this machine or a network around it: open to [`Reach::Private`].
+    /// An address of this machine or of a private network. It is allowed only with [`Reach::Private`].
     Private,
     /// An address that no server has, or a cloud's metadata service, which hands out its machines' credentials.
     Never,
 }
 
-/// May all of these be dialled? One that may not closes the name: who owns it can answer otherwise at any moment.
+/// Returns whether all addresses that a name resolved to may be dialled. One forbidden address is enough to refuse the
+/// name, because the name's owner can change its DNS answers at any moment.
 pub(super) fn admits(reach: Reach, found: &[SocketAddr], own: &[SocketAddr]) -> bool {
     !found.is_empty() && found.iter().all(|one| is_open(reach, *one) && !is_own(reach, *one, own))
 }
@@ -55,7 +56,8 @@ fn is_open(reach: Reach, address: SocketAddr) -> bool {
     }
 }
 
-/// The cluster's own nodes. Where private addresses are open they and others' servers may share one: there the port decides.
+/// Returns whether the address belongs to one of the cluster's own nodes. When private addresses are allowed, a node
+/// may share its IP address with other servers, so the port must match too.
 fn is_own(reach: Reach, address: SocketAddr, own: &[SocketAddr]) -> bool {
     let ip = address.ip().to_canonical();
     own.iter().any(|node| match reach {
@@ -107,7 +109,7 @@ fn kind_v6(address: Ipv6Addr) -> Kind {
         // AWS's metadata service.
         (0xfd00, 0x0ec2, ..) => Kind::Never,
         (0xfc00..=0xfdff, ..) => Kind::Private,
-        // Protocol assignments with Teredo, ORCHID and benchmarks; documentation.
+        // IETF protocol assignments (including Teredo, ORCHID and benchmarking), and the documentation ranges.
         (0x2001, 0..=0x1ff, ..) | (0x2001, 0x0db8, ..) | (0x3fff, 0..=0x0fff, ..) => Kind::Never,
         (0x2000..=0x3fff, ..) => Kind::Public,
         // Unspecified, IPv4-compatible, local NAT64, discard, link- and site-local, multicast, and unassigned.
@@ -139,7 +141,7 @@ mod tests {
         }
     }
 
-    /// First and last of each range, and the neighbours that are not in it.
+    /// Checks the first and last address of each range, and the addresses just outside it.
     #[test]
     fn every_range_is_classified_from_its_first_to_its_last_address() {
         kinds(Kind::Private, "127.0.0.0 127.0.0.1 127.255.255.255 ::1");

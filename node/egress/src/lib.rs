@@ -70,8 +70,8 @@ pub struct Client {
     connect_timeout: Duration,
 }
 
-/// The limits of one class of targets. Callers' targets and the operator's servers share none, so that slow hosts and
-/// silent nameservers in one class cannot delay the other.
+/// The resolver and the concurrency limits for one class of targets: those that callers choose, or the operator's
+/// servers. The classes share neither, so that slow hosts and unresponsive nameservers in one cannot delay the other.
 #[derive(Clone)]
 struct Lane {
     names: Arc<dyn Names>,

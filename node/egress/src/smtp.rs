@@ -29,7 +29,8 @@ const PREPARE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time limit for sending the content and receiving its confirmation. It is long, because a timeout here leaves the
 /// outcome unknown.
 const CONTENT_TIMEOUT: Duration = Duration::from_secs(180);
-/// A check has to end within the deadline of its call.
+/// The time limit for testing the server without sending a mail. The test must end within the deadline of the call that
+/// asked for it.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
 const QUIT_TIMEOUT: Duration = Duration::from_millis(500);
 /// The enhanced status codes of RFC 3463 and RFC 7505 that say that a recipient does not exist.

@@ -94,7 +94,8 @@ fn server(target: &Target) -> dial::Target<'_> {
     dial::Target { host: &target.host, port: target.port, chosen_by: target.chosen_by }
 }
 
-/// Gives each common failure a reason of its own, because these services report what went wrong.
+/// Gives each common failure its own error reason, because the services that use sockets report the cause to their
+/// callers.
 fn explain(host: &Host, error: DialError) -> Error {
     match error {
         DialError::Refused(error) => error,

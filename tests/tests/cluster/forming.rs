@@ -155,9 +155,9 @@ async fn different_join_lists_are_rejected_with_an_error_that_shows_both() -> Re
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_invalid_join_list_is_a_usage_error() -> Result<()> {
     for (expect, join, told) in [
-        ("3", vec!["127.0.0.1:7071"], "given are 1: 127.0.0.1:7071"),
+        ("3", vec!["127.0.0.1:7071"], "but got 1: 127.0.0.1:7071"),
         ("2", vec!["127.0.0.1:7071", "127.0.0.1:7072"], "not in --join 127.0.0.1:7071, 127.0.0.1:7072"),
-        ("2", vec![], "given are 0"),
+        ("2", vec![], "but got 0"),
     ] {
         let setup = Setup::new(Verb::Start)?.arg("--expect").arg(expect);
         let mut node = join.iter().fold(setup, |setup, address| setup.arg("--join").arg(address)).spawn()?;

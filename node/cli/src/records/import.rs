@@ -105,7 +105,8 @@ impl Writer<'_> {
         Ok(tally)
     }
 
-    /// Removes the rows whose ids are taken. That saves a refused batch for each of them when an import is resumed.
+    /// Removes the rows whose ids already exist in the table. When an import is resumed, each such row would otherwise
+    /// cause a refused batch.
     async fn drop_existing(&self, rows: &mut Vec<Row>) -> Result<(), Failure> {
         if rows.is_empty() {
             return Ok(());

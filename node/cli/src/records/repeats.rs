@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-/// 16 MiB. Of ten million different keys, about 10,000 are kept by mistake.
+/// The size of the Bloom filter, which is 16 MiB. Ten million different keys give about 10,000 false positives.
 const FILTER_WORDS: usize = 1 << 21;
 
 pub struct Repeats {

@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_of_supabase_keeps_its_proof_and_ban_but_not_its_tokens() {
+    fn a_supabase_user_keeps_its_email_verification_and_ban_but_not_its_tokens() {
         let record = json!({
             "id": "u1", "email": "a@example.com", "encrypted_password": "$2a$10$x", "recovery_token": "secret",
             "email_confirmed_at": "2024-01-01T00:00:00Z", "created_at": "2024-01-01T00:00:01.5+00:00",

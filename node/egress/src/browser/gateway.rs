@@ -1,5 +1,5 @@
 //! The SOCKS5 proxy (RFC 1928) through which one browser reaches the network. The browser passes host names unresolved,
-//! and each is treated as a caller's target. Only TCP is relayed.
+//! and the proxy checks each one like any other address that a caller has chosen. Only TCP is relayed.
 
 use crate::dial::Target;
 use crate::permits::lock;
@@ -19,7 +19,8 @@ use tokio::task::{AbortHandle, JoinSet};
 
 /// The most bytes that one page may send and receive.
 const PAGE_BYTES_MAX: usize = 30 << 20;
-/// The most open connections of one page. They take no permits, since a browser keeps idle connections open.
+/// The most open connections of one page. They do not count against the limits on concurrent outbound calls, since a
+/// browser keeps idle connections open.
 const CONNECTIONS_MAX: usize = 128;
 const FAILURES_KEPT: usize = 256;
 

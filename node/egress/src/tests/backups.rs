@@ -10,7 +10,7 @@ use tokio_rustls::rustls::version::TLS13;
 
 const DENIED: &str = "HTTP/1.1 403 Forbidden\r\n\r\n";
 
-/// Returns the settings with these values, in which loopback is not exempt from the proxy.
+/// Returns settings with these values. They also override `outbound.no_proxy`, so that loopback goes through the proxy.
 fn configured(values: &[(&str, &str)]) -> Arc<Settings> {
     let (settings, values) = (Settings::default(), [("outbound.no_proxy", "other.test")].iter().chain(values));
     settings.replace(values.map(|(key, value)| (key.to_string(), value.to_string())).collect());

@@ -107,7 +107,7 @@ async fn an_operators_server_may_be_private_but_callers_cannot_reach_it() {
     .await;
     let node = Node::new(Reach::Public);
     assert_eq!(node.get(server.url("/here"), operator()).await.unwrap().body, b"mine");
-    // The pool now holds a connection to it.
+    // The pool now holds a connection to the server, which a caller's request must not be able to use.
     assert_eq!(word(&node.get(server.url("/"), FetchOptions::default()).await).0, "forbidden_address");
     assert_eq!(word(&node.get(server.url("/away"), operator()).await), ("forbidden_address", Outcome::Unknown));
     let returned = node.get(server.url("/away"), operator().redirects(Redirects::Return)).await.unwrap();

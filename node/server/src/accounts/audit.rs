@@ -48,7 +48,8 @@ impl Action {
         Ok(Action { endpoint, by: by.clone().unwrap_or_default(), address })
     }
 
-    /// Sends the audit entry in the command's commit. `changes` is empty or starts with a space.
+    /// Sends the audit entry as part of the command's commit. `changes` is appended to the entry's detail, so it must
+    /// be empty or start with a space.
     pub fn record(self, tx: &mut Tx, changes: &str) -> Result<()> {
         let entry = LogRequest::new(&self.by, SERVICE, self.endpoint, format!("account={}{changes}", tx.key()));
         match self.address.filter(|_| tx.is_active(Format::V4)) {

@@ -2,7 +2,7 @@
 //! use them. No client can reach these endpoints. Private keys are encrypted.
 //!
 //! An *order* lasts until the authority has issued or refused a certificate. An *attempt* is one node's work on it. A
-//! new attempt continues the stored order and fences the previous attempt, so a lost node costs no second certificate.
+//! new attempt continues the stored order and fences the previous attempt, so a node failure causes no second order.
 
 use sdk::Format;
 use sdk::prelude::*;
@@ -26,7 +26,8 @@ fn entity<R>(_: &R) -> String {
 /// A later attempt has begun.
 pub const SUPERSEDED: Reason = Reason::conflict("superseded");
 
-/// By host name. A row outlasts its domain, so that removing and adding a domain orders nothing.
+/// The certificates by host name. A row is kept after its domain is removed, so that adding the domain again does not
+/// order a new certificate.
 static CERTIFICATES: Table<String, Stored> = Table::new("certificates").expiring();
 /// The number of orders in each [`Budget`]. A row expires at the end of its period.
 static SPENT: Table<String, u64> = Table::new("certificate_orders").expiring();
@@ -39,7 +40,8 @@ const HOUR: Duration = Duration::from_hours(1);
 const DAY: Duration = Duration::from_hours(24);
 /// The seconds to wait after consecutive failures. Let's Encrypt allows five failed validations of a name in an hour.
 const WAITS_S: [u64; 7] = [10, 60, 300, 1200, 3600, 3 * 3600, 6 * 3600];
-/// Let's Encrypt allows 300 orders in three hours. The rest is left for renewals and for the cluster's own names.
+/// The limit on new orders of all accounts together. Let's Encrypt allows 300 orders in three hours, and the rest of
+/// those is left for renewals and for the cluster's own names.
 const ALL_ACCOUNTS: (u64, Duration) = (200, Duration::from_hours(3));
 /// The label under which the account key is encrypted. The other keys use their host name.
 const ACCOUNT_LABEL: &str = "acme account";
@@ -131,7 +133,7 @@ api_types! {
         pub name: String,
         /// The account that has the domain. It is empty for the cluster's own names, whose orders are not limited.
         pub account: String,
-        /// When that account last proved its control.
+        /// When that account last proved that it controls the domain.
         pub verified: Time,
         pub orders_per_day: u64,
         /// The directory URL of the authority.
@@ -180,7 +182,8 @@ api_types! {
 }
 
 impl Summary {
-    /// Returns whether an attempt should begin. Another authority or a new proof of control ends the wait after a failure.
+    /// Returns whether an attempt should begin. The wait after a failure ends early if the authority has changed or the
+    /// domain has been verified again.
     pub fn is_due(&self, now: Time, authority: &str, verified: Time) -> bool {
         let is_needed = self.issuer != authority || now >= self.renew_at;
         is_needed && (now >= self.retry_at || self.authority != authority || verified > self.tried)
@@ -294,12 +297,14 @@ fn end(tx: &mut Tx, req: EndAttemptRequest) -> Result<Saved> {
     let summary = stored.summary.error(req.error);
     if req.chain.is_empty() {
         let wait = Duration::from_secs(WAITS_S[(stored.failures as usize).min(WAITS_S.len() - 1)]);
-        // An account can end a wait by adding its domain again, but an operator cannot.
+        // An account can end the wait by adding its domain again. An operator cannot do that for the cluster's own
+        // names, so their wait is capped.
         let wait = if order.is_own { wait.min(HOUR) } else { wait };
         let (summary, order) = (summary.retry_at(now.plus(wait)), req.keeps_order.then_some(order));
         return write(tx, &Stored { summary, order, attempt: 0, failures: stored.failures + 1, ..stored });
     }
-    // The second time keeps a clock that is ahead from renewing without pause.
+    // Renew after two thirds of the lifetime. The lower bound prevents constant renewals if the cluster's clock is
+    // ahead.
     let third = req.not_before.until(req.not_after) / 3;
     let renew_at = req.not_before.plus(2 * third).max(now.plus(third.min(DAY)));
     let issuer = summary.authority.clone();
@@ -316,7 +321,8 @@ fn current(tx: &Tx, name: &String, attempt: u64) -> Result<(Stored, Order)> {
 
 fn write(tx: &mut Tx, stored: &Stored) -> Result<Saved> {
     let Summary { name, expires, renew_at, retry_at, .. } = &stored.summary;
-    // If the cluster's clock is far ahead, the renewal is later than the expiry of a certificate that is still valid.
+    // Keep the row at least until its renewal. If the cluster's clock is far ahead, a valid certificate can look
+    // expired before then.
     let needed_until = tx.now().max(*expires).max(*renew_at).max(*retry_at);
     tx.put_at_until(&CERTIFICATES, name, stored, needed_until.plus(DAY))?;
     let revision = tx.random();
@@ -382,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn an_account_that_has_used_up_its_orders_stops_neither_renewals_nor_others() {
+    fn an_account_at_its_order_limit_can_still_renew_and_does_not_block_other_accounts() {
         let sandbox = sandbox();
         assert!(order(&sandbox, &request("old.test", "acme"), true));
         sandbox.advance(60 * DAY);

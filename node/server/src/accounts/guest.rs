@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, Kind};
 
-/// The identity of a function or app that calls the catalogue.
+/// The identity of a guest, which is a deployed function or app, when it calls the cluster's endpoints.
 pub(super) struct Guest {
     /// Its name in the audit log.
     pub name: String,
@@ -42,7 +42,8 @@ pub(crate) fn add_context(
 ) -> Result<Call, Error> {
     let keeps_results = call.endpoint.public_name() == "Call" || call.endpoint.service == "workflow";
     let invoker = match &call.request_id {
-        // Older nodes would treat the invoker as part of the id, and so would a deployment that stores the id.
+        // The invoker is encoded as a prefix of the request id. Older nodes would treat that prefix as part of the id,
+        // and so would a deployment that stores the id.
         _ if active < Format::V5 || !keeps_results => Invoker::Caller,
         RequestId::None => Invoker::Caller,
         RequestId::Session { .. } => Invoker::Session,

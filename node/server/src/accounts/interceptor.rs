@@ -45,8 +45,8 @@ pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
     Ok(Cow::Owned(endpoint))
 }
 
-/// Returns the kind of call that the limits count an endpoint as. A request to a guest's public URL is a stream only to
-/// carry its bodies, and lasts no longer than a handler.
+/// Returns the kind under which an endpoint counts against the limits. A request to the public URL of a function or app
+/// counts as a handler: it is a stream only to carry the HTTP bodies, and lasts no longer than a handler.
 pub fn charged_kind(endpoint: &Endpoint) -> Kind {
     if endpoint.name == VISIT { Kind::Handler } else { endpoint.kind }
 }
@@ -168,9 +168,9 @@ pub fn record(inside: &Arc<dyn Dispatch>, caller: &Caller, active: Format, call:
     tokio::spawn(log(inside.clone(), line, address(caller, active)));
 }
 
-/// Adds a call that destroys a whole collection to the audit log. The entry is written before the call runs, so that its
-/// time is one to restore to, and so that a crash does not lose it. The call waits only briefly, because deleting data
-/// must remain possible when the audit log cannot be written.
+/// Records in the audit log a call that destroys a whole collection. The entry is written before the call runs, so that
+/// a restore to the entry's time brings the data back, and so that a crash does not lose the entry. The call waits only
+/// briefly, because deleting data must remain possible when the audit log cannot be written.
 pub async fn record_first(inside: &Arc<dyn Dispatch>, caller: &Caller, active: Format, call: &Call, target: String) {
     let user = caller.end_user().id.clone();
     let detail = if user.is_empty() { target } else { format!("user={user} {target}") };

@@ -81,7 +81,7 @@ async fn ask_as<R: Request>(
     };
     match inside.call(call).await? {
         Answer::Reply(reply) => wire::endpoint::decode(&reply),
-        _ => unreachable!("it is no stream, and may not be stale"),
+        _ => unreachable!("the call is not a stream, and does not allow a stale reply"),
     }
 }
 

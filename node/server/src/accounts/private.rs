@@ -95,7 +95,7 @@ pub struct ErasedRequest {
     pub account: String,
 }
 
-/// A timer that fires when the last call of a deleted account must have ended.
+/// A timer that fires once all calls that were in flight when an account was deleted must have ended.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct QuietRequest {

@@ -34,9 +34,11 @@ pub struct Quotas {
     window: Window,
     /// A separate window for calls of `account`, so that slow calls of other services do not delay them.
     registry_window: Window,
-    /// A separate window for the calls of actors' workers, because calls that wait for a worker may fill the first one.
+    /// A separate window for the calls of actors' workers, because calls that wait for a worker may fill the main
+    /// window.
     worker_window: Window,
-    /// The smaller window that applies while the account yields to other accounts.
+    /// A smaller limit on concurrent calls, which applies while this account is busy and another account's calls are
+    /// slow. Its permits are called turns (see [`actors::fairness`]).
     turns: Arc<Turns>,
     /// The budget of each service. The empty name stands for all services together.
     budgets: Mutex<BTreeMap<&'static str, Arc<Budget>>>,
@@ -71,7 +73,8 @@ pub struct Share {
     /// The budget of the call's service, and that of all services.
     budgets: [Option<Arc<Budget>>; 2],
     window: Option<OwnedSemaphorePermit>,
-    /// The turns of the caller, unless the call manages accounts or the cluster.
+    /// The account's fairness permits (see [`actors::fairness`]). `None` for a call that manages accounts or the
+    /// cluster.
     turns: Option<Arc<Turns>>,
     turn: Option<Turn>,
     writes: bool,
@@ -113,7 +116,7 @@ impl Share {
             let (Some(quota), Some(budget)) = (quota(name), budget) else { continue };
             if !endpoint.reads && !endpoint.frees && storage::is_full(account, quota) {
                 let detail =
-                    format!("Request blocked. The account stores its quota of {} bytes: delete something", quota.bytes);
+                    format!("Request blocked. The account is at its quota of {} bytes: delete some data", quota.bytes);
                 return Err(STORAGE_QUOTA.refuse(detail).at("v1.blocked"));
             }
             if quota.calls_per_second > 0 {
@@ -136,14 +139,15 @@ impl Share {
         Ok(share)
     }
 
-    /// Waits for a turn, if a call of this kind needs one.
+    /// Waits for one of the account's fairness permits, if a call of this kind needs one.
     pub async fn take_turn(&mut self, kind: Kind, deadline: Instant) {
         if let Some(turns) = &self.turns {
             self.turn = turns.take(kind, deadline.into()).await;
         }
     }
 
-    /// Returns the way to `inside` for a handler, whose calls then take turns in its place.
+    /// Wraps `inside` for running a handler. The handler takes no fairness permit itself, but each call that it makes
+    /// does.
     pub fn for_handler(&self, inside: Arc<dyn Dispatch>) -> Arc<dyn Dispatch> {
         match &self.turns {
             Some(turns) => Arc::new(InTurns(inside, turns.clone())),
@@ -157,7 +161,7 @@ impl Share {
     }
 }
 
-/// Dispatches handlers so that their calls take the caller's turns.
+/// Dispatches handlers so that the calls they make use the fairness permits of the caller's account.
 struct InTurns(Arc<dyn Dispatch>, Arc<Turns>);
 
 impl Dispatch for InTurns {

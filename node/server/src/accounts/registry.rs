@@ -134,7 +134,7 @@ fn set_quotas(account: &mut Account, quotas: Vec<Quota>) -> String {
 fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<Account> {
     let action = Action::of(tx, &req, &req.by)?;
     if BUILT_IN.contains(&tx.key()) {
-        return Err(BAD_NAME.because(format!("account: {} is the cluster's own, and stays", req.account)));
+        return Err(BAD_NAME.because(format!("account: {} is built in and cannot be deleted", req.account)));
     }
     let tombstone = Account { account: req.account, deleted: true, ..Account::default() };
     if !find(tx)?.ok_or_else(|| absent(tx))?.deleted {

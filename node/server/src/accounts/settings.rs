@@ -15,12 +15,12 @@ fn entity<R>(_: &R) -> String {
     "_settings".into()
 }
 
-/// By key.
+/// The encrypted value of each setting, by the setting's key.
 static VALUES: Table<String, SealedValue> = Table::new("settings");
-/// Rises with every change.
+/// A counter that increases whenever a setting changes.
 static REVISION: Row<u64> = Row::new("settings_revision");
 
-/// More settings than any binary declares.
+/// An upper bound on the number of settings. No binary declares this many.
 const SETTINGS_MAX: usize = 10_000;
 
 #[derive(Serialize, Deserialize)]

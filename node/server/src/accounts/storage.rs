@@ -19,7 +19,8 @@ const KEPT: &str = "~replies";
 const REST_MIN: Duration = Duration::from_secs(1);
 /// Measuring reads every row, so a node then pauses for this multiple of the time that it took.
 const REST_FACTOR: u32 = 50;
-/// One measurement may take much longer than a call, or the quota of an account with very many rows would not hold.
+/// The time limit of one measurement. It is much longer than that of a call, because otherwise the quota of an account
+/// with very many rows could not be enforced.
 const MEASURING_MAX: Duration = Duration::from_secs(3600);
 
 /// Returns whether the account has reached this storage quota, according to the last measurement.

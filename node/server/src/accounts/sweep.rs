@@ -8,18 +8,19 @@ use actors::system::account_data::EraseRequest;
 use sdk::{Error, Job, Read, Result, Retry, Service, Tx};
 use std::time::Duration;
 
-/// Of the timer, and of the job.
+/// The name of both the timer and the job.
 const NAME: &str = "sweep";
-/// Added to the longest call, because nodes admit calls for another second and those still have to commit.
+/// The job waits for the longest call deadline plus this margin, because nodes admit calls for another second after the
+/// deletion, and those calls still have to commit.
 const MARGIN: Duration = Duration::from_secs(15);
-/// Each attempt goes on with what is left.
+/// The delays between the job's attempts. Each attempt erases the data that the previous one left.
 const RESTS: [Duration; 60] = [Duration::from_secs(60); 60];
 
 pub fn declare(service: Service) -> Service {
     service.command(quiet).job(sweep)
 }
 
-/// For the command that closes an account.
+/// Sets the timer that starts the job. The command that deletes an account calls this.
 pub fn schedule(tx: &mut Tx) -> Result<()> {
     let (account, due) = (tx.key().to_string(), tx.now().plus(DEADLINE_MAX + MARGIN));
     tx.set_timer(NAME, due, QuietRequest { account })
@@ -47,7 +48,8 @@ mod tests {
 
     static ASKED: AtomicU32 = AtomicU32::new(0);
 
-    /// Stands in for `_.Erase`: in a sandbox a job's calls go by the endpoint's name alone.
+    /// A stand-in for `_.Erase`. It works because the test sandbox routes a job's calls by endpoint name and ignores
+    /// the service.
     #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
     struct Erase {
         account: String,

@@ -8,15 +8,15 @@ use sdk::prelude::*;
 
 /// Calls and errors by day (since 1970) and endpoint.
 static USAGE: Table<(i64, String), (i64, i64)> = Table::new("usage").expiring();
-/// The number of each reporter's last report.
+/// The sequence number of the last usage report from each node process.
 static REPORTED: Table<u64, u64> = Table::new("reported").expiring();
 /// For each bucket, the time up to which its allowance is spent (the "theoretical arrival time" of GCRA, ITU-T I.371).
 static SPENT: Table<String, Time> = Table::new("spent");
 
 const SECOND: i64 = 1_000_000_000;
 const DAY: i64 = 86_400 * SECOND;
-/// The number of batches in which one second's calls are leased. It bounds both the writes and the unused calls that
-/// idle nodes hold.
+/// Nodes lease one second's allowance of calls in this many batches. The number limits both the writes to the registry
+/// and the unused allowance that idle nodes hold.
 const BATCHES: i64 = 10;
 
 pub fn declare(service: Service) -> Service {

@@ -182,7 +182,7 @@ fn old_formats(seen: &Overview) -> Vec<Finding> {
         true => vec![],
         false => vec![finding(
             WARNING,
-            format!("the cluster works in {active} because of {}", list(older.iter().map(|row| row.node))),
+            format!("an old binary on {} keeps the cluster at {active}", list(older.iter().map(|row| row.node))),
             "restart them with the new binary, one at a time; until then any node can be rolled back",
         )],
     }

@@ -26,7 +26,8 @@ api_types! {
 
     /// What was done, or would be.
     pub struct ForceRemoveResponse {
-        /// False if every group can continue. Nothing was done then, and `Remove` removes the nodes without any loss.
+        /// False if no group has lost its quorum. In that case nothing was done, and `Remove` can remove the nodes
+        /// without losing data.
         pub needed: bool,
         /// The nodes that are removed.
         pub nodes: Vec<u64>,
@@ -57,7 +58,7 @@ pub(crate) async fn force_remove(member: &Member, request: ForceRemoveRequest) -
         let known = cluster::meta::eviction::names(meta.nodes.iter().map(|row| &row.node), ", ");
         return Err(REFUSED.refuse(format!("{unknown} is not a node of this cluster; its nodes are {known}")));
     }
-    // Nodes of format 3 hold no leases, so nothing would stop them if they returned.
+    // Before format 4, nodes hold no leases, so nothing would stop a removed node from serving if it came back.
     if meta.active < Format::V4 {
         return Ok(ForceRemoveResponse::default());
     }

@@ -9,7 +9,7 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error};
 
-/// How long the doctor waits for the list.
+/// How long `commons doctor` waits for the list of losses.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// The most unrepaired losses that get a finding of their own.
 const SHOWN_MAX: usize = 20;

@@ -97,7 +97,7 @@ fn the_doctor_names_a_node_that_is_down_and_the_command_to_fix_it() {
     let active = seen.meta.active;
     seen.meta.nodes[0].formats.newest.0 += 1;
     let found = said(&doctor::doctor(&seen, &["cache", "wallet"], None));
-    assert!(found.contains(&format!("the cluster works in {active} because of n2, n3")), "{found}");
+    assert!(found.contains(&format!("an old binary on n2, n3 keeps the cluster at {active}")), "{found}");
     seen.heard.clear();
     assert!(
         said(&doctor::doctor(&seen, &["cache", "wallet"], None)).contains("groups without a leader: 0, 1, 2, 3, 4")

@@ -127,7 +127,7 @@ pub enum AssemblyError {
     Network(std::io::Error),
     #[error("monitoring the disk's free space: {0}")]
     Room(std::io::Error),
-    #[error("keeping what is known of the cluster: {0}")]
+    #[error("accessing this node's copy of the cluster metadata: {0}")]
     Kept(std::io::Error),
     #[error("the cluster's key: {0}")]
     Key(#[from] TrustError),

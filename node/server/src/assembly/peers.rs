@@ -83,7 +83,7 @@ impl Inbound for PeerHandler {
             // Answer as a cluster member regardless of the sender's address list, so that no second cluster is created
             // while this one exists.
             kind::FORM => formation::member(),
-            other => Err(reasons::BAD_BODY.refuse(format!("no call of kind {other}: is this node older?"))),
+            other => Err(reasons::BAD_BODY.refuse(format!("unknown call kind {other}: is this node's binary older?"))),
         }
     }
 

@@ -26,12 +26,13 @@ pub static ARCHIVE_EVERY: Setting = Setting::duration(
 });
 
 const TICK: Duration = Duration::from_secs(1);
-/// How long a scheduled backup waits for the archive's first point.
+/// How long a scheduled backup waits for the log archive to write its first restore point.
 const BEGIN_WAIT: Duration = Duration::from_secs(5);
-/// The wait between the backups that gaps ask for. It doubles while the gaps recur.
+/// The shortest wait between the extra backups that are made to end a gap in the log archive. The wait doubles while
+/// gaps recur.
 const GAP_WAIT_MIN: Duration = Duration::from_secs(15);
 const GAP_WAIT_MAX: Duration = Duration::from_secs(3600);
-/// The archive is late after three intervals, but no sooner than this.
+/// The archive counts as late when it is more than three intervals behind, and also more than this.
 const LATE_MIN: Duration = Duration::from_secs(30);
 /// How long `commons doctor` reports a gap after it has ended.
 const GAP_REPORTED: Duration = Duration::from_secs(24 * 3600);
@@ -41,7 +42,7 @@ pub(super) struct Archive {
     meta: watch::Receiver<Arc<Meta>>,
     meta_group: GroupHandle,
     settings: Arc<Settings>,
-    /// The place for which this node has a first point, while it archives.
+    /// The backup location that this node is archiving to, once it has written its first restore point there.
     begun: watch::Sender<Option<String>>,
     state: Mutex<State>,
 }
@@ -52,7 +53,7 @@ struct State {
     on_since_ns: Option<i64>,
     /// When this node last completed a backup.
     backed_up_ns: i64,
-    /// When it last completed one for a gap, and how long the next must wait.
+    /// When this node last completed a backup to end a gap, and how long the next such backup must wait.
     gap_backup: Option<(Instant, Duration)>,
 }
 
@@ -74,8 +75,8 @@ impl Archive {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the place and the time between points, if the cluster should archive. A restored cluster that is still
-    /// paused must not write to the original's place.
+    /// Returns the backup location and the time between restore points, if the cluster should archive. A restored
+    /// cluster that is still paused must not write to the original cluster's location.
     fn target(&self) -> Option<(String, Duration)> {
         let meta = self.meta.borrow().clone();
         let every = self.settings.duration(&ARCHIVE_EVERY).ok().filter(|every| !every.is_zero())?;
@@ -83,7 +84,7 @@ impl Archive {
         Some((self.settings.require(&schedule::TO).ok().filter(|_| is_on)?, every))
     }
 
-    /// Returns the target if it is this node's turn to archive, and notes whether archiving is on.
+    /// Returns [`Self::target`] if this node leads the meta group, and records whether archiving is on.
     fn duty(&self) -> Option<(String, Duration)> {
         let (target, mut state) = (self.target(), self.state());
         state.on_since_ns = target.as_ref().map(|_| state.on_since_ns.unwrap_or_else(|| SystemEnv.wall_ns()));
@@ -147,8 +148,8 @@ impl Archive {
         }
     }
 
-    /// Returns how much would be lost with all nodes, if archiving is on. Without any point, that is at least the time
-    /// for which it has been on.
+    /// Returns the age of the newest restore point, if archiving is on. Writes of that period would be lost if all
+    /// nodes were lost. Without any restore point, it returns how long archiving has been on.
     pub(super) fn point_age(&self) -> Option<Duration> {
         let on_since_ns = self.state().on_since_ns?;
         Some(age(self.agent.archive_report().restorable_ns.unwrap_or(on_since_ns), SystemEnv.wall_ns()))
@@ -177,10 +178,10 @@ fn finding(report: Report, behind: Duration, every: Duration, now_ns: i64) -> Op
             format!("{late}, because it has no backup to continue from"),
             "wait for the scheduled backup; `commons logs` shows if it fails",
         )),
-        _ if is_late => Some((late, "check that the place in backup.to answers, and is fast enough for the writes")),
+        _ if is_late => Some((late, "check that the backup.to location is reachable and keeps up with the writes")),
         (_, Some(Gap { from_ns, to_ns: Some(to_ns), why })) if age(to_ns, now_ns) < GAP_REPORTED => Some((
             format!("the log archive has a gap from {} to {}, because {why}", Rfc3339(from_ns), Rfc3339(to_ns)),
-            "nothing, unless it recurs; `commons backup list` shows the times that can be restored",
+            "no action is needed unless it recurs; `commons backup list` shows the times that can be restored",
         )),
         _ => None,
     }

@@ -1,4 +1,4 @@
-//! `commons config check backup`, which tests the place that `backup.to` names from the node that is asked.
+//! `commons config check backup`, which tests the `backup.to` location from the node that receives the call.
 
 use super::{Backups, schedule};
 use actors::env::{Env, SystemEnv};
@@ -6,7 +6,7 @@ use backup::{Error, health};
 use bytes::Bytes;
 use std::time::Instant;
 
-/// The name of the check, which is no service's.
+/// The name that selects this check in `commons config check`. It is not the name of a service.
 pub(crate) const NAME: &str = "backup";
 /// The folder of the file that a check writes.
 const FOLDER: &str = "checks";

@@ -52,11 +52,12 @@ const TICK: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(300);
 /// How often the leader checks that a directory still holds the last backup. A disk can be unmounted at any time.
 const LOOK_AT_DIRECTORY: Duration = Duration::from_secs(5);
-/// The same for a bucket, where requests cost money.
+/// How often the leader checks that a bucket still holds the last backup. This is rarer, because requests cost money.
 const LOOK_AT_BUCKET: Duration = Duration::from_secs(300);
 /// The shortest wait before pruning is tried again without a new backup.
 const PRUNE_RETRY: Duration = Duration::from_secs(60);
-/// The reason why pruning failed is cut to this length, so that the cluster records it unchanged, and thus only once.
+/// A pruning error is truncated to this length, so that the cluster stores it unchanged. If the stored text differed,
+/// the node would report the same error again and again.
 const PRUNE_WHY_CHARS_MAX: usize = 400;
 
 pub(super) struct Schedule {
@@ -73,16 +74,17 @@ pub(super) fn interval(settings: &Settings) -> Option<Duration> {
     settings.get(&TO).ok()?.and(settings.duration(&EVERY).ok()).filter(|every| !every.is_zero())
 }
 
-/// What this node knows about the place that `backup.to` names.
+/// What this node knows about the backup location that `backup.to` names.
 struct Target {
     location: String,
-    /// Whether the place has a recent backup of this cluster. It is looked up once, when this node first leads.
+    /// Whether the location has a recent backup of this cluster. It is looked up once, when this node first leads.
     has_backup: Option<bool>,
-    /// The time of this node's last backup there. It counts too, in case the cluster could not record it.
+    /// The time of this node's last backup to the location. The schedule uses it too, in case the cluster could not
+    /// record that backup.
     taken_ns: i64,
     wait: Duration,
     retry_at: Instant,
-    /// When to check next that the place still holds the last backup.
+    /// When to check next that the location still holds the last backup.
     look_at: Instant,
     /// Why pruning has failed, and when to try it again. It does not delay the backups.
     prune_failure: Option<(String, Instant)>,
@@ -176,7 +178,8 @@ impl Schedule {
         let options = create::Options { name, full: false, scheduled: !is_extra };
         let created = create::create(&self.agent, &*store, &options, &|_, _| ()).await;
         if created.is_err() {
-            // The place may be full. Only complete backups count towards `keep`, so failed ones push out none.
+            // The backup may have failed for lack of space, so prune anyway. Only complete backups count towards
+            // `keep`, so a failed backup never causes a complete one to be deleted.
             self.prune(&*store, keep, target).await;
         }
         let made = created?.manifest;
@@ -202,9 +205,9 @@ impl Schedule {
         });
     }
 
-    /// Checks that the place still holds the last scheduled backup. If it does not, the same name now leads somewhere
-    /// else, such as to the node's own disk. That is reported until the missing backup is back or the operator confirms
-    /// the place.
+    /// Checks that the backup location still holds the last scheduled backup. If it does not, the same path now leads
+    /// somewhere else, such as to the node's own disk. That is reported until the missing backup is back or the
+    /// operator confirms the location.
     async fn look_for_last(&self, store: &dyn Store, target: &mut Target) -> Result<(), backup::Error> {
         let known = self.meta.borrow().backup_health.clone();
         let is_here = |backup: &ScheduledBackup| backup.location == target.location;
@@ -218,7 +221,8 @@ impl Schedule {
             Some(missing) => (!health::holds(store, &missing).await?).then_some(missing),
             None => lost.clone(),
         };
-        // The operator may have confirmed the place meanwhile, and an unchanged finding must not undo that.
+        // Report only a change. The operator may have confirmed the location meanwhile, and repeating the old report
+        // would undo that.
         if missing != known.missing {
             self.report(Report::Missing(missing)).await;
         }
@@ -240,8 +244,8 @@ impl Schedule {
     }
 }
 
-/// Opens the place of scheduled backups. Only the last directory of a path may be missing. Otherwise a disk that is not
-/// mounted would be replaced by a directory on the node's own disk.
+/// Opens the location of scheduled backups. Only the last directory of a path may be missing. Otherwise, if the backup
+/// disk were not mounted, the backups would go to a new directory on the node's own disk.
 pub(super) async fn open(settings: &Arc<Settings>, location: &str) -> Result<Box<dyn Store>, backup::Error> {
     if let Some(parent) = Path::new(location).parent().filter(|parent| parent.is_absolute()) {
         let checked = parent.to_path_buf();

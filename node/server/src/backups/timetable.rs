@@ -11,8 +11,8 @@ pub(super) struct Timetable {
 }
 
 impl Timetable {
-    /// Whether no backup has become due since the one that was taken at `taken_ns`. One that is dated in the future must
-    /// not hold up the schedule.
+    /// Returns whether the backup taken at `taken_ns` is recent enough that no new one is due. A backup that is dated
+    /// in the future does not count, so that it cannot hold up the schedule.
     pub(super) fn is_current(self, taken_ns: i64, now_ns: i64) -> bool {
         let every = self.every.as_nanos() as i128;
         let since_due = self.at.map_or(every - 1, |at| (i128::from(now_ns) - at.as_nanos() as i128).rem_euclid(every));

@@ -31,10 +31,10 @@ pub enum CachedMetaError {
     #[error("{}: {error}", path.display())]
     File { path: PathBuf, error: io::Error },
     #[error(
-        "wrong secret: {} belongs to a cluster with another one ({error}). Give this node that cluster's secret with --secret-file", path.display()
+        "wrong secret: {} belongs to a cluster with a different secret ({error}). Give this node that cluster's secret with --secret-file", path.display()
     )]
     Sealed { path: PathBuf, error: TrustError },
-    #[error("{} does not decode ({why}): it is damaged, or of a newer version of this program", path.display())]
+    #[error("cannot decode {} ({why}): it is damaged, or was written by a newer release", path.display())]
     Layout { path: PathBuf, why: String },
 }
 

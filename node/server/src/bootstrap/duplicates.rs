@@ -49,8 +49,8 @@ async fn ask(address: &str, identity: &Identity, keyring: &Keyring) -> Option<St
     }
 }
 
-/// Ends this process once gossip shows another with the same node id. The check at start misses one that was
-/// unreachable.
+/// Ends this process once gossip shows another process with the same node id. This catches a duplicate that was
+/// unreachable during the check at startup.
 pub async fn watch(data: PathBuf, gossip: Arc<OnceLock<Gossip>>) {
     let mut looks = tokio::time::interval(EVERY);
     loop {

@@ -90,7 +90,7 @@ impl<'a> Joiner<'a> {
                 Ok(MetaResponse::Refused(why)) => return Err(Refused { by: address, why }),
                 Ok(MetaResponse::NotYet(why)) => waits.push(format!("{address}: {why}")),
                 Ok(MetaResponse::Elsewhere(Some((node, listen)))) => {
-                    waits.push(format!("{address}: {node} at {listen} may know"));
+                    waits.push(format!("{address}: it redirects to {node} at {listen}"));
                     if !self.addresses.contains(&listen) {
                         self.addresses.push(listen);
                     }
@@ -116,7 +116,7 @@ impl<'a> Joiner<'a> {
             return Ok(());
         }
         let why = if all(transport::OTHER_SECRET) {
-            "wrong secret: this node's is not that of the cluster there. Give it that one with --secret-file".into()
+            "wrong secret: the cluster uses a different one. Give this node that secret with --secret-file".into()
         } else if all(transport::OTHER_FORMAT) {
             waits[0].clone()
         } else {

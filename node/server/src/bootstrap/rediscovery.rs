@@ -12,7 +12,7 @@ use wire::ids::{ClusterId, GroupId};
 
 const EVERY: Duration = Duration::from_secs(2);
 
-/// Runs for as long as the node does.
+/// Polls `addresses` for the metadata whenever this node cannot find its cluster, until the node stops.
 pub async fn watch(member: Member, cluster: ClusterId, addresses: Vec<String>, keyring: Keyring) {
     let mut ticker = tokio::time::interval_at((Instant::now() + EVERY).into(), EVERY);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -19,8 +19,8 @@ use wire::ids::{ClusterId, NodeId};
 
 const EVERY: Duration = Duration::from_secs(1);
 
-/// The file in the data directory that records the address of another copy. Without it, copies that are restarted
-/// automatically could take turns in serving.
+/// The file in the data directory that records the address of another restored copy of the cluster. Without this
+/// record, two copies that are restarted automatically could each serve while the other is down.
 const FILE: &str = "other-copy";
 
 /// A node at a `--join` address has this node's secret, but belongs to another cluster.
@@ -37,7 +37,8 @@ pub struct OtherCopy {
     file: PathBuf,
 }
 
-/// Whether the cluster was restored, and no node has joined it yet. One that has grown is evidently the one in use.
+/// Returns whether the cluster was restored and no node has joined it yet. A restored cluster that other nodes have
+/// joined is evidently the copy in use.
 pub fn is_lone_copy(meta: &Meta) -> bool {
     meta.nodes.len() == 1 && meta.backup_health.origin.as_ref().is_some_and(|origin| !origin.recovered)
 }

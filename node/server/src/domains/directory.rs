@@ -85,7 +85,7 @@ impl Directory {
         };
         match self.router.call(call).await? {
             Answer::Reply(reply) => (endpoint.response_to_json)(&reply),
-            _ => unreachable!("it is no stream, and may not be stale"),
+            _ => unreachable!("the call is not a stream, and does not allow a stale reply"),
         }
     }
 }

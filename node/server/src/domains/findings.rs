@@ -8,7 +8,7 @@ use wire::Rfc3339 as Time;
 const LISTED_MAX: usize = 10;
 
 impl Domains {
-    /// Returns the orders that fail and the certificates that have expired.
+    /// Returns a finding for each failing order and each expired certificate.
     pub fn findings(&self) -> Vec<Finding> {
         findings(&self.latest(), now())
     }

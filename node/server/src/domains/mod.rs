@@ -136,9 +136,10 @@ impl Domains {
         Some((snapshot.certificates.get(name)?.clone(), snapshot.summaries.get(name)?.expires > now()))
     }
 
-    /// Returns the answer to an HTTP challenge. It is read from the cluster, because the authority asks at once.
+    /// Returns the answer to an HTTP challenge. It is read from the cluster and not from this node's copy, because the
+    /// authority requests it as soon as it has been stored.
     pub async fn challenge(&self, router: &dyn Dispatch, host: &str, token: &str) -> Result<Option<String>, Error> {
-        // A domain may have been added a moment ago, so this node does not have to know it.
+        // The host is not looked up in this node's copy of the domains, because it may have been added a moment ago.
         if !self.uses_acme() || !site::is_domain(host) {
             return Ok(None);
         }

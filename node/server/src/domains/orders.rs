@@ -20,14 +20,14 @@ const SWEEP_EVERY: Duration = Duration::from_secs(20);
 const ATTEMPTS_MAX: usize = 8;
 const ERROR_CHARS_MAX: usize = 500;
 
-/// Returns whether this node does the work now. A restored cluster has the original's domains, and does none of it
-/// until it is resumed.
+/// Returns whether this node should order certificates and remove domains now. A restored cluster has the original
+/// cluster's domains, so it does neither until it is resumed.
 fn is_in_charge(node: &Node) -> bool {
     let meta = node.meta.borrow().clone();
     meta.active >= Format::V5 && !meta.backups.paused && node.meta_group.leading().is_some()
 }
 
-/// Starts the attempts that are due, for ever.
+/// Runs a loop that starts an attempt for each certificate that is due.
 pub async fn run(domains: Arc<Domains>, node: Arc<Node>) {
     let settings = node.resources.get_or_default::<Settings>();
     let (mut attempts, mut by_account) = (JoinSet::new(), BTreeMap::<String, AbortHandle>::new());
@@ -89,8 +89,8 @@ async fn attempt(node: &Node, begin: BeginAttemptRequest) -> Result<(), Error> {
     ask(&*node.router, &end, deadline()).await.map(drop)
 }
 
-/// Removes the domains of deleted accounts, for ever. Erasing an account does not reach them, because the directory
-/// belongs to the cluster.
+/// Periodically removes the domains of deleted accounts. Erasing an account does not delete its domains, because the
+/// directory of domains belongs to the cluster.
 pub async fn forget_deleted_accounts(node: Arc<Node>, directory: Arc<Directory>) {
     let (mut revision, mut accounts) = (String::new(), BTreeSet::new());
     loop {

@@ -32,7 +32,8 @@ pub async fn run(domains: Arc<Domains>, node: Arc<Node>, directory: Arc<Director
     loop {
         let (mut is_read, is_supported) = (true, node.meta.borrow().active >= Format::V5);
         if is_supported {
-            // The two are in different groups, and one must stay current while the other has no leader.
+            // Domains and certificates are stored in different Raft groups. They are read independently, so that one
+            // stays current while the other's group has no leader.
             let read = [replica.read_domains(&directory).await, replica.read_certificates(&node, &settings).await];
             for error in read.into_iter().filter_map(Result::err) {
                 tracing::debug!(%error, "cannot read the cluster's domains or certificates");

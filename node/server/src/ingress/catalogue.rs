@@ -110,7 +110,8 @@ impl Catalogue {
         self.user_entries.get(&(endpoint.service, endpoint.public_name()))
     }
 
-    /// Finds an endpoint by the names under which it is declared. Extensions are not found.
+    /// Finds an endpoint by its exact service and endpoint names. It does not find extensions, which are the later
+    /// versions of a released endpoint.
     pub fn exact(&self, service: &str, endpoint: &str) -> Option<&Arc<ResolvedEndpoint>> {
         self.exact_operation(service, endpoint).map(|operation| operation.released())
     }
@@ -124,7 +125,8 @@ impl Catalogue {
         self.services[resolved.endpoint.service][resolved.endpoint.public_name()].operation()
     }
 
-    /// Like [`Catalogue::find`], but also finds extensions, which Rust callers name by their request type.
+    /// Like [`Catalogue::find`], but also finds an endpoint's later versions (extensions), which Rust callers name by
+    /// their request type.
     pub(crate) fn find_any_version(&self, service: &str, endpoint: &str) -> Result<&Arc<ResolvedEndpoint>, Error> {
         let has_it = |entry: &&Entry| entry.extensions.iter().any(|extension| extension.name == endpoint);
         let extension = || self.services.get(service)?.values().find(has_it)?.operation().extension(endpoint);
@@ -162,7 +164,7 @@ impl Catalogue {
     }
 }
 
-/// Groups the public endpoints of one service into operations.
+/// Groups the public endpoints of one service into operations. An operation is an endpoint with its later versions.
 fn entries(table: impl IntoIterator<Item = Endpoint>) -> BTreeMap<&'static str, Entry> {
     let table: Vec<Endpoint> = table.into_iter().filter(|endpoint| !endpoint.internal).collect();
     let released = table.iter().filter(|endpoint| endpoint.extends.is_none());

@@ -1,4 +1,5 @@
-//! Lets users' code call the catalogue. Its calls take the same path as those of a token, with the code's scopes.
+//! Lets deployed code call the cluster's endpoints. Its calls take the same path as calls made with a token, and are
+//! checked against the code's scopes.
 
 use super::{IngressResponse, IngressState, Items, ResolvedEndpoint, json, scopes};
 use crate::deadline::time_for;
@@ -136,7 +137,8 @@ fn as_json(resolved: Arc<ResolvedEndpoint>, items: Items) -> Pieces {
     Box::pin(futures::stream::try_unfold((resolved, items, 0), next))
 }
 
-/// Returns the origin of a guest's calls, so that they are remembered for as long as the invocation may be retried.
+/// Returns the origin with which the request ids of deployed code are tagged. It is chosen so that their replies are
+/// stored for as long as the invocation may be retried.
 pub(super) fn origin(invoker: Invoker, active: Format) -> Origin {
     match invoker {
         Invoker::Session if active >= Format::V5 => Origin::Session,

@@ -54,13 +54,13 @@ pub struct Fields {
     all: Vec<Field>,
     /// Whether a record can have no other fields.
     pub is_closed: bool,
-    /// The columns that go to a field of another name. An empty name leaves the column out. The flag says whether the
-    /// file has the column.
+    /// The `--map` options: a column, the field that it is imported into, and whether the column has been seen in the
+    /// file. An empty field name means that the column is not imported.
     renamed: Vec<(String, String, Cell<bool>)>,
 }
 
 impl Fields {
-    /// Reads a table's definition, as `db.SetSchema` takes it. That of a standalone table is null.
+    /// Reads a table's definition, in the form that `db.SetSchema` takes. It is null for a standalone table.
     pub fn of(table: &Value, renamed: Vec<(String, String)>) -> Fields {
         let root = &table["schema"];
         let schema = resolve(root, root);
@@ -99,7 +99,7 @@ impl Fields {
         self.all.len() > 1
     }
 
-    /// Returns the name that `column` was given, which is empty if it is left out.
+    /// Returns the field name that `--map` gives to `column`. An empty name means that the column is not imported.
     pub fn renamed(&self, column: &str) -> Option<&str> {
         // A file can have `id`, `_id` and `Id` side by side, and leaving out the wrong one would lose the ids.
         let names = |from: &str| from == column || (!is_alike(from, "id") && is_alike(from, column));
@@ -108,7 +108,7 @@ impl Fields {
         Some(to)
     }
 
-    /// Returns a column that was given a name, but has not been asked about.
+    /// Returns a column that `--map` names but that has not been seen in the file.
     pub fn unseen(&self) -> Option<&str> {
         self.renamed.iter().find(|(.., is_seen)| !is_seen.get()).map(|(from, ..)| from.as_str())
     }

@@ -1,4 +1,4 @@
-//! Splits a JSON array, or a sequence of JSON objects, into its items without holding more than one of them.
+//! Splits a JSON array, or a sequence of JSON objects, into its items, with only one item in memory at a time.
 
 use super::text::{ROW_BYTES_MAX, Text};
 use serde_json::{Map, Value};

@@ -59,13 +59,13 @@ pub struct FileArgs {
     /// The character set, such as windows-1252 [default: UTF-8 or UTF-16]
     #[arg(long, value_name = "NAME", value_parser = encoding)]
     encoding: Option<&'static Encoding>,
-    /// The decimal mark, which decides 1,234 [default: as in the other numbers]
+    /// The decimal mark of ambiguous numbers such as 1,234 [default: inferred from the file]
     #[arg(long, value_name = "MARK")]
     decimal: Option<numbers::Mark>,
-    /// The order that decides 01/02/2024 [default: as in the other dates]
+    /// The order of day and month in dates such as 01/02/2024 [default: inferred from the file]
     #[arg(long, value_name = "ORDER")]
     dates: Option<dates::Order>,
-    /// The zone of times that have none, such as UTC or Europe/Berlin
+    /// The time zone to assume for times without one, such as UTC or Europe/Berlin
     #[arg(long, value_name = "ZONE", value_parser = zone)]
     time_zone: Option<TimeZone>,
 }
@@ -119,12 +119,12 @@ impl Source {
         Ok(Source { args, fields, notation, sheet, bar })
     }
 
-    /// Says how the file is read, so that a wrong guess is not silent.
+    /// Describes how the file is interpreted, so that the user can notice a wrong guess.
     pub fn remarks(&self) -> Vec<String> {
         self.sheet.as_ref().map(Sheet::remarks).unwrap_or_default()
     }
 
-    /// Fails if `--map` names a column that a pass over the file has not met.
+    /// Fails if `--map` names a column that was not found while the file was read.
     pub fn check_map(&self) -> Result<(), String> {
         self.fields
             .unseen()
@@ -161,14 +161,14 @@ impl Source {
             if let Some(value) = self.notation.convert(&field, value)?
                 && record.insert(field.name.clone(), value).is_some()
             {
-                return Err(format!("two keys are for the field {:?}: rename one with --map", field.name));
+                return Err(format!("two keys map to the field {:?}: rename one with --map", field.name));
             }
         }
         Ok(record)
     }
 }
 
-/// Returns the field that a column goes to, or `None` if it is left out.
+/// Returns the field that a column is imported into, or `None` if `--map` excludes the column.
 fn field_of(fields: &Fields, column: &str) -> Result<Option<Field>, String> {
     match fields.renamed(column).unwrap_or(column) {
         "" if !column.is_empty() => Ok(None),

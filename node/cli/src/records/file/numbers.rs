@@ -9,10 +9,10 @@ pub enum Mark {
     Comma,
 }
 
-/// The largest integer below which a double is exact.
+/// A double represents every integer below this limit exactly.
 const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
 
-/// Returns the mark under which alone `text` is a number.
+/// Returns the decimal mark that `text` must be using, if it is a valid number with only one of the two marks.
 pub fn evidence(text: &str) -> Option<Mark> {
     match (as_json(text, Mark::Point), as_json(text, Mark::Comma)) {
         (Some(_), None) => Some(Mark::Point),
@@ -21,7 +21,8 @@ pub fn evidence(text: &str) -> Option<Mark> {
     }
 }
 
-/// Reads a number. `mark` decides a text such as `1,234`. Without it, `prefers_point` takes `1.234` as a fraction.
+/// Parses a number. `mark` is the decimal mark to assume for an ambiguous text such as `1,234`. If `mark` is `None` and
+/// `prefers_point` is set, `1.234` is read as a fraction.
 pub fn read(text: &str, mark: Option<Mark>, prefers_point: bool) -> Result<Value, String> {
     let json = match (as_json(text, Mark::Point), as_json(text, Mark::Comma), mark) {
         (None, None, _) => return Err("is not a number".into()),
@@ -43,7 +44,7 @@ pub fn whole(value: Value) -> Value {
     }
 }
 
-/// Returns whether nothing is lost if `text` is stored as a number, as the zero of a ZIP code would be.
+/// Returns whether `text` can be stored as a number without loss. A ZIP code with a leading zero, for example, cannot.
 pub fn is_plain(text: &str, allows_comma: bool) -> bool {
     let unsigned = text.strip_prefix('-').unwrap_or(text);
     let (whole, fraction) = unsigned.split_once(|mark| mark == '.' || (mark == ',' && allows_comma)).unzip();

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 pub struct Sheet {
     header: Header,
-    /// The field of each column, or `None` if the column is left out.
+    /// The field of each column, or `None` if the column is not imported.
     columns: Vec<Option<Field>>,
     /// The number of columns up to the last one that has a name.
     named: usize,
@@ -32,7 +32,7 @@ impl Sheet {
             if let Some(field) = &field
                 && columns.iter().flatten().any(|earlier| earlier.name == field.name)
             {
-                return Err(format!("line {line}: two columns are for the field {:?}: rename one", field.name));
+                return Err(format!("line {line}: two columns map to the field {:?}: rename one", field.name));
             }
             columns.push(field);
         }
@@ -44,7 +44,8 @@ impl Sheet {
         Ok(Sheet { header, columns, named, last_line: 0 })
     }
 
-    /// Reads the whole file, to complete the types of the columns and what `notation` leaves open.
+    /// Reads the whole file to infer the unknown column types, and the decimal mark and date order if `notation` does
+    /// not set them.
     pub fn survey(&mut self, text: &mut Text, notation: &mut Notation) -> Result<(), String> {
         notation.prefers_point = self.header.delimiter != b';';
         let allows_comma = !notation.prefers_point || notation.mark == Some(Mark::Comma);
@@ -80,7 +81,7 @@ impl Sheet {
         Ok(())
     }
 
-    /// Says how the file is read.
+    /// Returns notes for the user on how the file is interpreted.
     pub fn remarks(&self) -> Vec<String> {
         let above = self.header.above.iter().map(|line| format!("line {line} is above the header, and is left out"));
         let typed = self.columns.iter().flatten().filter_map(|field| Some((&field.name, field.kind?.name())));
@@ -127,7 +128,7 @@ impl Sheet {
         let mut record = Record::new();
         for (cell, field) in row.cells.into_iter().zip(&self.columns) {
             let Some(field) = field else { continue };
-            // Some programs quote every cell, so `""` is an empty text only where the field cannot be missing.
+            // Some programs quote every cell, so `""` counts as an empty string only if the field is required.
             if (!cell.text.is_empty() || (cell.is_quoted && field.is_required))
                 && let Some(value) = notation.convert(field, cell.text.into())?
             {

@@ -35,7 +35,7 @@ fn csv(content: impl AsRef<[u8]>) -> Result<Value, String> {
 }
 
 #[test]
-fn files_as_they_are_saved_give_the_same_records() {
+fn different_formats_encodings_and_locales_give_the_same_records() {
     let expected = json!([
         { "id": "1", "full_name": "Zoë, \"Z\"", "zip": "01234", "price": 1234.5, "active": true, "born": "2024-03-14" },
         { "id": "2", "full_name": "=1+1", "zip": "90210", "price": 3, "active": false, "born": "2023-02-01" },
@@ -98,7 +98,7 @@ fn a_broken_file_is_refused_as_a_whole() {
         ("a.csv", b"id,zip\na,\"1\nb,\"2\"\n", "line 2: a quote is never closed"),
         ("a.csv", endless.as_bytes(), "line 2: a quote is never closed"),
         ("a.csv", b"id,zip\na,1\nb,M\xfcller\n", "line 3 is not UTF-8"),
-        ("a.csv", b"id,Zip,zip\n", "line 1: two columns are for the field \"zip\""),
+        ("a.csv", b"id,Zip,zip\n", "line 1: two columns map to the field \"zip\""),
         ("a.csv", b"id,zip,colour\n", "line 1: there is no field \"colour\""),
         ("a.csv", b" \n", "the file is empty"),
         ("a.xlsx", b"PK\x03\x04", "this is a workbook"),
@@ -113,7 +113,7 @@ fn a_broken_file_is_refused_as_a_whole() {
 }
 
 #[test]
-fn options_decide_what_the_file_leaves_open() {
+fn options_resolve_ambiguous_columns_encodings_numbers_and_dates() {
     let args = FileArgs {
         map: vec![("PLZ".into(), "zip".into()), ("Notiz".into(), String::new())],
         encoding: encoding("windows-1252").ok(),

@@ -96,7 +96,8 @@ impl Text {
         Ok(())
     }
 
-    /// The guess is only advice, because a wrong one would silently store other letters.
+    /// Returns the error for bytes that are invalid in the file's encoding. It suggests a detected encoding but does
+    /// not apply it, because a wrong guess would silently store the wrong characters.
     fn malformed(&self) -> String {
         let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
         detector.feed(&self.raw, false);

@@ -1,4 +1,4 @@
-//! Gives the value of a cell, or of a JSON field, the type of its field.
+//! Converts the value of a CSV cell or of a JSON field to the type that the table expects.
 
 use super::dates::{self, Order};
 use super::fields::{Field, Kind};
@@ -10,7 +10,7 @@ use wire::exact;
 /// An error quotes this many characters of a value.
 const QUOTED_CHARS_MAX: usize = 40;
 
-/// How a file writes numbers and dates, where a single value does not show it.
+/// The file's conventions for numbers and dates, which are used to read ambiguous values.
 #[derive(Clone, Default)]
 pub struct Notation {
     pub mark: Option<Mark>,
@@ -34,7 +34,7 @@ impl Notation {
             }
             (Some(Kind::Text | Kind::Id), number) if is_number => exact::print(number.to_string()).into(),
             (Some(Kind::Integer), number) => numbers::whole(number),
-            // SQLite has no other booleans.
+            // SQLite stores booleans as 0 and 1.
             (Some(Kind::Boolean), number) if number == 0 || number == 1 => (number == 1).into(),
             (_, value) => value,
         }))
@@ -70,7 +70,7 @@ fn is_rfc_3339(text: &str) -> bool {
     has_offset && has_seconds && text.parse::<jiff::Timestamp>().is_ok()
 }
 
-/// Returns the type that a cell has by its look, in a column that the schema says nothing about.
+/// Guesses a cell's type from its text, for a column that has no type in the schema.
 pub fn guess(text: &str, allows_comma: bool) -> Kind {
     match text {
         _ if numbers::is_plain(text, allows_comma) => Kind::Number,

@@ -23,7 +23,7 @@ api_types! {
 
     /// What the cluster has recorded about restores.
     pub struct Restores {
-        /// The restores that have begun and not finished. One of a table or of files is listed for a week.
+        /// The restores that have begun and not finished. A restore of a table or of files is listed for a week.
         pub unfinished: Vec<RecordRestoreRequest>,
         /// The restored accounts whose timers are paused.
         pub paused: Vec<String>,
@@ -98,8 +98,8 @@ api_types! {
 }
 
 impl RecordRestoreRequest {
-    /// Returns the flags with which `commons restore` repeats this restore. Without the exact point, it could restore
-    /// what the interrupted one has left.
+    /// Returns the flags with which `commons restore` repeats this restore. They name the exact time, because a later
+    /// restore point could hold the incomplete data that the interrupted restore left behind.
     pub fn flags_to_repeat(&self) -> String {
         format!("--at {}{}", self.point, if self.part.is_empty() { " --replace" } else { "" })
     }

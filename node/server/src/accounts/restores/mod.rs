@@ -38,7 +38,8 @@ const STEPS: &[(&str, bool)] = &[
     ("space.Begin", false),
     ("space.Part", false),
 ];
-/// `commons doctor` must answer although the registry's group has no leader.
+/// The time limit for reading the restores, because `commons doctor` must answer even if the registry's group has no
+/// leader.
 const PROBLEMS_WITHIN: Duration = Duration::from_secs(2);
 
 /// Returns the endpoints of `services` that [`step`] may call.
@@ -69,7 +70,7 @@ pub(crate) async fn step(inside: &dyn Dispatch, steps: &[Endpoint], call: Call) 
         stale_ok: false,
         ..call
     };
-    let Answer::Reply(reply) = inside.call(inner).await? else { unreachable!("a step is no stream, and is not stale") };
+    let Answer::Reply(reply) = inside.call(inner).await? else { unreachable!("steps never stream or read stale data") };
     let response = (endpoint.response_to_json)(&reply)?.as_object().cloned().unwrap_or_default();
     Ok(RestoreStepResponse { response: JsonObject(response) })
 }

@@ -12,7 +12,8 @@ static UNFINISHED: Table<(String, String), RecordRestoreRequest> = Table::new("u
 static PAUSED: Table<String, bool> = Table::new("paused_accounts");
 static DRILL: Row<Drill> = Row::new("drill");
 
-/// An abandoned restore of a part leaves the account usable, so it is not reported for ever.
+/// How long an unfinished restore of a table or of files is reported. The report can expire, because such a restore
+/// leaves the account usable.
 const PART_KEPT: Duration = Duration::from_secs(7 * 86_400);
 const LISTED_MAX: usize = 1000;
 
@@ -22,7 +23,7 @@ endpoints! { account since(Format::V5):
     frees Command UpdateRestores(UpdateRestoresRequest) -> Done, key(entity, "the restores");
 }
 
-/// No account can have this name.
+/// Returns the key of the entity that records the restores. No account can have this name.
 fn entity<R>(_: &R) -> String {
     "_restores".into()
 }

@@ -48,7 +48,7 @@ pub fn next(list: &List, life: u64, before: &Round, now: &Round) -> Next {
         list.others().filter_map(|address| Some(format!("{address}: {}", missing(now.get(address))?))).collect();
     if !list.is_first() {
         if waits.is_empty() {
-            waits.push(format!("{}: it is to found the cluster", list.first()));
+            waits.push(format!("{}: it has not created the cluster yet", list.first()));
         }
         return Next::Wait(waits);
     }
@@ -58,7 +58,7 @@ pub fn next(list: &List, life: u64, before: &Round, now: &Round) -> Next {
             (_, Some((_, found))) if found != Some(life) => {
                 waits.push(format!("{address}: it has not found this process at {} yet", list.own()));
             }
-            (_, Some(_)) => waits.push(format!("{address}: it has said so only once")),
+            (_, Some(_)) => waits.push(format!("{address}: it must confirm again that it has no cluster")),
             _ => {}
         }
     }
@@ -79,7 +79,7 @@ fn missing(heard: Option<&Result<Answer, String>>) -> Option<String> {
         Some(Ok(Answer::Joining)) => {
             Some("it was started with --join and without --expect: start it with the same --expect".into())
         }
-        Some(Ok(Answer::Entering)) => Some("it is just being let into a cluster".into()),
+        Some(Ok(Answer::Entering)) => Some("it is being admitted to a cluster".into()),
         Some(Ok(Answer::Member)) => Some("it belongs to a cluster".into()),
         Some(Ok(Answer::Refused(why)) | Err(why)) => Some(why.clone()),
         None => Some("not asked yet".into()),
@@ -124,7 +124,7 @@ mod tests {
     fn only_the_first_node_ever_creates_the_cluster() {
         let all = round([forming("a:1", ME, None), forming("c:1", 2, Some(ME))]);
         let Next::Wait(waits) = next(&list("b:1"), 1, &all, &all) else { panic!() };
-        assert_eq!(waits, ["a:1: it is to found the cluster"]);
+        assert_eq!(waits, ["a:1: it has not created the cluster yet"]);
     }
 
     #[test]

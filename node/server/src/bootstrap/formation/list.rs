@@ -16,7 +16,7 @@ pub enum ListError {
     #[error("--expect 0: a cluster has at least one node")]
     Nobody,
     #[error(
-        "--expect {expect} wants {expect} different addresses in --join, this node's own among them; given are {}: {}",
+        "--expect {expect} needs {expect} different addresses in --join, including this node's own, but got {}: {}",
         given.len(), shown(given)
     )]
     Count { expect: u16, given: BTreeSet<String> },
@@ -117,9 +117,9 @@ mod tests {
     #[test]
     fn an_invalid_list_gets_an_error_that_names_the_problem() {
         let said = |made: Result<List, ListError>| made.unwrap_err().to_string();
-        assert!(said(list(3, &["a:1", "b:1", "A:1"], "a:1")).contains("given are 2: a:1, b:1"));
+        assert!(said(list(3, &["a:1", "b:1", "A:1"], "a:1")).contains("but got 2: a:1, b:1"));
         assert!(said(list(2, &["a:1", "b:1"], "c:1")).contains("at c:1, which is not in --join a:1, b:1"));
-        assert!(said(list(3, &[], "a:1")).contains("given are 0: none"));
+        assert!(said(list(3, &[], "a:1")).contains("but got 0: none"));
         assert!(said(list(0, &[], "a:1")).contains("--expect 0"));
         assert!(said(list(1, &["b:1"], "a:1")).contains("not in --join b:1"));
         assert!(list(1, &[], "a:1").unwrap().is_first());

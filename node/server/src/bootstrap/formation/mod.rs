@@ -63,7 +63,7 @@ pub async fn form(list: &List, waiting: &Waiting, keyring: &Keyring) -> Result<F
         joiner.say(&waits, || {
             let (founds, command) = (list.first(), list.command());
             format!(
-                "waiting for all nodes of the list before {founds} founds the cluster; start those missing: {command}"
+                "waiting for all listed nodes before {founds} creates the cluster; start the missing ones: {command}"
             )
         });
         before = now;

@@ -62,7 +62,7 @@ impl Waiting {
                 );
             }
             return Answer::Refused(format!(
-                "different lists: it was started with --join {ours}, this node with {theirs}; start all with the same"
+                "different lists: it was started with --join {ours}, this node with {theirs}; give all the same list"
             ));
         }
         let turn = if ask.from == list.first() { Some(self.turn.lock().await) } else { self.turn.try_lock().ok() };
@@ -81,12 +81,12 @@ impl Inbound for Waiting {
         let answer = match what {
             kind::FORM => {
                 let ask = wire::codec::decode(&body);
-                let ask: Ask = ask.map_err(|why| reasons::BAD_BODY.refuse(format!("a node of a list: {why}")))?;
+                let ask: Ask = ask.map_err(|why| reasons::BAD_BODY.refuse(format!("bad formation request: {why}")))?;
                 wire::codec::encode(&self.answer(&ask).await)
             }
             kind::META => wire::codec::encode(&Meta::NotYet(match &self.list {
-                Some(list) => format!("it waits for a cluster of {} itself", shown(list.addresses())),
-                None => "it waits to be let into a cluster itself".into(),
+                Some(list) => format!("it is still waiting to form a cluster of {}", shown(list.addresses())),
+                None => "it is still waiting to join a cluster itself".into(),
             })),
             _ => return Err(reasons::NO_LEADER.refuse("this node belongs to no cluster yet").retry_after_ms(500)),
         };

@@ -76,7 +76,7 @@ pub(super) async fn answer(
         return Ok(handshake::accept(ingress.clone(), parts, admitted));
     }
     if !matches!(parts.method, Method::POST | Method::GET | Method::PUT | Method::PATCH | Method::DELETE) {
-        let refused = METHOD.refuse(format!("{} calls no endpoint: use POST", parts.method)).at("v1");
+        let refused = METHOD.refuse(format!("{} is not supported: use POST", parts.method)).at("v1");
         let mut response = reply::error(&refused);
         response.headers_mut().insert(header::ALLOW, METHODS);
         return Ok(response);

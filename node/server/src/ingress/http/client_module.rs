@@ -1,6 +1,6 @@
 //! Serves `GET /client.js`: the source files of `client/typescript` joined into one module, with this node's endpoints.
 //!
-//! Every origin may load it, even in dev mode, because that is how pages reach a node. It holds only names.
+//! Every origin may load it, even in dev mode, because pages need it to call a node. It reveals only endpoint names.
 
 use super::openapi;
 use crate::ingress::IngressState;
