@@ -38,8 +38,8 @@ impl Contact<'_> {
             let counted = topology.of(group).filter(|placed| counts(placed));
             counted.clone().filter(|placed| (self.hears)(placed.node)).count() * 2 > counted.count()
         };
-        // A node that was the only voter would be the leader. If it is not, the record is out of date, and it stays so
-        // for as long as meta has no quorum.
+        // Ignore a recorded set of voters that names no other node. If this node were still the only voter, it would be
+        // the leader. Otherwise the record is out of date, and stays so for as long as meta has no quorum.
         let has_others = |set: &&BTreeSet<ReplicaId>| {
             topology.of(group).any(|placed| placed.node != self.me && set.contains(&placed.replica))
         };
@@ -53,7 +53,7 @@ impl Contact<'_> {
     pub fn cut_off(&self, group: GroupId) -> Option<CutOff> {
         let can_renew = || Electorates::of(self.meta, &BTreeSet::new()).prevails(self.hears);
         if self.reaches(group) {
-            // A node that has just started is not cut off, because it is about to get its lease.
+            // A node without a lease is not cut off if it can get one, as is the case just after a start.
             return (!(self.has_lease)() && !can_renew()).then_some(CutOff::Node);
         }
         let reaches_any = self.meta.topology.owners().any(|other| self.reaches(other));

@@ -58,7 +58,7 @@ pub struct ProposalId {
 pub enum EntryError {
     #[error("entry of version {0}; this program reads {VERSION}: upgrade it")]
     Newer(u8),
-    #[error("an entry is malformed at its {0}")]
+    #[error("the `{0}` field of a log entry is malformed")]
     Malformed(&'static str),
 }
 

@@ -26,9 +26,9 @@ pub struct LogSlice {
     pub replica: ReplicaId,
     /// The index of the first entry. It is later than the one asked for if the log has been purged.
     pub first: Index,
-    /// The term and the encoded [`Entry`] of each. An entry that changes no rows is empty.
+    /// The term and the encoded [`Entry`] of each log entry. The bytes are empty if the entry changes no rows.
     pub entries: Vec<(Term, Bytes)>,
-    /// Entries after this index may not be committed.
+    /// The last applied index. Entries after it might not be committed yet.
     pub applied: Index,
     /// The memory that [`Group::hold_log`] costs on this replica.
     pub held_bytes: usize,
@@ -59,7 +59,7 @@ pub trait Group: Send + Sync + 'static {
     /// applied on this node.
     fn read(&self, done: ReadDone);
 
-    /// Reads about a megabyte of these entries from this node's replica, if it has a working one.
+    /// Reads up to about a megabyte of the entries at these indexes, if this node has a working replica of the group.
     fn read_log(&self, _indexes: RangeInclusive<u64>, done: LogDone) {
         done(None);
     }

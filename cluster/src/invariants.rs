@@ -20,7 +20,8 @@ pub fn indexes_in_order(flushed: Index, applied: Index, commit: Index, last: Ind
     Err(format!("out of order: flushed {flushed}, applied {applied}, committed {commit}, last {last}"))
 }
 
-/// Checks that a writer's clock never decreases between entries (P13). Meta is exempt, because nothing there uses it.
+/// Checks that a writer's clock never decreases between entries (P13). The meta group is exempt, because it does not
+/// use that clock.
 pub fn clock_never_falls(group: GroupId, writer: &str, before_ns: i64, now_ns: i64) -> Result<(), String> {
     if group == GroupId::META || before_ns <= now_ns {
         return Ok(());

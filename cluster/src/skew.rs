@@ -93,10 +93,10 @@ impl Skew {
 
     /// Compares our clock with those of `others`.
     ///
-    /// A node that has just started needs a peer's agreement first. A running node follows a jump slowly, but one that
-    /// starts a day ahead would expire request ids and fire timers at once, and one that starts a day behind would
-    /// write expiry times that have already passed for the others. If `alone` is set, the node is a group's only voter,
-    /// and then waits for no peer but still uses the samples that it has.
+    /// A node that has just started needs a peer's agreement first. A running node adjusts only gradually to a jump of
+    /// the system clock. But a node that starts a day ahead would expire request ids and fire timers at once, and a
+    /// node that starts a day behind would write expiry times that have already passed for the others. If `alone` is
+    /// set, the node is a group's only voter, and then waits for no peer but still uses the samples that it has.
     pub fn status(&mut self, others: &[NodeId], alone: bool, now: Duration) -> SkewStatus {
         let heard = others.iter().filter(|peer| self.best(**peer, now).is_some()).count();
         let is_new = !self.agreed;
@@ -151,7 +151,7 @@ impl Skew {
 }
 
 impl SkewStatus {
-    /// Whether the node may answer from its own rows.
+    /// Whether the node's clock is accurate enough for it to serve requests from its own replicas.
     pub fn serves(self) -> bool {
         matches!(self, SkewStatus::Fine | SkewStatus::Unclear(_))
     }

@@ -49,11 +49,11 @@ impl Replica {
             MsgPropose => !mutants.has(Mutant::PeersPropose),
             // Only this node may request a transfer of its leadership.
             MsgTransferLeader => true,
-            // A snapshot arrives through `Staged`, together with its rows (Raft §3).
+            // A snapshot is accepted only as `Input::Staged`, together with its rows (Raft §3).
             MsgSnapshot => true,
-            // P25: a replica that has just started may have granted a lease before its restart. A vote for a leadership
-            // transfer is exempt, because that leader has given up its lease (Raft §6) and such votes bypass leases
-            // anyway.
+            // P25: a replica that has just started refuses votes, because it may have granted a lease before its
+            // restart. A vote for a leadership transfer is exempt, because the old leader has given up its lease
+            // (Raft §6) and such votes bypass leases anyway.
             MsgRequestVote | MsgRequestPreVote => {
                 let handed_over = message.context == *raft::CAMPAIGN_TRANSFER;
                 now < self.refuse_votes_until && !handed_over && !mutants.has(Mutant::NoRefusal)

@@ -1,4 +1,5 @@
-//! The queue of readies whose write is in flight, with the messages that may be sent only after that write (Raft §1.6).
+//! The queue of raft-rs `Ready` values whose write is in flight, with the messages that may be sent only after that
+//! write (Raft §1.6).
 
 use super::effect::BatchId;
 use raft::eraftpb as pb;
@@ -6,7 +7,8 @@ use std::collections::VecDeque;
 
 /// A `Ready` that raft-rs has returned and that has not been reported as persisted yet.
 pub(super) struct Pending {
-    /// The batch it waits for; `None` while its group's writes are held for a flip (Raft §3).
+    /// The batch that it waits for. It is `None` while the group's writes are held back until a snapshot's rows become
+    /// live (Raft §3).
     pub(super) batch: Option<BatchId>,
     /// The number that raft-rs gave to the `Ready`.
     pub(super) number: u64,

@@ -87,7 +87,8 @@ impl Replica {
         let raft = &self.node.raft;
         let leads = raft.state == StateRole::Leader;
         let mut peers: Vec<PeerView> = Vec::new();
-        // Use the saved flags until a heartbeat can have been answered, so that a healthy peer never looks inactive.
+        // Use the saved activity flags until peers have had time to answer a heartbeat, so that a healthy peer never
+        // looks inactive.
         let counts_on_before = raft.election_elapsed <= settings.heartbeat_ticks + 1;
         if leads {
             let others = raft.prs().iter().filter(|(id, _)| **id != self.id.0);

@@ -8,13 +8,14 @@ use super::effect::Effect;
 use super::replica::Replica;
 use super::settings::Settings;
 
-/// The budget never makes a log shorter than this fraction of its window.
+/// A log is never purged below `window_bytes_max` divided by this number in order to meet the budget.
 const FLOOR_DIVISOR: usize = 64;
 
 /// Purges a quarter of each log if all together exceed the budget, and requests a flush if that is not enough.
 pub(super) fn limit<'a>(replicas: impl Iterator<Item = &'a mut Replica>, settings: &Settings, out: &mut Vec<Effect>) {
     let floor = settings.window_bytes_max / FLOOR_DIVISOR;
-    // Entries beyond the window are held for a peer or for the archive, which have limits of their own.
+    // Entries beyond `window_bytes_max` do not count. They are retained for a peer or for the archive, and separate
+    // limits apply to them.
     let bytes = |replica: &Replica| replica.node.store().bytes().min(settings.window_bytes_max);
     let mut replicas: Vec<_> = replicas.filter(|replica| bytes(replica) > floor && !replica.installing()).collect();
     let is_over = |replicas: &[&mut Replica]| {
@@ -28,7 +29,8 @@ pub(super) fn limit<'a>(replicas: impl Iterator<Item = &'a mut Replica>, setting
         let keep = floor.max(bytes(replica) / 4 * 3);
         replica.purge(keep, settings);
     }
-    // A flush serves all replicas. It does not help those whose entries are held.
+    // One flush covers all replicas, so request only one. It does not help a replica whose entries are retained for a
+    // peer or for the archive.
     if is_over(&replicas)
         && let Some(longest) = replicas.into_iter().filter(|replica| replica.awaits_flush()).max_by_key(|r| bytes(r))
     {

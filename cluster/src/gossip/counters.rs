@@ -63,7 +63,7 @@ pub struct Counters {
     pub bad_state: u64,
     /// Messages that were not sent, since they fit in no datagram.
     pub too_large: u64,
-    /// Our own datagrams that came back.
+    /// Datagrams that this node received from itself.
     pub own: u64,
     pub send_errors: u64,
     pub receive_errors: u64,
@@ -110,7 +110,7 @@ impl Stats {
     }
 
     pub fn count(&self) -> MutexGuard<'_, Counters> {
-        self.counters.lock().expect("nothing panics while it counts")
+        self.counters.lock().expect("no thread panics while it holds this lock")
     }
 
     /// Counts a dropped datagram. The first drop for each combination of reason and source is logged, and only then
@@ -129,9 +129,9 @@ impl Stats {
         first
     }
 
-    /// Whether this kind and source occur together for the first time.
+    /// Whether this is the first event of this kind from this source, so that it should be logged.
     pub fn first(&self, kind: impl Display, source: IpAddr) -> bool {
-        let mut logged = self.logged.lock().expect("nothing panics while it remembers");
+        let mut logged = self.logged.lock().expect("no thread panics while it holds this lock");
         logged.len() < SOURCES && logged.insert((kind.to_string(), source))
     }
 }

@@ -161,7 +161,8 @@ impl FailureDetector {
         });
     }
 
-    /// Picks the instance that represents each node: the highest incarnation seen alive, preferring a live duplicate.
+    /// Picks the instance that represents each node: the highest incarnation that was seen alive. If several instances
+    /// have that incarnation, a live one is preferred.
     fn latest(&self) -> BTreeMap<NodeId, InstanceId> {
         let mut latest: BTreeMap<NodeId, (InstanceId, Liveness)> = BTreeMap::new();
         for (id, instance) in self.instances.iter().filter(|(_, instance)| instance.met) {

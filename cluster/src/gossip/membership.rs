@@ -97,7 +97,7 @@ impl Scripted {
     }
 
     fn script(&self) -> MutexGuard<'_, Script> {
-        self.0.lock().expect("no script panics half-way")
+        self.0.lock().expect("no thread panics while it holds this lock")
     }
 }
 

@@ -126,13 +126,13 @@ pub enum GossipError {
     AddressInUse { bind: SocketAddr },
     #[error("UDP {bind} cannot be used ({error}): listen elsewhere with --listen")]
     Bind { bind: SocketAddr, error: io::Error },
-    #[error("`{advertise}` is where others should send gossip to, but it has no address ({error})")]
+    #[error("could not resolve the advertised gossip address `{advertise}` ({error})")]
     Advertise { advertise: String, error: io::Error },
     #[error(
         "bound to {bind}, which is every address of this machine: use --advertise to name the one that other nodes should send to"
     )]
     AdvertiseMissing { bind: SocketAddr },
-    #[error("no thread for gossip ({0})")]
+    #[error("could not start the gossip thread ({0})")]
     Thread(io::Error),
 }
 
@@ -174,7 +174,7 @@ impl Gossip {
                 tracing::error!(%error, "gossip stopped unexpectedly");
                 *why.lock().unwrap_or_else(PoisonError::into_inner) = Some(error);
             }
-            // A name server that does not answer must not hold up a stop.
+            // A pending name lookup must not delay the shutdown.
             runtime.shutdown_background();
         };
         let thread = thread::Builder::new().name("gossip".into()).spawn(work).map_err(GossipError::Thread)?;

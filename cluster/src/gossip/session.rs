@@ -49,10 +49,10 @@ pub enum Incoming {
     Introduce(SocketAddr, Vec<u8>),
     /// A hello asked for a message again. The caller must send this datagram.
     Resend(SocketAddr, Vec<u8>),
-    /// The datagram was authentic but has no effect. It was for an earlier incarnation, or is a hello for a forgotten
-    /// message.
+    /// The datagram was authentic but has no effect. It was for an earlier incarnation, or is a hello that asks for a
+    /// message that is no longer kept.
     Stale,
-    /// Our own datagram came back.
+    /// This node received a datagram from itself.
     Own,
 }
 
@@ -265,6 +265,6 @@ fn derive(key: &[u8; 32], node: NodeId, incarnation: Incarnation, token: u64) ->
     let identity: Vec<u8> = [node.0, incarnation.0, token].iter().flat_map(|number| number.to_be_bytes()).collect();
     let derived = Salt::new(HKDF_SHA256, b"commons gossip, a life's key").extract(key);
     let info = [&identity[..]];
-    let derived = derived.expand(&info, &CHACHA20_POLY1305).expect("32 bytes are few for HKDF");
+    let derived = derived.expand(&info, &CHACHA20_POLY1305).expect("32 bytes are within HKDF's output limit");
     LessSafeKey::new(UnboundKey::from(derived))
 }

@@ -50,7 +50,7 @@ impl EncryptedSocket {
 
     /// Returns the nodes that announced their shutdown since the previous call.
     pub fn departures(&self) -> Vec<(NodeId, Incarnation)> {
-        std::mem::take(&mut *self.departures.lock().expect("nothing panics while it takes these"))
+        std::mem::take(&mut *self.departures.lock().expect("no thread panics while it holds this lock"))
     }
 
     fn session(&self) -> MutexGuard<'_, Session> {
@@ -110,7 +110,7 @@ impl EncryptedSocket {
             }
             Ok(Incoming::Bye(node, incarnation)) => {
                 self.stats.count().received += 1;
-                self.departures.lock().expect("nothing panics while it adds one").push((node, incarnation));
+                self.departures.lock().expect("the lock is never poisoned").push((node, incarnation));
                 return None;
             }
             Ok(Incoming::Stale) => {

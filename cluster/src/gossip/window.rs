@@ -27,7 +27,8 @@ impl Window {
         new
     }
 
-    /// Clears the bits up to `number`, which still hold the state of the numbers [`WINDOW`] before them.
+    /// Clears the bits for the sequence numbers above the highest one, up to `number`. The bits are reused, so they
+    /// still describe numbers that are [`WINDOW`] lower.
     fn forget_up_to(&mut self, number: u64) {
         if number - self.highest >= WINDOW {
             self.taken = [0; WORDS];

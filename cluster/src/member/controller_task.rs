@@ -24,7 +24,7 @@ pub(super) async fn run(inner: Arc<MemberState>) {
         let step = |meta: &mut Meta| observed.apply(meta);
         let mut after = (*meta).clone();
         let changed = step(&mut after);
-        // The change was tried on a copy first, because there is usually nothing to write.
+        // The change was tried on a copy of meta first, because there is usually nothing to write.
         if changed.is_err() || after == *meta {
             continue;
         }

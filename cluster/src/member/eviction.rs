@@ -61,8 +61,8 @@ impl Member {
         }
     }
 
-    /// Builds an overview by asking every node, which needs no meta leader. Its `leader` is node 0. Nodes of format 3
-    /// cannot be asked.
+    /// Builds an overview by asking every node, which needs no meta leader. The overview's `leader` is node 0. Returns
+    /// `None` before format 4, because older nodes do not support the request.
     pub async fn overview_without_leader(&self) -> Option<Overview> {
         if self.inner.current_meta().active < Format::V4 {
             return None;
@@ -144,8 +144,8 @@ impl MemberState {
         self.network.heard(node).map_or(since_promise, |silent| silent.min(since_promise))
     }
 
-    /// Stores the eviction of `nodes` durably. The lock is held throughout, so that their leases cannot be renewed in
-    /// between.
+    /// Stores the eviction of `nodes` durably. The lease lock is held throughout, so that their leases cannot be
+    /// renewed between the check of their silence and the write.
     fn record_eviction(&self, nodes: &BTreeSet<NodeId>) -> Result<(), String> {
         let mut lease = self.lock_lease();
         if nodes.is_subset(lease.evicted()) {

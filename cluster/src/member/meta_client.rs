@@ -50,7 +50,7 @@ impl MemberState {
                     next.insert(0, hint);
                     why = format!("{node} does not lead meta and says {hint} might");
                 }
-                Ok(MetaResponse::Elsewhere(_)) => why = format!("{node} knows of no leader of meta just now"),
+                Ok(MetaResponse::Elsewhere(_)) => why = format!("{node} does not currently know the meta leader"),
                 Ok(answer) => return Ok(answer),
                 Err(error) => why = format!("{node}: {error}"),
             }
@@ -73,7 +73,7 @@ impl MemberState {
         }
         let called = self.network.call(node, kind::META, body.clone(), Instant::now() + REQUEST_TIMEOUT);
         let answer = called.await.map_err(|error| error.to_string())?;
-        let answer = wire::codec::decode(&answer).map_err(|why| format!("its answer does not decode: {why}"))?;
+        let answer = wire::codec::decode(&answer).map_err(|why| format!("could not decode its response: {why}"))?;
         if let MetaResponse::Refused(why) = &answer
             && *why == desired_state::removed(self.me())
         {

@@ -21,7 +21,7 @@ impl Member {
                 Ok(encode(&MetaResponse::Refused(desired_state::removed(from))))
             }
             Ok(request) => Ok(encode(&self.inner.serve(request).await)),
-            Err(why) => Err(wire::error::reasons::BAD_BODY.refuse(format!("a question about meta: {why}"))),
+            Err(why) => Err(wire::error::reasons::BAD_BODY.refuse(format!("invalid meta request: {why}"))),
         }
     }
 }
@@ -76,7 +76,7 @@ impl MemberState {
                 match controller.has_enough_reports(&meta, now) {
                     true => MetaResponse::Overview(controller.overview(&meta, self.me(), now)),
                     false => {
-                        MetaResponse::NotYet("it has just begun to lead, and has not heard from every node".into())
+                        MetaResponse::NotYet("the meta leader is new and has not heard from every node yet".into())
                     }
                 }
             }

@@ -150,7 +150,7 @@ impl Member {
             registered,
             parts,
         };
-        // This suspends consensus, if a lease is needed, before the caller connects it to the network.
+        // If this node needs a lease, consensus is suspended here, before the caller connects it to the network.
         inner.renew_lease();
         Member { inner: Arc::new(inner) }
     }

@@ -18,7 +18,7 @@ use wire::ids::{GroupId, NodeId};
 
 /// How often replicas and group memberships are reconciled.
 const TICK: Duration = Duration::from_millis(100);
-/// How often the state is flushed while a replica's removal waits for that.
+/// How often the state is flushed while the removal of a replica is waiting for a flush.
 const FLUSH: Duration = Duration::from_secs(1);
 /// How often the node deletes interrupted snapshots that were not resumed.
 const SWEEP: Duration = Duration::from_secs(1);
@@ -113,8 +113,8 @@ impl MemberState {
         self.fetch_from(1).await;
     }
 
-    /// Asks one node after another until one has a newer version. All meta replicas that this node knows of may have
-    /// left the meta group, and they then receive no updates.
+    /// Asks one node after another until one has a newer version of meta. Asking only the known meta replicas is not
+    /// enough, because all of them may have left the meta group and stopped receiving updates.
     async fn search(&self) {
         self.fetch_from(usize::MAX).await;
     }
@@ -162,7 +162,8 @@ async fn reconcile(inner: Arc<MemberState>) {
         for view in inner.group_views().await.into_iter().filter(|view| view.role == Role::Leader) {
             pressure = pressure.max(view.pressure);
             fully_replicated &= view.copies() >= usize::from(meta.topology.replication);
-            // Use the newest meta, so that a report with a newer version includes all that was done under an older one.
+            // Use the newest meta for each group, so that a report with a newer version of meta already reflects every
+            // change that this node made under an older version.
             inner.reconcile_group(&inner.current_meta(), &view);
         }
         inner.network.set_snapshot_pressure(pressure, fully_replicated);

@@ -99,7 +99,8 @@ impl MemberState {
     /// Advances the rotation if this node leads meta and the next phase is due.
     async fn advance(&self, keyring: &Keyring, meta: &Meta) {
         let (now_s, mut trial) = (now_s(), meta.clone());
-        // Try on a copy first, because there is usually nothing to write. (Each rewrap gives different bytes.)
+        // Try the change on a copy of meta first, because there is usually nothing to write. (Encrypting the data key
+        // again gives different bytes each time.)
         if !self.leads_meta() || advance_rotation(&mut trial, keyring, now_s).is_err() || trial == *meta {
             return;
         }
@@ -111,7 +112,7 @@ impl MemberState {
 
     pub(super) async fn begin_rotation(&self, asked: Begin) -> MetaResponse {
         let Some(keyring) = self.network.keyring() else {
-            return MetaResponse::Refused("this node works without a secret".into());
+            return MetaResponse::Refused("this node runs without a cluster secret".into());
         };
         let begun = self.update(move |meta| rotation::begin(&mut meta.rotation, asked, keyring, now_s()));
         begun.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)))
@@ -126,9 +127,10 @@ impl MemberState {
     }
 }
 
-/// Rewraps the data key under the secret in use. The old secret is retired only after that.
+/// Re-encrypts the data key under the secret in use, and advances the rotation. The old secret is retired only after
+/// the key has been re-encrypted.
 fn advance_rotation(meta: &mut Meta, keyring: &Keyring, now_s: u64) -> Result<(), String> {
-    let is_rewrapped = rewrap(meta, keyring).map_err(|why| format!("the cluster's key does not open: {why}"))?;
+    let is_rewrapped = rewrap(meta, keyring).map_err(|why| format!("could not decrypt the data key: {why}"))?;
     let gives_up = meta.rotation.as_ref().is_some_and(|rotation| rotation.phase == Phase::Use);
     if is_rewrapped || !gives_up {
         let nodes = nodes(meta);

@@ -21,26 +21,28 @@ pub struct LastBackup {
     pub taken_ns: i64,
 }
 
-/// What shows whether the cluster's backups could be restored. Format 5 introduced its row.
+/// The facts that show whether the cluster's backups could be restored. Format 5 introduced the row that stores them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupHealth {
     /// The cluster from which this one was restored or recovered.
     pub origin: Option<Origin>,
-    /// The id of the secret that the operator is taken to have saved. It is empty before the first backup.
+    /// The id of the cluster secret that the operator is assumed to have saved. It is empty before the first backup.
     pub saved_secret: String,
     /// The id of the secret that the last backup needs, if that is not the saved one.
     pub unsaved_secret: Option<String>,
-    /// Why the schedule's last attempt failed.
+    /// Why the last attempt at a scheduled backup failed.
     pub scheduled_failure: Option<String>,
     /// Why `commons backup create` failed, if no backup was completed since.
     pub manual_failure: Option<String>,
     /// The last scheduled backup.
     pub scheduled: Option<ScheduledBackup>,
-    /// A scheduled backup that was no longer in its place, so that the later ones must be going somewhere else.
+    /// A scheduled backup that has disappeared from its location. This suggests that the location now refers to
+    /// different storage.
     pub missing: Option<ScheduledBackup>,
 }
 
-/// The cluster whose data a new cluster began with. Backups store it as JSON, so the names of its fields are frozen.
+/// The cluster from which a new cluster was restored or recovered. Backups store this struct as JSON, so its field
+/// names must not change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
     /// The id of that cluster.
@@ -51,7 +53,7 @@ pub struct Origin {
     pub recovered: bool,
 }
 
-/// A backup that the schedule completed.
+/// A completed scheduled backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ScheduledBackup {
     pub name: String,

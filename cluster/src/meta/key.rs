@@ -50,7 +50,7 @@ impl fmt::Debug for DataKey {
 /// The old secret must not be retired until the key has been re-encrypted.
 pub fn rewrap(meta: &mut Meta, keyring: &Keyring) -> Result<bool, TrustError> {
     let in_use = match &meta.rotation {
-        // Some nodes know only the old secret so far, although the leader may be ahead of them.
+        // Keep the old secret in this phase. Some nodes know only that one so far, even if the leader has the new one.
         Some(rotation) if rotation.phase == Phase::Accept => rotation.from,
         Some(rotation) => rotation.to,
         None => keyring.current().key_id(),

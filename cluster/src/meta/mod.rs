@@ -196,9 +196,9 @@ pub enum MetaError {
     /// The change is not allowed, and nothing was written.
     #[error("{0}")]
     Refused(String),
-    #[error("a registry row does not decode: {0}")]
+    #[error("could not decode a registry row: {0}")]
     Codec(#[from] codec::CodecError),
-    #[error("the registry lacks its {0}")]
+    #[error("the registry has no {0}")]
     Missing(&'static str),
     #[error("the registry's `{row}` is of version {version}, which this program does not know: start a newer one")]
     Newer { row: String, version: u8 },

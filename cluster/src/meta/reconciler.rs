@@ -70,7 +70,8 @@ fn is_active(view: &GroupView, replica: ReplicaId) -> bool {
     replica == view.replica || view.peers.iter().any(|peer| peer.replica == replica && peer.active)
 }
 
-/// Whether a quorum of the remaining voters appears active. The core then verifies it with an extra entry.
+/// Whether a quorum of the voters other than `out` appears active. The consensus core verifies that before the removal,
+/// by checking that they acknowledge an extra log entry.
 fn has_quorum_without(view: &GroupView, out: ReplicaId) -> bool {
     let rest: Vec<ReplicaId> = view.conf.voters.iter().copied().filter(|replica| *replica != out).collect();
     rest.iter().filter(|replica| is_active(view, **replica)).count() > rest.len() / 2

@@ -58,8 +58,8 @@ fn difference(before: &Rows, after: Rows) -> Vec<Op> {
     ops
 }
 
-/// A writer with an open view. If another writer opens one before its write, that write is fenced off, so it never
-/// overwrites a change that it has not read.
+/// A writer that has opened a view (see [`crate::entry`]). If another writer opens a view before this one writes, the
+/// write is ignored. So a writer never overwrites a change that it has not read.
 pub(super) struct FencedWriter<'a> {
     group: &'a dyn Group,
     term: Term,
@@ -78,7 +78,7 @@ impl FencedWriter<'_> {
     pub(super) async fn write(&self, n: u64, ops: Vec<Op>) -> Result<(), MetaError> {
         let (done, settled) = oneshot::channel();
         let fence = Fence { writer: WRITER.into(), epoch: self.epoch, n };
-        // The receiver waits below, unless the node is shutting down.
+        // The reply is awaited below, so it can be lost only if the node is shutting down.
         let done = Box::new(move |how| send_reply(done, how));
         self.group.propose(self.term, Entry { fence, now_ns: self.now_ns, ops }, done);
         match settled.await.unwrap_or(Settled::Unknown) {

@@ -53,7 +53,7 @@ struct Assignment {
     leads: Vec<BTreeSet<usize>>,
 }
 
-/// One step of a chain: the group that a node takes over, and the node that it comes from.
+/// One step in a chain of leadership transfers: the group that a node takes over, and the node that led it before.
 type Step = Option<(usize, usize)>;
 
 impl Assignment {
@@ -62,8 +62,7 @@ impl Assignment {
     fn even(&mut self) -> bool {
         let mut nodes: Vec<usize> = (0..self.leads.len()).collect();
         nodes.sort_by_key(|node| Reverse(self.leads[*node].len()));
-        // Later searches can skip the nodes that a failed search visited, because they start from nodes that are no
-        // busier.
+        // Later searches start from nodes that are no busier, so they can skip the nodes that a failed search visited.
         let mut closed = vec![false; self.leads.len()];
         nodes.retain(|node| self.lighten(*node, &mut closed));
         !nodes.is_empty()

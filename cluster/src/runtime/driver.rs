@@ -35,7 +35,7 @@ struct LoopState {
     ready_loop: ReadyLoop,
     inbox: Receiver<LoopRequest>,
     queues: JobQueues,
-    /// The newest batch that needs an fsync, until it is reported.
+    /// The newest batch that needs an fsync and has not been reported as synced yet.
     unsynced: Option<BatchId>,
     /// The time at which the loop's own thread will next wake up.
     wakes: Duration,
@@ -208,7 +208,8 @@ impl RequestSender {
 
     /// Queues a request without blocking, also from inside a turn. Returns the request if the node is stopping.
     pub(super) fn submit(&self, request: LoopRequest) -> Option<LoopRequest> {
-        // A proposal has to wait for the next fsync anyway, so all that arrive during the current one share a turn.
+        // A proposal has to wait for the next fsync anyway, so all proposals that arrive during the current fsync are
+        // handled in one turn.
         let notify = if matches!(request, LoopRequest::Propose { .. }) { &self.log_notify } else { &self.notify };
         let refused = self.inbox.send(request).err();
         notify.wake();
@@ -224,7 +225,7 @@ mod tests {
     /// The thread must be woken early when, for example, a commit has to be announced to the followers before the next
     /// tick.
     #[test]
-    fn the_loops_own_thread_is_woken_once_if_it_would_sleep_past_a_turn() {
+    fn the_loop_thread_is_woken_once_if_a_turn_is_due_before_its_next_wake_up() {
         let (sender, inbox) = RequestSender::new();
         let (log_jobs, apply_jobs, flushes) = (unbounded().0, unbounded().0, unbounded().0);
         let queues = JobQueues {

@@ -1,5 +1,5 @@
-//! A group's history number, which rises whenever the group may have lost changes that clients have seen. Services
-//! continue their versions above it.
+//! A group's history number, which rises whenever the group may have lost changes that clients have seen. Services then
+//! issue only version numbers above it.
 
 use super::fence::{self, Mark, mark};
 use storage::replica::{Error, ReplicaStore};
@@ -8,7 +8,8 @@ use storage::state::Op;
 /// The name of the writer whose fencing mark holds the number, as its epoch. The SDK reads this row.
 const WRITER: &str = "~history";
 
-/// How far the number rises if the clock is behind it. No counter gives out this many values in practice.
+/// How far the history number rises if it is already ahead of the clock. No counter issues this many values in
+/// practice.
 const STEP: u64 = 1 << 40;
 
 /// Returns the write that begins a new history in a copy of a group.

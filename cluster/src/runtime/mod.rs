@@ -61,12 +61,13 @@ pub enum Fatal {
     Replica(#[from] storage::replica::Error),
     #[error("a committed entry cannot be applied: {0}")]
     Entry(#[from] crate::entry::EntryError),
-    #[error("{0} has no replica here, and an entry for it")]
+    #[error("cannot install a snapshot of {0}: this node has no replica of that group")]
     NoReplica(GroupId),
-    #[error("{0} is to become a snapshot that is not the one staged here")]
+    #[error("cannot install a snapshot of {0}: the requested snapshot is not staged on this node")]
     NotStaged(GroupId),
     #[error(
-        "{0}: the data directory is an old copy, or its disk lost writes. Start the node again, and the others replace what it held"
+        "{0}: the data directory is an old copy, or its disk lost writes. Start the node again, and the other nodes \
+         will replace its data"
     )]
     RolledBack(crate::consensus::Damage),
     #[error("the {0} thread panicked; see its message above")]

@@ -48,7 +48,7 @@ pub enum Origin {
 pub enum OpenError {
     #[error("reading the state: {0}")]
     State(#[from] replica::Error),
-    #[error("the state's membership of {0} does not decode ({1}): start the version that wrote this data directory")]
+    #[error("could not decode the stored membership of {0} ({1}): start the version that wrote this data directory")]
     Members(ReplicaId, wire::codec::CodecError),
     #[error("{0}: this node's log and state contradict each other")]
     Damage(#[from] Damage),

@@ -99,7 +99,7 @@ pub enum LoopJob {
     },
 }
 
-/// The caller that waits for a ticket.
+/// A caller that waits for the outcome of a request, which is identified by a ticket.
 enum Waiter {
     Proposal(Done),
     Read(ReadDone),
@@ -179,7 +179,8 @@ impl ReadyLoop {
             self.carry_out(effect, &mut jobs);
         }
         self.begin_serving();
-        // Answer last. A caller continues at once on another thread, and must see the new leadership.
+        // Answer the callers last, because a caller continues at once on another thread and must see the new
+        // leadership.
         for answer in answers {
             self.carry_out(answer, &mut jobs);
         }
@@ -221,8 +222,9 @@ impl ReadyLoop {
                 return None;
             }
             LoopRequest::Open { seed, store } => {
-                // The applier empties the group's cell before the core forgets the old replica, so a request can come
-                // early. It must not be dropped, because its sender cannot create the replica a second time.
+                // The applier empties the group's `ReplicaCell` before the core drops the old replica, so this request
+                // can arrive while the old replica still exists. It must then be kept, because its sender cannot create
+                // the new replica a second time.
                 if let Some(present) = self.core.view(seed.group) {
                     if present.replica != seed.replica {
                         self.opening.insert(seed.group, LoopRequest::Open { seed, store });
@@ -234,13 +236,13 @@ impl ReadyLoop {
                 Input::Open(seed)
             }
             LoopRequest::Destroy { group, replica } => {
-                // A repeated request must not disturb the replica's successor.
+                // A repeated request must not destroy a newer replica of the same group.
                 if self.core.view(group).is_some_and(|present| present.replica != replica) {
                     return None;
                 }
                 self.lead(group, None);
                 if let Some(leadership) = self.leaderships.get(&group) {
-                    // A destroyed replica's knowledge of the leader is out of date.
+                    // Forget the leader, because a destroyed replica no longer learns of changes.
                     leadership.set_leader(None);
                 }
                 jobs.push(LoopJob::Apply(ApplyJob::Destroy { group, replica }));
@@ -400,7 +402,7 @@ fn transferee(group: GroupId, turn: u64, able: Vec<(ReplicaId, Index)>) -> Optio
         .map(|(replica, _)| replica)
         .collect();
     close.sort_unstable();
-    // Replica ids follow a pattern across groups, so the group id is what spreads the choice evenly.
+    // Replica ids follow the same pattern in all groups, so add the group id to spread the choice over the nodes.
     close.get((group.0 + turn) as usize % close.len()).copied()
 }
 

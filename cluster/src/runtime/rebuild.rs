@@ -1,7 +1,8 @@
 //! Creates the first replica of a rebuilt group, as a copy of the replica that survived on this node (P29).
 //!
-//! The copy is a *draft* until its membership names itself. A draft is never opened, and the surviving replica is
-//! destroyed only after the draft is complete and on disk. After a crash the work continues where it stopped.
+//! The copy is a *draft* until its stored membership lists its own replica id. A draft is never opened, and the
+//! surviving replica is destroyed only after the draft is complete and on disk. After a crash the work continues where
+//! it stopped.
 
 use super::Fatal;
 use super::applier::{encode_members, members};
@@ -58,7 +59,7 @@ pub fn rebuild(
         let mut ops = vec![fence::put(WRITER, Mark { epoch: rebuild.number, n: index.0, now_ns: 0 })];
         ops.push(begin_history(&store, now_ns)?);
         if group == GroupId::META {
-            let malformed = |_| Error::Malformed { what: "meta".into(), why: "it does not encode" };
+            let malformed = |_| Error::Malformed { what: "meta".into(), why: "it could not be encoded" };
             ops.extend(meta::recover::rows(meta).map_err(malformed)?);
         }
         let mut round = Round::new();

@@ -226,11 +226,11 @@ impl Snapshots {
 /// Returns the data of a held snapshot. Reading starts when the receiver has named its first chunk.
 fn snapshot_data(held: &HeldSnapshot, group: GroupId, to: ReplicaId, message: Bytes) -> SnapshotData {
     let head = SnapshotHead { group, to, name: held.name, bytes: held.bytes, message: wire::Bytes(message.to_vec()) };
-    let head = codec::encode(&head).expect("bytes and numbers encode").into();
+    let head = codec::encode(&head).expect("encoding a snapshot header cannot fail").into();
     let stream_requests = held.stream_requests.clone();
     let chunks = Box::new(move |from: u64| {
         let (chunks, stream) = chunks::channel(CHUNKS_AHEAD);
-        // A number beyond the end yields no chunks, and the receiver then reports the missing last chunk.
+        // A chunk number beyond the end yields no chunks, and the receiver then reports the missing last chunk.
         let from = u32::try_from(from).unwrap_or(u32::MAX);
         // This fails only if the snapshot's thread is gone, and then the chunks end at once.
         let _ = stream_requests.send(StreamRequest { from, chunks });

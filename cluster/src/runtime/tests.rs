@@ -53,9 +53,9 @@ fn a_read_is_answered_only_after_the_leadership_is_visible() {
     panic!("the read was never answered");
 }
 
-/// A member sees the group's cell empty, and asks to open the next replica, before the core has forgotten the old one.
+/// A member sees that the group has no local replica and asks to open a new one, while the core still has the old one.
 #[test]
-fn a_replica_that_is_opened_before_its_predecessor_is_forgotten_still_runs() {
+fn a_replica_opened_while_the_core_still_has_its_predecessor_starts_later() {
     let (mut parts, group, next) = (founded(), GroupId(1), ReplicaId(9));
     let old = parts.stores[&group].clone();
     let destroyed = parts.applier.apply(vec![ApplyJob::Destroy { group, replica: old.replica() }]).expect("destroyed");

@@ -145,7 +145,7 @@ fn spawn(
         Ok(Err(fatal)) => on_fatal(fatal),
         Err(_) => on_fatal(Fatal::Panicked(name)),
     };
-    thread::Builder::new().name(name.into()).spawn(run).expect("the system has a thread to spare at start")
+    thread::Builder::new().name(name.into()).spawn(run).expect("a thread can be spawned at startup")
 }
 
 fn write(

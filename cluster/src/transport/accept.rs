@@ -64,7 +64,7 @@ async fn run(shared: &Arc<NetworkState>, mut link: Link, theirs: &Hello, secrets
         let (guard, idle) = (ConnectionGuard::asking(shared.stopped.subscribe(), secrets), shared.limits.one_shot_idle);
         return Ok(calls::serve(shared, theirs.node, link, guard, Some(idle)).await);
     }
-    let Some(peer) = shared.peer(theirs.node) else { return Ok("this node stops".into()) };
+    let Some(peer) = shared.peer(theirs.node) else { return Ok("this node is stopping".into()) };
     let guard = peer
         .lifecycle
         .admit(theirs, theirs.class, Side::Accepted, secrets)
@@ -79,7 +79,7 @@ async fn run(shared: &Arc<NetworkState>, mut link: Link, theirs: &Hello, secrets
                 control::serve(&shared, &peer, link, guard).await
             });
             let mut class = AbortOnDrop(class);
-            Ok((&mut class.0).await.unwrap_or_else(|_| "this node stops".into()))
+            Ok((&mut class.0).await.unwrap_or_else(|_| "this node is stopping".into()))
         }
         ConnectionClass::Calls => Ok(calls::serve(shared, theirs.node, link, guard, None).await),
         ConnectionClass::Snapshot | ConnectionClass::OneShot => {

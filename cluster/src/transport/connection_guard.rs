@@ -79,7 +79,7 @@ impl PeerLifecycle {
         let opened_with = OpenedWith { incarnation: theirs.incarnation, class, side, serial, silences };
         let until = EndCondition::PeerInstance(self.0.subscribe(), opened_with);
         let grace = match (class, side) {
-            // Raft resends whatever is lost.
+            // A Raft connection needs no grace period, because Raft resends lost messages.
             (ConnectionClass::Raft, _) => Duration::ZERO,
             (ConnectionClass::Calls | ConnectionClass::OneShot, Side::Dialled) => Duration::from_secs(5),
             // This is longer than the dialler's grace period, so that the dialler can finish its calls and close first.
@@ -145,9 +145,9 @@ impl OpenedWith {
     fn over(&self, instance: &PeerInstance) -> Option<&'static str> {
         let replaced = |slot: usize| self.side == Side::Accepted && instance.newest[slot] > self.serial;
         if instance.left {
-            Some("it left, or this node stops")
+            Some("the peer left, or this node is stopping")
         } else if instance.incarnation > self.incarnation {
-            Some("it was started again")
+            Some("the peer restarted")
         } else if slot(self.class).is_some_and(replaced) {
             Some("the peer opened a new connection")
         } else if self.class != ConnectionClass::Raft && instance.silences[self.side as usize] > self.silences {
@@ -163,7 +163,7 @@ impl EndCondition {
         match self {
             EndCondition::Stopped(stopped) => {
                 let _ = stopped.wait_for(|stopped| *stopped).await;
-                "this node stops"
+                "this node is stopping"
             }
             EndCondition::PeerInstance(instance, opened_with) => {
                 let mut why = None;
@@ -242,7 +242,7 @@ mod tests {
         let mut old = lifecycle.take(&hello(4, 1), ConnectionClass::Calls, Side::Dialled).unwrap();
         assert_eq!(old.ended().now_or_never(), None);
         let mut new = lifecycle.take(&hello(5, 2), ConnectionClass::Calls, Side::Dialled).unwrap();
-        assert_eq!(old.ended().now_or_never(), Some("it was started again"));
+        assert_eq!(old.ended().now_or_never(), Some("the peer restarted"));
         assert_eq!(new.ended().now_or_never(), None);
         let refused = lifecycle.take(&hello(4, 1), ConnectionClass::Raft, Side::Accepted).err();
         let (theirs, seen) = (Incarnation(4), Incarnation(5));

@@ -22,8 +22,9 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-/// If two connections in a row last less than this, the second does not reset the backoff, or the peer could be
-/// redialled in a tight loop. One is allowed, so that the crash of a peer that has just started is noticed at once.
+/// If two connections in a row last less than this, the second does not reset the backoff, which prevents redialling in
+/// a tight loop. A single short connection does reset it, so that the crash of a peer that has just started is noticed
+/// at once.
 const STEADY: Duration = Duration::from_secs(2);
 /// A new peer may still be starting, so failures to reach it are logged at debug level for this long.
 const STARTUP_GRACE: Duration = Duration::from_secs(10);

@@ -53,7 +53,7 @@ pub async fn connect(address: &str) -> Result<TcpStream, ConnectError> {
                 all_refuse &= error.kind() == std::io::ErrorKind::ConnectionRefused;
                 last = error.to_string();
             }
-            Err(_) => (last, all_refuse) = ("no answer to the connection".into(), false),
+            Err(_) => (last, all_refuse) = ("no answer to the connection attempt".into(), false),
         }
     }
     Err(if all_refuse { ConnectError::NotListening(last) } else { ConnectError::Failed(last) })

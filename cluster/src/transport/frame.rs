@@ -5,9 +5,9 @@
 //! | 4 | length of all that follows, little endian |
 //! | 1 | layout: the format in which frames last changed |
 //! | 1 | kind |
-//! | 1 | what: the kind of a call, of a refusal, of a snapshot; else 0 |
-//! | 8 | id: which call of this connection |
-//! | 4 | time left in milliseconds (P14: each hop makes its own instant of it) |
+//! | 1 | what: the type of a call, a rejection or a snapshot offer; otherwise 0 |
+//! | 8 | id: identifies a call within this connection |
+//! | 4 | time left in milliseconds (P14: each node converts it to a deadline on its own clock) |
 //! | rest | body |
 //!
 //! The length, layout and kind keep their positions in every future format, so that any two releases can detect that
@@ -88,11 +88,11 @@ pub struct Frame {
 /// The peer violated the frame format, so the connection must be closed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    #[error("frame of {0} bytes; at most {FRAME_BYTES_MAX} are taken")]
+    #[error("frame of {0} bytes; at most {FRAME_BYTES_MAX} are allowed")]
     TooLong(usize),
     #[error("frame of {0} bytes is shorter than its header")]
     TooShort(usize),
-    #[error("frame of layout {0}; this program has {LAYOUT}")]
+    #[error("the frame has layout version {0}; this program supports version {LAYOUT}")]
     Layout(u8),
     #[error("unknown frame kind {0}")]
     Kind(u8),

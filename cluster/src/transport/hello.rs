@@ -25,7 +25,7 @@ pub enum ConnectionClass {
 /// The identity of one end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Hello {
-    /// The formats that its binary supports, without those older than its cluster's active format.
+    /// The formats that the node's binary supports, except those older than its cluster's active format.
     pub formats: Formats,
     pub cluster: Option<ClusterId>,
     pub node: NodeId,
@@ -174,7 +174,7 @@ fn expect_hello(frame: Frame) -> Result<Hello, ConnectError> {
 fn not_welcome(frame: &Frame) -> ConnectError {
     match frame.kind {
         Kind::Refused => Rejection::from_frame(frame).into(),
-        other => Rejection::NotANode(format!("it sent {other:?} before its hello was done")).into(),
+        other => Rejection::NotANode(format!("it sent {other:?} during the handshake")).into(),
     }
 }
 

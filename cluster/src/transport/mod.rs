@@ -84,7 +84,8 @@ pub trait Inbound: Send + Sync + 'static {
     fn raft(&self, from: NodeId, frame: Bytes);
 
     /// Handles the notice that a peer's process seems to have ended: its Raft connections are closed, and its port
-    /// refuses new ones. The notice is repeated after every such dial. It runs on the same thread as [`Inbound::raft`].
+    /// refuses new ones. The notice is repeated after every refused dial. It runs on the same thread as
+    /// [`Inbound::raft`].
     fn down(&self, _peer: NodeId) {}
 
     /// Handles one call, on its own task. The future is dropped when the caller is gone or the deadline passes. `from`
@@ -109,7 +110,7 @@ pub enum CallError {
     #[error("not sent: {0}")]
     NotSent(String),
     /// The call was sent, and the connection ended without a response. The outcome is unknown.
-    #[error("lost on its way: {0}")]
+    #[error("sent, but no valid response arrived: {0}")]
     Lost(String),
     /// The peer returned an error, or too many calls were in flight to send this one.
     #[error(transparent)]

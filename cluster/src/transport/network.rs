@@ -149,7 +149,7 @@ impl Network {
     }
 
     /// Sets how urgent outgoing snapshots are (see [`crate::consensus::GroupView::pressure`]). `fully_replicated` means
-    /// that no group led by this node lacks a copy.
+    /// that every group led by this node has its full number of up-to-date replicas.
     pub fn set_snapshot_pressure(&self, pressure: u8, fully_replicated: bool) {
         self.shared.throttle.set_pressure(pressure, fully_replicated);
     }

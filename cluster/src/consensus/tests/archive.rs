@@ -6,7 +6,7 @@ use crate::group::LogSlice;
 use std::time::Duration;
 use wire::ids::Index;
 
-/// Returns a leader that holds its whole log, and the index of its next entry.
+/// Returns a harness whose leader retains its whole log for the archive, and the index of the leader's next entry.
 fn holding() -> (Harness, u64) {
     let archive_start_hold = Duration::from_secs(30);
     let settings =
@@ -31,7 +31,7 @@ fn read(harness: &Harness, id: u64, from: u64) -> LogSlice {
 }
 
 #[test]
-fn held_entries_stay_until_the_holds_use_too_much_memory() {
+fn entries_are_retained_for_the_archive_until_they_exceed_its_memory_limit() {
     let (mut harness, next) = holding();
     write(&mut harness, 40);
     let held = read(&harness, 1, next);
@@ -42,7 +42,7 @@ fn held_entries_stay_until_the_holds_use_too_much_memory() {
 }
 
 #[test]
-fn a_hold_outlasts_a_restart_and_ends_unless_it_is_renewed() {
+fn retention_for_the_archive_survives_a_restart_and_expires_unless_renewed() {
     let (mut harness, next) = holding();
     write(&mut harness, 40);
     harness.restart(1);

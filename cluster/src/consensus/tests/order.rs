@@ -36,8 +36,8 @@ fn an_acknowledgement_waits_for_its_fsync() {
     assert!(harness.kinds(2).contains(&MsgAppendResponse));
 }
 
-/// Raft §1.6, P28: a `Ready` with nothing to write must wait for the outstanding one, because reporting it as persisted
-/// would report all earlier ones too.
+/// Raft §1.6, P28: a `Ready` with nothing to write must wait for an earlier `Ready` that is still being written,
+/// because reporting it as persisted would report all earlier ones too.
 #[test]
 fn an_empty_ready_is_not_reported_as_persisted_before_an_outstanding_one() {
     let mut harness = Harness::of(3);
@@ -98,7 +98,7 @@ fn a_change_of_only_the_commit_index_is_written_too() {
 
 /// Raft §1.3: missed ticks are dropped.
 #[test]
-fn missed_ticks_are_not_made_up() {
+fn missed_ticks_are_dropped_and_not_run_later() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     harness.cut.insert(2);

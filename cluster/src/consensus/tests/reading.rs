@@ -54,7 +54,8 @@ fn a_read_never_joins_a_round_that_began_before_it() {
     assert!(harness.answer(first).is_some() && harness.answer(second).is_some());
 }
 
-/// P26: a lost round is never reported. After a deadline the read is retried under a new context, and finally it fails.
+/// P26: raft-rs never reports a lost ReadIndex round. After a deadline the read is retried under a new request context,
+/// and finally it fails.
 #[test]
 fn a_lost_read_round_is_retried_under_a_new_context() {
     let mut harness = Harness::of(3);
@@ -75,7 +76,7 @@ fn a_lost_read_round_is_retried_under_a_new_context() {
     assert_eq!(harness.answer(hopeless), Some(&Outcome::NotRun));
 }
 
-/// P26: contexts are unique over replicas and restarts.
+/// P26: the context that identifies a ReadIndex round is unique across replicas and restarts.
 #[test]
 fn read_contexts_are_unique_across_replicas_and_restarts() {
     let mut seen = std::collections::BTreeSet::new();
@@ -92,7 +93,8 @@ fn read_contexts_are_unique_across_replicas_and_restarts() {
     }
 }
 
-/// Raft §5: raft-rs silently drops a round until the leader has committed an entry of its term, so the read waits.
+/// Raft §5: raft-rs silently drops a ReadIndex round until the leader has committed an entry of its term, so the read
+/// waits.
 #[test]
 fn a_new_leader_reads_only_after_its_first_commit() {
     let mut harness = Harness::of(3);
@@ -144,7 +146,8 @@ fn with_leases() -> Harness {
     Harness::with(3, Settings { lease_drift: Some(Duration::from_millis(10)), ..Settings::default() })
 }
 
-/// P25: a lease ends exactly (election_tick − 1) ticks, minus the drift, after the start of an answered round.
+/// P25: a lease ends exactly (election_tick − 1) ticks, minus the clock drift, after the start of a ReadIndex round
+/// that was answered.
 #[test]
 fn a_lease_ends_one_tick_plus_the_drift_before_the_election_timeout() {
     let mut harness = with_leases();

@@ -72,8 +72,8 @@ fn commit_is_the_greater_of_the_stored_and_the_applied_index() {
     assert_eq!(core.view(GROUP).expect("a view").commit, Index(7));
 }
 
-/// After a crash between a snapshot's flip and the log reset, the log restarts at the state's index and the vote is
-/// kept.
+/// A node crashes after a snapshot's rows became live (the flip) and before the log was reset. The log then restarts at
+/// the state's index, and the vote is kept.
 #[test]
 fn a_crash_between_snapshot_flip_and_log_reset_is_repaired() {
     let mut core = open(seed(log((4, 1), vec![entry(5, 1)], hard_state(6, 2, 5)), 90, 5)).expect("opens");
@@ -90,7 +90,8 @@ fn a_crash_between_snapshot_flip_and_log_reset_is_repaired() {
     assert_eq!(append.hard_state, Some(hard_state(6, 2, 90)));
 }
 
-/// The snapshot's term was to be written together with the reset, so it is taken from the state, without a vote.
+/// The crash also lost the snapshot's term, which is written together with the log reset. The repair takes the term
+/// from the state, and records no vote.
 #[test]
 fn a_repaired_log_is_never_in_an_older_term_than_its_state() {
     let mut core = open(seed(log((4, 1), vec![], hard_state(3, 2, 4)), 90, 5)).expect("opens");
@@ -103,8 +104,8 @@ fn a_repaired_log_is_never_in_an_older_term_than_its_state() {
     assert_eq!(hard_states.collect::<Vec<_>>(), [hard_state(5, 0, 90)]);
 }
 
-/// Founders start at index 1 and term 1, with the log truncated there. An empty joiner can therefore never learn the
-/// membership by replaying the log.
+/// The first replicas of a group start at index 1 and term 1, with the log truncated there. An empty replica that joins
+/// later can therefore never learn the membership by replaying the log.
 #[test]
 fn founders_start_at_index_one_and_joiners_have_no_membership() {
     let harness = Harness::of(3);

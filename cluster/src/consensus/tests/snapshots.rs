@@ -1,4 +1,5 @@
-//! Tests of snapshots, of log purging, and of a crash between the flip and the log reset (Raft §3, P16).
+//! Tests of snapshots, of log purging, and of a crash between the *flip*, which makes a snapshot's rows live, and the
+//! log reset (Raft §3, P16).
 
 use super::harness::{GROUP, Harness, encode, message};
 use crate::consensus::*;
@@ -117,8 +118,8 @@ fn the_log_is_purged_only_below_what_is_flushed() {
     assert!(harness.at(1).disk.entries.first().is_none_or(|first| first.index.0 == start.0 + 1));
 }
 
-/// Raft §3: the state is installed before the log is reset. The group writes nothing before the flip, and the reset is
-/// its first write.
+/// Raft §3: the state is installed before the log is reset. The group writes nothing until the snapshot's rows are live
+/// (the flip), and the log reset is its first write after that.
 #[test]
 fn the_snapshot_flip_precedes_the_log_reset_and_holds_back_all_writes() {
     let (mut harness, staged) = third_behind();
@@ -313,7 +314,8 @@ fn the_log_is_retained_until_a_snapshots_receiver_has_caught_up() {
     assert!(harness.view(1).log_bytes <= harness.settings.window_bytes_max, "and no longer");
 }
 
-/// A stream that is slower than the writes raises the pressure, and finally starts over (Raft §3).
+/// If a snapshot is streamed more slowly than the log grows, its urgency (`pressure`) rises, and finally the transfer
+/// starts over (Raft §3).
 #[test]
 fn the_retained_log_is_limited_and_pressure_rises_as_it_grows() {
     let (mut harness, _) = third_behind();
@@ -333,7 +335,7 @@ fn the_retained_log_is_limited_and_pressure_rises_as_it_grows() {
     assert_eq!(harness.view(1).pressure, 8, "and goes on pressing, for the next one");
 }
 
-/// Waiting in the receiver's queue counts as progress, so the snapshot is requested only once.
+/// A snapshot that waits in the receiver's queue counts as making progress, so it is requested only once.
 #[test]
 fn a_queued_snapshot_is_requested_once_while_it_reports_progress() {
     let mut harness = Harness::with(3, small());

@@ -1,4 +1,4 @@
-//! Tests of the budget for the logs of all replicas of a node (Raft §3).
+//! Tests of the memory budget that the logs of all replicas of a node share (Raft §3).
 
 use super::harness::{GROUP, Harness};
 use crate::consensus::*;
@@ -36,7 +36,7 @@ fn logs_shrink_to_the_budget_and_no_further() {
 }
 
 #[test]
-fn the_budget_asks_for_a_flush_and_purges_only_flushed_entries() {
+fn exceeding_the_budget_requests_a_flush_and_purges_only_flushed_entries() {
     let mut harness = elected(Duration::ZERO);
     harness.at(1).holds_applies = true;
     write(&mut harness, 60);
@@ -51,7 +51,7 @@ fn the_budget_asks_for_a_flush_and_purges_only_flushed_entries() {
 }
 
 #[test]
-fn the_budget_purges_no_entry_that_the_archive_holds_even_across_a_restart() {
+fn entries_retained_for_the_archive_survive_an_exceeded_budget_and_a_restart() {
     let mut harness = elected(Duration::from_secs(30));
     harness.now += Duration::from_secs(31);
     harness.give(1, Input::HoldLog { group: GROUP, after: Index(0) });

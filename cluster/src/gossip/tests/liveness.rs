@@ -120,7 +120,8 @@ fn a_newer_incarnation_replaces_the_older_once_it_sends_heartbeats() {
     assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)]);
     detector.poll(TICK, [heard(old, 20), heard(new, 2)]);
     assert_eq!(verdicts(&detector), [(2, 2, Liveness::Alive)]);
-    // The newer incarnation counts even if only the older one still runs, as a copy of a data directory would.
+    // The newer incarnation represents the node even if only the older one still runs, as can happen with a copied data
+    // directory.
     for tick in 0..2 * u64::from(SUSPECT) {
         detector.poll(TICK, [heard(old, 21 + tick), heard(new, 2)]);
     }

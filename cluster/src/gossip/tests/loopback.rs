@@ -205,7 +205,7 @@ fn seeds_are_looked_up_again_and_unreachable_ones_are_not_fatal() {
 }
 
 #[test]
-fn a_seed_by_name_is_resolved() {
+fn a_seed_given_as_a_host_name_is_resolved() {
     let one = start(options(1, 1, &[]), QUICK);
     let name = format!("localhost:{}", one.address().port());
     let two = start(Options { seeds: Arc::new(move || vec![name.clone()]), ..options(2, 1, &[]) }, QUICK);

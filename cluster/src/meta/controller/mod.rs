@@ -37,7 +37,7 @@ pub fn join(meta: &mut Meta, formats: Formats) -> Result<NodeId, String> {
 fn check_formats(meta: &Meta, formats: Formats) -> Result<(), String> {
     let active = meta.active;
     match formats.mismatch_advice(active) {
-        Some(why) => Err(format!("this cluster works in {active}, and the program here knows {formats}: {why}")),
+        Some(why) => Err(format!("this cluster works in {active}, but the node's binary supports {formats}: {why}")),
         None => Ok(()),
     }
 }
@@ -55,7 +55,7 @@ pub fn register(meta: &mut Meta, row: NodeRow) -> Result<(), String> {
         return Err(desired_state::removed(row.node));
     }
     if row.node >= meta.topology.next_node {
-        return Err(format!("{} was never let into this cluster", row.node));
+        return Err(format!("{} has never joined this cluster", row.node));
     }
     check_formats(meta, row.formats)?;
     match meta.nodes.iter_mut().find(|known| known.node == row.node) {
@@ -121,8 +121,8 @@ fn apply_plan(meta: &mut Meta, empty: Option<NodeId>) -> Result<(), String> {
         // one would wait for a replacement voter, so placing the new one there now would deadlock.
         let (waits, free): (Vec<&NodeId>, Vec<&NodeId>) =
             nodes.iter().filter(comes).partition(|node| leaving.contains(node) && Some(**node) != empty);
-        // Leaving replicas are removed only when a replica that stays can lead. If the last such replica was lost, its
-        // node gets a temporary replacement, even if the plan places no replica there.
+        // Leaving replicas can be removed only if a replica that stays can become the leader. If the last staying
+        // replica was lost, its node gets a temporary replacement, even if the plan places no replica there.
         let stand_in = empty.as_ref().filter(|_| active.is_empty() && free.is_empty() && !waits.is_empty());
         free.into_iter().chain(stand_in).for_each(|node| _ = meta.topology.place(group, *node));
         if !waits.is_empty() {

@@ -61,9 +61,9 @@ impl Observed {
 
 /// Cancels a group's moves to nodes that are down and accept no more replicas, and returns the new stages.
 ///
-/// Placement cannot do this when it wants the replica back on its original node: it waits for the old replica to be
-/// removed, and that removal waits for the dead learner. The old replica stays if it still votes, so the group never
-/// has fewer voters and nothing is copied.
+/// Ordinary placement cannot undo such a move if the plan puts the replica back on its original node. It would wait for
+/// the old replica to be removed, and that removal waits for the learner on the dead node. So the old replica is kept
+/// if it still votes. The group then never has fewer voters, and nothing is copied.
 fn cancel_moves(
     meta: &Meta,
     group: GroupId,

@@ -74,7 +74,7 @@ fn an_older_incarnation_is_rejected_and_the_current_one_may_register_twice() {
     let moved = NodeRow { listen: "elsewhere".into(), ..row(2, 5) };
     assert!(register(&mut meta, moved).unwrap_err().contains("a copy"));
     assert!(register(&mut meta, row(2, 4)).is_err());
-    assert!(register(&mut meta, row(9, 1)).unwrap_err().contains("never let in"));
+    assert!(register(&mut meta, row(9, 1)).unwrap_err().contains("never joined"));
 }
 
 #[test]

@@ -18,9 +18,9 @@ pub const SILENCE: Duration = Duration::from_secs(12);
 pub struct NodeLease {
     /// An earlier process of this node may have given promises up to this time.
     started: Duration,
-    /// For each node, when the newest request that it answered was sent.
+    /// For each node, the time at which this node sent the newest request that was answered.
     received: BTreeMap<NodeId, Duration>,
-    /// When each node was last answered.
+    /// For each node, the time at which this node last answered a request from it.
     given: BTreeMap<NodeId, Duration>,
     evicted: BTreeSet<NodeId>,
     /// `None` while this node needs no lease.

@@ -78,7 +78,7 @@ impl Eviction {
     /// Whether a second round of surveys allows this eviction: every survivor has recorded it, and nothing that it was
     /// planned from has changed. Two equal rounds show that the groups to rebuild have really stopped.
     pub fn is_confirmed_by(&self, meta: &Meta, surveys: &[Survey]) -> bool {
-        // An eviction that only rebuilds groups names nodes that were removed earlier.
+        // Include the nodes that were removed earlier, because an eviction that only rebuilds groups names those nodes.
         let named = self.lost.union(&meta.removed).copied().collect();
         surveys.iter().all(|survey| self.lost.is_subset(&survey.evicted))
             && plan(meta, &named, surveys).is_ok_and(|again| again.as_ref() == Some(self))

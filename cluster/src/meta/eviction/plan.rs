@@ -79,8 +79,9 @@ pub fn plan(meta: &Meta, named: &BTreeSet<NodeId>, surveys: &[Survey]) -> Result
         || !groups.iter().any(|remains| remains.may_have_quorum_on(meta, &lost));
     if !is_safe {
         return Err(format!(
-            "{} cannot be removed safely, because the cluster could continue there without the other nodes. Start what is \
-             down. If it is lost for good, stop the other nodes, and run commons recover --lost-quorum on one of them",
+            "{} cannot be removed safely, because the unreachable nodes could continue alone. Start the nodes that are \
+             down. If they are lost for good, stop the other nodes, and run commons recover --lost-quorum on one of \
+             them",
             names(&lost, ", ")
         ));
     }
@@ -107,8 +108,8 @@ fn check_named(
     match unnamed.is_empty() {
         true => Ok(()),
         false => Err(format!(
-            "the cluster has lost a quorum, and more nodes are down than were named: {unnamed}. Nothing was changed. Start what can be started, \
-             which loses no data. If all of them are lost for good: {}",
+            "the cluster has lost a quorum, and more nodes are down than were named: {unnamed}. Nothing was changed. \
+             Start the nodes that can be started, which loses no data. If all of them are lost for good: {}",
             remedy(meta, lost)
         )),
     }

@@ -192,7 +192,7 @@ fn nodes_that_miss_a_change_of_voters_cannot_be_evicted_while_they_hold_leases()
     let mut finished = 0;
     for side in 0..1u64 << all.len() {
         let (cut_off, others): (Vec<u64>, Vec<u64>) = all.iter().partition(|node| side >> (*node - 1) & 1 == 1);
-        // The change begins just before the partition, and the other side tries to finish it.
+        // The change of voters begins just before the partition, and the nodes in `others` try to finish it.
         let mut after = before.clone();
         for running in [&all[..], &others, &others] {
             record(&mut after, &new, running);
@@ -235,7 +235,7 @@ fn a_node_is_cut_off_only_from_the_groups_that_it_cannot_use() {
 }
 
 #[test]
-fn a_founder_that_is_still_recorded_as_the_only_voter_is_cut_off_unless_it_leads() {
+fn a_node_that_is_still_recorded_as_the_only_voter_is_cut_off_unless_it_leads() {
     let mut meta = cluster(3, &[&[1], &[1]]);
     record(&mut meta, &[], &[1]);
     for node in [2, 3] {

@@ -105,17 +105,17 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// Why a snapshot was not accepted. The sender gets this error and starts again.
 #[derive(Debug, thiserror::Error)]
 pub enum ReceiveError {
-    #[error("its head does not decode: {0}")]
+    #[error("could not decode the snapshot's header: {0}")]
     Head(#[from] codec::CodecError),
     #[error("{0} of {1} is not on this node")]
     NoReplica(ReplicaId, GroupId),
     #[error(transparent)]
     Store(#[from] storage::replica::Error),
-    #[error("it ended before its last chunk")]
+    #[error("the snapshot ended before its last chunk")]
     Cut,
     #[error("a newer snapshot is arriving for the same group")]
     Overtaken,
-    #[error("its {bytes} bytes do not fit: the disk has {free} bytes left; free some, or add a node")]
+    #[error("the snapshot's {bytes} bytes do not fit: the disk has {free} bytes left; free some, or add a node")]
     NoDiskSpace { bytes: u64, free: u64 },
     #[error("the node is stopping")]
     Stopping,
@@ -156,7 +156,8 @@ impl Receiver {
                 Fed::Next(next) => have(next.into()),
             }
         };
-        // Flush now to shorten the flip, during which no group can apply. The flip flushes again and reports any error.
+        // Flush now to shorten the switch to the snapshot's rows, during which no group can apply entries. The switch
+        // flushes again and reports any error.
         let _ = store.engine().flush();
         let generation = self.received.put(group, staged);
         let staged = StagedSnapshot { group, replica: to, generation, message: Bytes::from(head.message.0) };

@@ -42,7 +42,7 @@ pub async fn keep(shared: Arc<NetworkState>, peer: Arc<Peer>, mut inbox: Unbound
         } => {}
     }
     inbox.close();
-    fail_all(&mut inbox, "the peer left, or this node stops");
+    fail_all(&mut inbox, "the peer left, or this node is stopping");
 }
 
 /// After a failed dial, calls fail at once until the next attempt is due.
@@ -130,7 +130,7 @@ impl CallConnection {
                 return Ok("the cluster's secrets were replaced");
             }
             if self.away && self.sent.is_empty() && self.link.unsent() == 0 {
-                return Ok("the other side stops");
+                return Ok("the peer is stopping");
             }
             let capacity = !stale && self.link.unsent() < UNSENT_BYTES_MAX;
             tokio::select! {
@@ -138,7 +138,7 @@ impl CallConnection {
                 why = guard.ended() => return Ok(why),
                 Some(command) = inbox.recv(), if capacity || self.away => {
                     match command {
-                        CallCommand::Call(call) if self.away => call.fail("that node stops"),
+                        CallCommand::Call(call) if self.away => call.fail("the peer is stopping"),
                         command => self.put(command),
                     }
                     // Further queued commands go into the same write.
@@ -194,7 +194,7 @@ pub fn answer_in(frame: Frame) -> Result<Bytes, CallError> {
     match frame.kind {
         Kind::Failed => Err(match codec::decode(&frame.body) {
             Ok(error) => CallError::Refused(error),
-            Err(why) => CallError::Lost(format!("its error does not decode: {why}")),
+            Err(why) => CallError::Lost(format!("could not decode the peer's error: {why}")),
         }),
         _ => Ok(frame.body),
     }

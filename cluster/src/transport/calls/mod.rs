@@ -77,7 +77,7 @@ impl Calls {
         let (answer, answered) = oneshot::channel();
         let call = Call { id, kind, body, deadline, send_state: send_state.clone(), answer, capacity };
         if self.commands.send(CallCommand::Call(call)).is_err() {
-            return Err(CallError::NotSent("the peer left, or this node stops".into()));
+            return Err(CallError::NotSent("the peer left, or this node is stopping".into()));
         }
         let mut waiting = CancelOnDrop { id, send_state, commands: Some(&self.commands) };
         match timeout_at(deadline.into(), answered).await {
@@ -87,9 +87,9 @@ impl Calls {
             }
             // The connection's task answers every call that it takes, unless the peer leaves.
             Ok(Err(_)) if waiting.send_state.decide(GIVEN_UP) => {
-                Err(CallError::NotSent("the peer left, or this node stops".into()))
+                Err(CallError::NotSent("the peer left, or this node is stopping".into()))
             }
-            Ok(Err(_)) => Err(CallError::Lost("the peer left, or this node stops".into())),
+            Ok(Err(_)) => Err(CallError::Lost("the peer left, or this node is stopping".into())),
             Err(_) if waiting.send_state.decide(GIVEN_UP) => Err(late()),
             Err(_) => Err(CallError::TimedOut),
         }

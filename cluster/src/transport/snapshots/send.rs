@@ -37,7 +37,7 @@ pub async fn send(
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let _turn = tokio::select! {
         biased;
-        () = peer.lifecycle.left() => return Err(CallError::NotSent("the peer left, or this node stops".into())),
+        () = peer.lifecycle.left() => return Err(CallError::NotSent("the peer left, or this node is stopping".into())),
         turn = wait_for_permit(peer, urgent, &mut tick, &mut on_progress) => turn,
     };
     if let Some(why) = peer.last_error() {
