@@ -42,7 +42,7 @@ pub enum Role {
     Name,
     /// A code that is a location on its own, such as `DE` or `TX`.
     Code,
-    /// A county, a province or a less known code. It only says in which area a city lies.
+    /// A county, a province or a less known code. Such a name only narrows down the area in which a city lies.
     Part,
 }
 
@@ -55,7 +55,7 @@ struct Areas {
 }
 
 pub fn unpack(file: &[u8]) -> String {
-    std::io::read_to_string(ZlibDecoder::new(file)).expect("checked in, and read by a test")
+    std::io::read_to_string(ZlibDecoder::new(file)).expect("a test checks the embedded file")
 }
 
 impl Areas {

@@ -92,7 +92,7 @@ impl Texts {
 
     /// Ends the current string, so that further bytes start a new one.
     pub fn end(&mut self) {
-        self.ends.push(u32::try_from(self.bytes.len()).expect("unpacked under 16 MiB"));
+        self.ends.push(u32::try_from(self.bytes.len()).expect("the unpacked data is at most 16 MiB"));
     }
 }
 
@@ -101,7 +101,7 @@ impl Atlas {
         let spot = &self.spots[id as usize];
         let (region, country) = self.within(id);
         Place {
-            name: str::from_utf8(self.names.get(id as usize)).expect("checked when it was read"),
+            name: str::from_utf8(self.names.get(id as usize)).expect("names are validated on loading"),
             region: &region.name,
             country: &country.name,
             country_code: &country.code,

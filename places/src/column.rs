@@ -67,12 +67,12 @@ impl<'a> Reader<'a> {
     /// rejected, which bounds allocations.
     pub fn count(&mut self) -> Result<usize, Damaged> {
         let count = self.number()? as usize;
-        if count > self.left.len() { Err(Damaged("a count beyond its end")) } else { Ok(count) }
+        if count > self.left.len() { Err(Damaged("a count exceeds the remaining data")) } else { Ok(count) }
     }
 
     pub fn text(&mut self) -> Result<&'a str, Damaged> {
         let length = self.number()? as usize;
-        str::from_utf8(self.bytes(length)?).map_err(|_| Damaged("a name that is no UTF-8"))
+        str::from_utf8(self.bytes(length)?).map_err(|_| Damaged("a name is not valid UTF-8"))
     }
 
     pub fn planes(&mut self, count: usize, bytes: usize) -> Result<Vec<u32>, Damaged> {
@@ -115,7 +115,7 @@ mod tests {
         assert_eq!(Reader::new(&[0xff; 5]).number(), Err(Damaged("a number over 32 bits")));
         assert_eq!(Reader::new(&[0xff, 0xff, 0xff, 0xff, 0x1f]).number(), Err(Damaged("a number over 32 bits")));
         assert_eq!(Reader::new(&[0x80]).number(), Err(Damaged("it ends early")));
-        assert_eq!(Reader::new(&[2, 0xff, 0xff]).text(), Err(Damaged("a name that is no UTF-8")));
-        assert_eq!(Reader::new(&[9, 0]).count(), Err(Damaged("a count beyond its end")));
+        assert_eq!(Reader::new(&[2, 0xff, 0xff]).text(), Err(Damaged("a name is not valid UTF-8")));
+        assert_eq!(Reader::new(&[9, 0]).count(), Err(Damaged("a count exceeds the remaining data")));
     }
 }

@@ -37,7 +37,7 @@ use std::sync::LazyLock;
 /// The atlas is unpacked on first use, which takes 22 ms and 7 MiB, so a node that never uses it pays nothing. It never
 /// changes, so every node gives the same answers.
 static ATLAS: LazyLock<Atlas> =
-    LazyLock::new(|| Atlas::read(include_bytes!("../data/places.bin")).expect("checked in, and read by a test"));
+    LazyLock::new(|| Atlas::read(include_bytes!("../data/places.bin")).expect("a test checks the embedded file"));
 
 /// Returns the most likely place for a query such as `London`, `London, UK` or `Paris, Texas`. See [`resolve`].
 pub fn find(text: &str) -> Option<Place<'static>> {

@@ -36,7 +36,7 @@ pub struct PackedPlace {
 /// Returns the bytes of the file that [`Atlas::read`] reads.
 pub fn write(packed: &Packed) -> Vec<u8> {
     let mut to = Writer::default();
-    let length = |n: usize| u32::try_from(n).expect("there are not so many places on earth");
+    let length = |n: usize| u32::try_from(n).expect("every count fits in 32 bits");
     to.number(length(packed.countries.len()));
     for (code, iso3, name) in &packed.countries {
         [code, iso3, name].into_iter().for_each(|text| to.text(text));
@@ -68,7 +68,7 @@ fn shifted(degrees: f64, beyond: i32) -> u32 {
 }
 
 fn write_keys(to: &mut Writer, packed: &Packed) {
-    to.number(u32::try_from(packed.keys.len()).expect("names are fewer"));
+    to.number(u32::try_from(packed.keys.len()).expect("the number of names fits in 32 bits"));
     let owners: Vec<u32> = packed.keys.iter().map(|(_, other, id)| id * 2 + u32::from(*other)).collect();
     to.planes(&owners, 3);
     let (mut shared, mut own, mut rest) = (vec![], vec![], vec![]);

@@ -9,7 +9,8 @@ use std::ops::Range;
 
 /// A candidate clearly leads if it has this many times the weight of every other.
 const CLEAR_LEAD: u64 = 10;
-/// Under an alternative name, a city's population is divided by this. Many such names are historical.
+/// If a city matches only by an alternative name, its weight is its population divided by this. Many such names are
+/// historical.
 const ALTERNATIVE_NAME_DIVISOR: u64 = 50;
 /// Two places within this distance are the same for the purpose of a lookup.
 const SAME_PLACE_KM: f64 = 50.0;
@@ -44,13 +45,13 @@ struct Candidate {
     place: Place<'static>,
     kind: Kind,
     other_zones: &'static [&'static str],
-    /// The number of people who would mean this place by the name.
+    /// An estimate of how many people would mean this place by the name, based on its population.
     weight: u64,
     /// Whether the name is the place's own, and not a code or an alternative name.
     is_own_name: bool,
 }
 
-/// One choice of the words that are the name.
+/// One interpretation of the text, in which the words in `range` are taken as the place's name.
 struct Reading<'a> {
     words: &'a Words,
     range: Range<usize>,
@@ -114,7 +115,7 @@ impl<'a> Reading<'a> {
     fn candidates(&self) -> Option<Vec<Candidate>> {
         let fits = |candidate: &Candidate| {
             let Candidate { place, kind, .. } = candidate;
-            // An area stays a candidate, so that `Florida 33101` is not the town in Cuba.
+            // A US region matches with any ZIP code, so that `Florida 33101` does not resolve to the town in Cuba.
             let is_zip_in_area = *kind != Kind::City && place.country_code == "US" && self.zip.is_some();
             self.words.describe(self.range.end, place, *kind)
                 && (is_postcode_of(&self.postcode, place.country_code)
@@ -177,7 +178,8 @@ impl<'a> Reading<'a> {
         // `LA` is Los Angeles to far more people than it is Laos or Louisiana.
         let areas = self.spellings().filter(|name| name != "la").flat_map(|name| areas::named(&name));
         let areas = areas.filter(|(_, role, _)| *role != Role::Part).map(|(area, role, _)| {
-            // The sum of a region's towns counts many people twice, in a city and in its districts.
+            // A region's population is halved. It is the sum over its towns, which counts many people twice: in a city
+            // and in its districts.
             let weight = u64::from(area.place.population) / if area.kind == Kind::Region { 2 } else { 1 };
             let is_own_name = role == Role::Name;
             Candidate { place: area.place, kind: area.kind, other_zones: &area.zones[1..], weight, is_own_name }
@@ -185,7 +187,7 @@ impl<'a> Reading<'a> {
         areas.filter(|area| !cities.iter().any(|city| self.is_named_after(area, city)))
     }
 
-    /// Returns whether an area has its name from a city that people mean by it, as with Madrid and New York.
+    /// Returns whether an area is named after a city, and people usually mean the city, as with Madrid and New York.
     fn is_named_after(&self, area: &Candidate, city: &Candidate) -> bool {
         let (around, place) = (&area.place, &city.place);
         let is_inside = around.region == place.region || around.km_to(place) < 500.0;
@@ -199,7 +201,8 @@ impl<'a> Reading<'a> {
         area.is_own_name && around.country_code == place.country_code && is_inside && is_meant
     }
 
-    /// Returns the counties and provinces abroad that have this name. Their positions are unknown.
+    /// Returns the counties and provinces of this name in countries other than that of `chosen`. Their positions are
+    /// unknown.
     fn counties(&self, chosen: &Place) -> Vec<Place<'static>> {
         let is_lone_name = self.range.end == self.words.count() && self.postcode.is_empty() && self.name.len() > 3;
         let counties = areas::named(&self.name).filter(|(area, role, _)| {
@@ -213,7 +216,8 @@ impl<'a> Reading<'a> {
         let (first, others) = candidates.split_first()?;
         let Candidate { place, kind, other_zones, .. } = *first;
         let counties = self.counties(&place);
-        // The centre of a whole region is no answer for an address, and `1 High St, Eynsford, Kent` is not in Washington.
+        // An address must not resolve to a whole region. Nor must a county be mistaken for a city of the same name: `1
+        // High St, Eynsford, Kent` is not in Kent, Washington.
         let is_county = !counties.is_empty() && self.words.follows_unknown_name(self.range.start);
         if self.is_address() && kind != Kind::City || is_county {
             return None;
@@ -222,7 +226,7 @@ impl<'a> Reading<'a> {
         let is_rival = |other: &&Candidate| {
             let is_same = other.place.country_code == place.country_code
                 && (kind == Kind::Country || other.place.km_to(&place) < SAME_PLACE_KM);
-            // A postcode that cannot be checked may be that of a much smaller namesake.
+            // A postcode that cannot be checked may belong to a much smaller place of the same name.
             let may_have_postcode = self.postcode.len() > 3 && other.place.country_code == place.country_code;
             let is_close = other.kind == Kind::Country || other.weight * CLEAR_LEAD > first.weight;
             !is_checked && !is_same && (is_close || may_have_postcode && other.kind == Kind::City)

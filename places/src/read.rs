@@ -20,9 +20,9 @@ impl Atlas {
     pub fn read(file: &[u8]) -> Result<Atlas, Damaged> {
         // Allocate once. Growing the buffer in steps would leave three times as much memory in use.
         let mut plain = Vec::with_capacity((file.len() * 5 / 2).min(UNPACKED_BYTES_MAX as usize));
-        let packed = file.strip_prefix(MAGIC).ok_or(Damaged("it does not begin as it should"))?;
+        let packed = file.strip_prefix(MAGIC).ok_or(Damaged("the magic bytes are wrong"))?;
         let unpacked = ZlibDecoder::new(packed).take(UNPACKED_BYTES_MAX).read_to_end(&mut plain);
-        unpacked.map_err(|_| Damaged("it does not unpack"))?;
+        unpacked.map_err(|_| Damaged("decompression failed"))?;
         let mut from = Reader::new(&plain);
         let countries = many(&mut from, |from| {
             let (code, _iso3, name) = (from.text()?, from.text()?, from.text()?);
@@ -40,7 +40,7 @@ impl Atlas {
         by_latitude.sort_unstable_by_key(|id| spots[*id as usize].latitude);
         let atlas = Atlas { countries, regions, zones, spots, names, by_latitude, keys, owners };
         if !from.is_empty() || !atlas.holds_together() {
-            return Err(Damaged("its parts do not fit"));
+            return Err(Damaged("the sections are inconsistent"));
         }
         Ok(atlas)
     }
@@ -96,7 +96,7 @@ fn read_keys(from: &mut Reader) -> Result<(Texts, Vec<u32>), Damaged> {
     for (shared, own) in shared.iter().zip(own) {
         let start = keys.bytes.len();
         if usize::from(*shared) > before.len() {
-            return Err(Damaged("a name shares more than there is"));
+            return Err(Damaged("a shared prefix is longer than the previous name"));
         }
         keys.bytes.extend_from_within(before.start..before.start + usize::from(*shared));
         keys.bytes.extend_from_slice(from.bytes(usize::from(*own))?);

@@ -1,4 +1,4 @@
-//! The words of a location, and what they say about a place that some of them name.
+//! Splits a location into words, and checks whether the words around a place's name agree with that place.
 //!
 //! A location is read as an optional street, then a name, and then any regions, countries and postcodes. Commas are
 //! optional.
@@ -7,9 +7,9 @@ use crate::areas::{self, Area, Kind};
 use crate::{Place, fold, named};
 use std::ops::Range;
 
-/// No name of a place has more words.
+/// The most words in the name of a place.
 pub const NAME_WORDS_MAX: usize = 10;
-/// A city within this distance can stand for a region, as in `Shibuya, Tokyo`.
+/// A larger city within this distance may follow a name in place of its region, as in `Shibuya, Tokyo`.
 const SUBURB_KM: f64 = 30.0;
 
 /// Words that end an English street name.
@@ -80,7 +80,7 @@ impl Words {
             || STREET_SUFFIXES.iter().any(|suffix| word.ends_with(suffix))
     }
 
-    /// Returns whether the part before the word `start` is not a street, and so may be a village.
+    /// Returns whether the comma-separated part before the word `start` is not a street, and so may be a village.
     pub fn follows_unknown_name(&self, start: usize) -> bool {
         let Some(part) = start.checked_sub(1).map(|last| self.parts[last]) else { return false };
         !(0..start).any(|n| self.parts[n] == part && self.suggests_street(n))
@@ -99,7 +99,7 @@ impl Words {
         if after.is_empty() { self.words[first..name.start].concat() } else { after }
     }
 
-    /// Returns whether every word from `from` on is a postcode or says correctly where the place is.
+    /// Returns whether every word from index `from` onwards is a postcode or names an area that contains the place.
     pub fn describe(&self, from: usize, place: &Place, kind: Kind) -> bool {
         let count = self.count();
         let mut fits_from = vec![true; count + 1];
@@ -131,8 +131,8 @@ fn surrounds(name: &str, place: &Place, kind: Kind) -> bool {
     areas::named(name).any(|(area, ..)| area.contains(place)) || kind == Kind::City && named(name).any(is_centre)
 }
 
-/// Returns whether a postcode can belong to a country. Only the forms of Canada, the United Kingdom and the United States
-/// are told from the others.
+/// Returns whether a postcode can belong to a country. Only the formats of Canada, the United Kingdom and the United
+/// States are distinguished from the others.
 pub fn is_postcode_of(postcode: &str, country: &str) -> bool {
     let shape: String = postcode.chars().map(|c| if c.is_ascii_digit() { '9' } else { 'a' }).collect();
     let is_british = matches!(country, "GB" | "GG" | "GI" | "IM" | "JE");
@@ -142,7 +142,7 @@ pub fn is_postcode_of(postcode: &str, country: &str) -> bool {
         _ if shape.starts_with('a') => country != "US",
         // This is a house number or a district, as in `Dublin 2`.
         _ if shape.len() < 4 || shape.contains('a') => true,
-        // A ZIP code is looked up, so its form is no evidence.
+        // Digits alone do not indicate the United States, because ZIP codes are checked by a lookup instead.
         _ => !is_british && !matches!(country, "CA" | "US"),
     }
 }

@@ -1,7 +1,7 @@
 //! The ZIP codes of the United States. They also supply the towns that are too small for the atlas.
 //!
 //! `data/zip-codes.zlib` has five lines, each a column with tabs between its values: the town, the state's code, the ZIP
-//! code, and the latitude and the longitude in hundredths of a degree. A number is the difference from the one before.
+//! code, and the latitude and the longitude in hundredths of a degree. Each number is stored as a delta.
 
 use crate::areas::{self, unpack};
 use crate::{Place, fold, zone_at};
@@ -35,7 +35,7 @@ fn read(text: &'static str) -> Vec<Zip> {
     let columns: Vec<&str> = text.lines().collect();
     let numbers = |column: usize| {
         columns[column].split('\t').scan(0, |sum, step| {
-            *sum += step.parse::<i32>().expect("a difference is a number");
+            *sum += step.parse::<i32>().expect("every delta is an integer");
             Some(*sum)
         })
     };

@@ -123,7 +123,7 @@ impl Tx<'_> {
         if at < there {
             // The name may have been reused for another file, and the two must not be mixed.
             if !at.is_multiple_of(PIECE_BYTES as u64) || read(self, to, key, &upload.blob, at)? != part {
-                let rule = "the upload has other content there: begin another one, under another name";
+                let rule = "the upload has different content at this offset: start a new upload under another name";
                 return Err(WRONG_PLACE.refuse(rule));
             }
             return Ok(upload);

@@ -77,7 +77,7 @@ impl AdmissionLimiter {
             Counted::Call => (self.bounds.calls, "calls are in flight"),
             Counted::Stream => (self.bounds.streams, "streams are live"),
             Counted::Socket => (self.bounds.sockets, "WebSockets are open"),
-            Counted::Upload => (self.bounds.uploads, "files are coming in"),
+            Counted::Upload => (self.bounds.uploads, "uploads are in progress"),
         };
         if before >= max {
             return Err(full(format!("{max} {what} on this node")));

@@ -107,7 +107,7 @@ impl Status for NodeStatus {
 
     fn ready(&self) -> Result<(), String> {
         if self.member.is_stopping() {
-            return Err("this node is stopping: ask another".into());
+            return Err("this node is stopping: try another node".into());
         }
         if let SkewStatus::Off(_) = self.member.clock() {
             return Err(self.member.clock().describe().unwrap_or_default());

@@ -144,7 +144,7 @@ async fn doctor(node: &SystemParts, call: &Call) -> Result<DoctorResponse, Error
     Ok(response)
 }
 
-/// Runs the checks of the services' providers, and that of the place of scheduled backups.
+/// Checks the services' providers and the destination of scheduled backups.
 async fn check(
     node: &SystemParts,
     request: CheckProvidersRequest,

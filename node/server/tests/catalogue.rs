@@ -5,7 +5,8 @@
 use node_server::settings::api::SettingInfo;
 use sdk::describe::openapi::{Options, document};
 
-/// Compares a file, whose path starts at the repository's root, with what `derive` makes of its present text.
+/// Checks that the file at `path`, relative to the repository's root, equals the text that `derive` generates from its
+/// current content.
 fn check(path: &str, derive: impl FnOnce(&str) -> String) {
     let file = format!("{}/../../{path}", std::env::var("CARGO_MANIFEST_DIR").unwrap());
     let current = std::fs::read_to_string(&file).unwrap();

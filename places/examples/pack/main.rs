@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 fn main() -> Result<()> {
     let paths: Vec<String> = std::env::args().skip(1).collect();
-    let [cities, countries, admin1, out] = &paths[..] else { bail!("say CITIES.json COUNTRIES.json ADMIN1.json OUT") };
+    let [cities, countries, admin1, out] = &paths[..] else { bail!("usage: pack CITIES COUNTRIES ADMIN1 OUT") };
     let packed = gather(&json(cities)?, &json(countries)?, &json(admin1)?)?;
     let bytes = pack::write(&packed);
     std::fs::write(out, &bytes).with_context(|| format!("cannot write {out}"))?;
@@ -23,19 +23,19 @@ fn main() -> Result<()> {
 
 fn json(path: &str) -> Result<Value> {
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {path}"))?;
-    serde_json::from_str(&text).with_context(|| format!("{path} is no JSON"))
+    serde_json::from_str(&text).with_context(|| format!("{path} is not valid JSON"))
 }
 
 fn text<'a>(object: &'a Value, field: &str) -> Result<&'a str> {
-    object[field].as_str().with_context(|| format!("no text {field} in {object}"))
+    object[field].as_str().with_context(|| format!("no string field {field} in {object}"))
 }
 
 fn gather(cities: &Value, countries: &Value, admin1: &Value) -> Result<Packed> {
-    let mut cities: Vec<&Value> = cities.as_object().context("CITIES is an object")?.values().collect();
-    // Most people first; of two alike the one that GeoNames has had longer.
+    let mut cities: Vec<&Value> = cities.as_object().context("CITIES must be an object")?.values().collect();
+    // Sort by descending population. In a tie, the city with the lower GeoNames id comes first.
     cities.sort_by_key(|city| (std::cmp::Reverse(city["population"].as_u64()), city["geonameid"].as_u64()));
     let mut region_names = BTreeMap::new();
-    for region in admin1.as_array().context("ADMIN1 is a list")? {
+    for region in admin1.as_array().context("ADMIN1 must be a list")? {
         region_names.insert(text(region, "code")?, text(region, "name")?);
     }
     let (mut country_ids, mut region_ids, mut zone_ids) = (Ids::default(), Ids::default(), Ids::default());
@@ -67,7 +67,7 @@ fn gather(cities: &Value, countries: &Value, admin1: &Value) -> Result<Packed> {
     Ok(Packed { countries: known, regions, zones: zone_ids.names, places, keys })
 }
 
-/// Numbers names in the order in which they are met.
+/// Assigns consecutive ids to names, in the order in which they first appear.
 #[derive(Default)]
 struct Ids {
     names: Vec<String>,

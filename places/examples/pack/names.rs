@@ -5,12 +5,13 @@ use places::fold;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// Cities from this size on keep their names in other scripts: they are half of all bytes.
+/// Only cities with at least this population keep their names in non-Latin scripts, because such names take up half of
+/// all bytes.
 const FOREIGN_FROM: u64 = 100_000;
-/// Longer ones are sentences.
+/// Longer alternative names are dropped, because they are sentences and not names.
 const NAME_BYTES_MAX: usize = 80;
 
-/// Folded name, whether it is another than the city's own, number of the city; in the order of the packed file.
+/// Returns each folded name, whether it is an alternative name, and its city's id, in the order of the packed file.
 pub fn keys(cities: &[&Value]) -> Result<Vec<(String, bool, u32)>> {
     let mut keys = BTreeSet::new();
     for (id, city) in (0..).zip(cities) {
@@ -28,7 +29,8 @@ pub fn keys(cities: &[&Value]) -> Result<Vec<(String, bool, u32)>> {
     Ok(keys.into_iter().collect())
 }
 
-/// GeoNames writes machine transliterations ("kaelkuettae") in lower case: nobody asks for those.
+/// Returns whether an alternative name is worth keeping. Latin names in lower case are not, because GeoNames writes
+/// machine transliterations that way ("kaelkuettae"), and nobody searches for them.
 fn is_worth(name: &str, people: u64) -> bool {
     let is_latin =
         name.chars().all(|c| u32::from(c) < 0x250 || (0x1e00..0x1f00).contains(&u32::from(c)) || is_quote(c));

@@ -22,7 +22,7 @@ async fn restart(cluster: &mut Cluster, number: usize, up: &Up) -> Result<Durati
     let exit = cluster.nodes[number].stop().await?;
     let took = began.elapsed();
     ensure!(exit.code() == Some(0), "node {} ended with {}: {}", number + 1, exit.status, exit.said);
-    let handed_over = exit.said.lines().find(|line| line.contains("nothing is led here any more"));
+    let handed_over = exit.said.lines().find(|line| line.contains("this node no longer leads any group"));
     let handed_over = handed_over.with_context(|| format!("it did not hand over what it led: {}", exit.said))?;
     println!("{handed_over}");
     cluster.nodes[number].restart().await?;

@@ -24,7 +24,7 @@ pub fn print(value: &Value) -> String {
 /// Parses JSON, keeping the digits of integers beyond 64 bits. The error says where the text is broken.
 pub fn parse(text: &str) -> Result<Value, Error> {
     if text.len() >= VALUES_MAX && values(text) > VALUES_MAX {
-        return Err(reasons::TOO_LARGE.refuse(format!("a request holds at most {VALUES_MAX} JSON values")));
+        return Err(reasons::TOO_LARGE.refuse(format!("a request may have at most {VALUES_MAX} JSON values")));
     }
     wire::exact::parse(text).map_err(|broken| {
         let (line, column) = (broken.line(), broken.column());

@@ -199,7 +199,8 @@ impl IngressState {
         }
     }
 
-    /// Checks that the caller may call the endpoint, and returns the end-user function that must run in its place.
+    /// Checks that the caller may call the endpoint. Returns the service's function for end users, if that must run
+    /// instead of the endpoint.
     pub(crate) fn authorize(&self, caller: &Caller, endpoint: &Endpoint) -> Result<Option<&Arc<UserEntry>>, Error> {
         let entry = self.catalogue.user_entry(endpoint);
         if !caller.is_end_user() {
@@ -211,7 +212,8 @@ impl IngressState {
         Ok(Some(entry))
     }
 
-    /// Enforces the limits of a request in its binary encoding, and returns its key. Every call from outside passes here.
+    /// Enforces the limits of a request in its binary encoding, and returns the key of the entity that it addresses.
+    /// Every call from outside passes through here.
     fn check(&self, endpoint: &Endpoint, body: &[u8], active: Format) -> Result<Key, Error> {
         endpoint.check_format(active)?;
         check_size(endpoint, body.len())?;
@@ -241,7 +243,7 @@ pub fn too_large(bytes_max: usize) -> Error {
 
 fn panicked() -> Error {
     tracing::error!("a call panicked before it reached its service; this is a bug in Commons");
-    reasons::PANICKED.refuse("the node failed on the way to the service").with_outcome(Outcome::Unknown)
+    reasons::PANICKED.refuse("the node failed while dispatching the call").with_outcome(Outcome::Unknown)
 }
 
 /// Returns the error for a call that the listener timed out. The outcome depends on whether it could have written.

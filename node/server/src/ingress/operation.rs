@@ -1,4 +1,5 @@
-//! An operation: a released endpoint together with its extensions, which JSON callers reach under one name.
+//! An *operation* is a released endpoint together with its *extensions*, which are newer versions of it with more
+//! fields. JSON callers reach all versions under one name.
 
 use super::ResolvedEndpoint;
 use bytes::Bytes;

@@ -31,7 +31,7 @@ pub fn check(scope: &str, catalogue: &Catalogue) -> Result<(), Error> {
     }
 }
 
-/// Refuses unless deployed code may have every scope of `wanted`, and the scopes `held` allow it.
+/// Fails unless every scope in `wanted` is permitted for deployed code and is covered by the scopes in `held`.
 pub fn check_for_code(held: &[String], wanted: &[String], catalogue: &Catalogue) -> Result<(), Error> {
     wanted.iter().try_for_each(|wanted| {
         if [ADMIN, METRICS].contains(&wanted.as_str()) {

@@ -1,4 +1,4 @@
-//! The ingress of `commons test`. It makes a listener's checks of scopes, end users and fields, and has no tokens,
+//! The ingress of `commons test`. It checks scopes, end users and fields as a real listener does, but has no tokens,
 //! quotas or clock.
 
 use super::{Catalogue, ResolvedEndpoint, check_size, gateway, json};
@@ -22,7 +22,7 @@ pub struct Request {
     pub scopes: Vec<String>,
     /// The caller, if it has a publishable token or an access token.
     pub user: Option<EndUser>,
-    /// How many guests are waiting for the call.
+    /// The nesting depth: how many guests (users' functions or apps) are waiting for this call to return.
     pub depth: u32,
     pub strictness: Strictness,
     pub service: String,
@@ -46,14 +46,14 @@ pub fn guest_request_id(request_id: &str) -> RequestId {
 pub async fn call(catalogue: &Catalogue, inside: &dyn Dispatch, request: Request) -> Result<String, Error> {
     match enter(catalogue, inside, request, false).await? {
         (resolved, Answer::Reply(reply) | Answer::Stale(reply)) => Ok(json::print(&resolved.shown(&reply)?)),
-        (_, Answer::Items(_)) => Err(reasons::PANICKED.refuse("a stream answered a call")),
+        (_, Answer::Items(_)) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
     }
 }
 
 /// Opens a stream, and returns its items as JSON.
 pub async fn stream(catalogue: &Catalogue, inside: &dyn Dispatch, request: Request) -> Result<Pieces, Error> {
     let (resolved, Answer::Items(items)) = enter(catalogue, inside, request, true).await? else {
-        return Err(reasons::PANICKED.refuse("a call answered a stream"));
+        return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
     };
     let next = |(resolved, mut items, taken): (Arc<ResolvedEndpoint>, RawItems, u64)| async move {
         items.took(taken);

@@ -41,7 +41,8 @@ async fn a_field_outside_its_limits_is_rejected_before_dispatch() {
     assert_eq!((fake.seen().len(), ingress.gate.inside(Counted::Call)), (1, 0));
 }
 
-/// A runtime that answers every call as if it read an account, and records the handlers that are given turns.
+/// A fake runtime that answers every call with an empty account snapshot. It records the handlers that are dispatched
+/// with [`Turns`], which limit an account's share of a busy node.
 #[derive(Default)]
 struct TurnRecorder(Mutex<Vec<&'static str>>);
 
@@ -58,7 +59,7 @@ impl Dispatch for TurnRecorder {
 }
 
 #[tokio::test]
-async fn a_handler_is_dispatched_with_the_turns_of_its_account() {
+async fn a_handler_is_dispatched_under_the_fairness_limit_of_its_account() {
     let recorder = Arc::new(TurnRecorder::default());
     let ingress = ingress(Fake::echo(), |ingress| {
         ingress.catalogue = Catalogue::new(&[cache::service(), db::service()]);

@@ -58,7 +58,7 @@ pub async fn replace(
     keyring: &Keyring,
 ) -> Result<CachedMeta, StartError> {
     let keep = |cached: &CachedMeta| {
-        cached_meta::save(data, keyring, cached).map_err(|e| StartError::File("what is known of the cluster", e))
+        cached_meta::save(data, keyring, cached).map_err(|e| StartError::File("the cached cluster metadata", e))
     };
     // Once this is saved, the old replicas are never opened again, even if the replacement is interrupted repeatedly.
     keep(before)?;
@@ -79,7 +79,7 @@ pub async fn replace(
             let deadline = Instant::now() + ANSWER_WITHIN;
             let asked = transport::ask(address, keyring, nobody, kind::META, body.clone(), deadline).await;
             match asked.map_err(|e| e.to_string()).and_then(|answer| {
-                wire::codec::decode(&answer).map_err(|why| format!("its answer does not decode: {why}"))
+                wire::codec::decode(&answer).map_err(|why| format!("cannot decode the node's reply: {why}"))
             }) {
                 Ok(MetaResponse::Lost { floor, meta }) => {
                     let cached = CachedMeta { floor, lost: false, meta };
@@ -104,8 +104,8 @@ pub async fn replace(
 
 fn shown(answer: &MetaResponse) -> String {
     match answer {
-        MetaResponse::Elsewhere(Some((node, listen))) => format!("{node} at {listen} may lead meta"),
-        MetaResponse::Elsewhere(None) => "no leader of meta just now".into(),
+        MetaResponse::Elsewhere(Some((node, listen))) => format!("{node} at {listen} may be the meta group's leader"),
+        MetaResponse::Elsewhere(None) => "no leader of the meta group is known".into(),
         MetaResponse::NotYet(why) | MetaResponse::Refused(why) => why.clone(),
         other => format!("unexpected answer: {other:?}"),
     }

@@ -9,7 +9,7 @@
 //! | A majority of the nodes is gone for good. | [`lost_quorum`] | the operator: `commons recover --lost-quorum` |
 //!
 //! The last three can lose acknowledged writes, which is why they never run by themselves. [`remedy`] tells the
-//! operator which way applies to damaged or lost files.
+//! operator which procedure applies to damaged or lost files.
 
 pub(crate) mod damage;
 pub mod lost_quorum;

@@ -13,7 +13,7 @@ use wire::ids::ReplicaId;
 
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 
-/// Asks a restore for another number of groups.
+/// The options of a restore that changes the number of groups.
 #[derive(Clone, Copy)]
 pub struct Regroup<'a> {
     /// The number of data groups of the new cluster.
@@ -31,7 +31,8 @@ pub(super) struct Regrouping<'a> {
 }
 
 impl<'a> Regroup<'a> {
-    /// Replaces the data groups in `replicas`, which begins with the meta group, by empty ones for `original`.
+    /// Sets aside the data groups in `replicas`, and replaces them with an empty replica for each data group of
+    /// `original`. The first entry of `replicas` is the meta group, which stays.
     pub(super) fn begin(
         self,
         original: Meta,
@@ -48,7 +49,7 @@ impl<'a> Regroup<'a> {
 }
 
 impl Regrouping<'_> {
-    /// Fills the new data groups from the restored ones in `replicas`, and puts them in their place.
+    /// Distributes the rows of the restored groups over the new data groups, which then replace them in `replicas`.
     pub(super) fn finish(self, replicas: &mut Vec<CopiedReplica>, data_key: [u8; 32]) -> Result<(), Failure> {
         let stores = |replicas: &[CopiedReplica]| -> Groups {
             replicas.iter().map(|replica| (replica.group, replica.store.clone())).collect()

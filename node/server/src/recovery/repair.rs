@@ -16,9 +16,9 @@ pub fn repair(data: &Path) -> Result<String, StartError> {
     let repaired = Log::repair(Arc::new(disk), &Options::new(identity.cluster, identity.node))
         .map_err(crate::assembly::AssemblyError::Log)?;
     if repaired.damages.is_empty() {
-        return Ok("the log is whole: nothing was cut\n".into());
+        return Ok("the log is intact: nothing was truncated\n".into());
     }
-    let mut report = String::from("the log was cut; what follows may be lost, and the log remembers that for good:\n");
+    let mut report = String::from("the log was truncated (a permanent record is kept); possible losses:\n");
     for damage in &repaired.damages {
         // Writing to a string cannot fail.
         let _ = writeln!(report, "  {damage}");

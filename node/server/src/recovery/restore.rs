@@ -54,11 +54,11 @@ pub enum RestoreError {
 pub struct Restored {
     pub cluster: ClusterId,
     pub node: NodeId,
-    /// The backup from which it began.
+    /// The manifest of the backup that the restore started from.
     pub manifest: Manifest,
-    /// The moment whose state it has, in nanoseconds since 1970.
+    /// The point in time to which the data was restored, in nanoseconds since 1970.
     pub point_ns: i64,
-    /// Reasons why that may not be the moment that the operator expects.
+    /// Reasons why `point_ns` may not be the time that the operator expects.
     pub warnings: Vec<String>,
 }
 

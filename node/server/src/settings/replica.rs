@@ -25,7 +25,7 @@ pub(crate) struct Replica {
     settings: Arc<Settings>,
     /// The revision of `settings`, or `None` until they have been read.
     revision: watch::Sender<Option<u64>>,
-    /// The defaults that this cluster keeps from the release that founded it, by key.
+    /// The older defaults, by key, that this cluster keeps because an older release created it.
     pub(super) kept_defaults: BTreeMap<&'static str, &'static str>,
 }
 

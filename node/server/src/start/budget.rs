@@ -58,7 +58,8 @@ impl Budget {
         let small_cache = self.share(32, 4 * MIB, usual.block_cache_bytes);
         rocks::Settings {
             block_cache_bytes: self.share(256, small_cache as u64, 1 << 30),
-            // The log windows cause a flush before a larger buffer would be full.
+            // A larger buffer would never fill up, because the size limit of the in-memory Raft logs forces a flush
+            // first.
             write_buffer_bytes: self.share(256, usual.write_buffer_bytes as u64, 32 << 20),
             open_files: self.files.engine as u64,
         }

@@ -65,7 +65,7 @@ pub async fn establish(
     // The metadata is saved before the identity, so that a joined node with an identity always has its cluster's
     // metadata.
     cached_meta::save(&config.data, keyring, &cached)
-        .map_err(|e| StartError::File("what is known of the cluster", e))?;
+        .map_err(|e| StartError::File("the cached cluster metadata", e))?;
     folder.settle(active, cluster, node)?;
     Ok(Some(cached))
 }
@@ -98,8 +98,8 @@ async fn wait_for_cluster(
     Ok(formed?)
 }
 
-/// Fails if a `--join` address has another copy of this restored node's data. The node answers meanwhile, so that copies
-/// which start at the same moment find each other too.
+/// Fails if a node at a `--join` address runs on another copy of this restored node's data. This node answers other
+/// nodes during the check, so that copies which start at the same moment find each other too.
 pub async fn refuse_other_copies(
     &Identity { cluster, node, incarnation, .. }: &Identity,
     config: &Config,
@@ -120,6 +120,6 @@ pub async fn refuse_other_copies(
         never = rpc::serve_waiting(listener, &trust) => match never {},
     };
     network.stop();
-    // `StartError` is released, and cannot get a variant for this.
+    // `StartError` is part of the released API, so no variant can be added for this error.
     checked.map_err(|other| StartError::File("--join", std::io::Error::other(other)))
 }

@@ -93,8 +93,8 @@ pub async fn run_with(
     boxed_stages(config, options, services, stop, ready).await
 }
 
-/// The body of an `async fn` is compiled in the crate that awaits it. Boxing the future here keeps the node's loops in
-/// this crate, and out of the command line's, which is optimised for size.
+/// The body of an `async fn` is compiled in the crate that awaits it. Boxing the future here makes the node's loops
+/// compile in this crate and not in the CLI crate, which is optimised for size.
 #[inline(never)]
 fn boxed_stages(
     config: Config,

@@ -67,7 +67,7 @@ impl Status for Readiness {
 
     fn ready(&self) -> Result<(), String> {
         if self.is_withdrawn.load(Ordering::Relaxed) {
-            return Err("this node is stopping: ask another".into());
+            return Err("this node is stopping: try another node".into());
         }
         self.node.ready()?;
         let mut checks = self.checks.lock().unwrap_or_else(PoisonError::into_inner);

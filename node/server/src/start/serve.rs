@@ -170,7 +170,7 @@ async fn hand_over(listeners: shutdown::Stopper, mut stop: shutdown::Stop, readi
     match left {
         0 => tracing::info!(
             after_ms = since.elapsed().as_millis(),
-            "nothing is led here any more; closing the listeners"
+            "this node no longer leads any group; closing the listeners"
         ),
         _ => tracing::info!(groups = left, "no other node can take over these groups now; closing the listeners"),
     }

@@ -79,7 +79,7 @@ pub struct Observed {
     client: Option<std::net::IpAddr>,
     token: Cow<'static, str>,
     user: String,
-    /// An end user's request, which is read if a rule refuses it.
+    /// An end user's request. If an access rule refuses the call, the request is decoded to find out which rule.
     request: Option<(ToJson, Bytes)>,
     refusal: Option<Box<Refusal>>,
     request_id: Option<String>,
@@ -88,7 +88,7 @@ pub struct Observed {
     span: Option<Box<Span>>,
     /// The status code and the reason with which the call ended.
     ended: Option<(u16, Cow<'static, str>)>,
-    /// Whether the error only stands for a function's 4xx response, which is no failure to warn of.
+    /// Whether the error only represents a 4xx response from a user's function, which does not deserve a warning.
     is_refused_by_guest: bool,
 }
 
@@ -151,14 +151,16 @@ impl Calls {
         }
     }
 
-    /// Adds a request that was refused before it became a call, for its scopes or its body, to the recent calls.
+    /// Adds a request to the account's recent calls although it was never dispatched, because its scopes or its body
+    /// were refused.
     pub(crate) fn refused(&self, caller: &Caller, endpoint: &Endpoint, error: &Error) {
         let (name, (token, user)) = ((endpoint.service, endpoint.public_name()), caller.names());
         let (began, took, code, reason) = (Instant::now(), Duration::ZERO, error.code, error.reason.clone());
         self.remember(caller.account(), Finished { name, token, user, began, took, code, reason, refusal: None });
     }
 
-    /// Leaves out the calls that manage accounts and the cluster, as the usage counts do.
+    /// Adds a call to the account's recent calls. Like the usage counts, it skips calls that manage accounts or the
+    /// cluster.
     fn remember(&self, account: &Arc<str>, call: Finished) {
         if !is_own(call.name) && call.name.0 != accounts::SERVICE {
             self.recent.push(account, call);

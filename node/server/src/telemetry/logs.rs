@@ -112,7 +112,7 @@ fn merge(mut lines: Vec<LogLine>, asked: &LogsRequest) -> Result<LogsResponse, E
 fn positions(after: &str) -> Result<Positions, Error> {
     let pair = |pair: &str| pair.split_once(':').and_then(|(node, at)| node.parse().ok().zip(at.parse().ok()));
     let pairs: Option<Positions> = after.trim_start_matches('@').split_terminator(',').map(pair).collect();
-    pairs.ok_or_else(|| reasons::BAD_FIELD.refuse("after: not one that this endpoint gave"))
+    pairs.ok_or_else(|| reasons::BAD_FIELD.refuse("after: is not a cursor that this endpoint returned"))
 }
 
 /// Returns the level `least` and all more severe levels.

@@ -94,7 +94,7 @@ impl Observer {
             backlog(sheet, &waiting);
         }
         let mut text = String::new();
-        prometheus_client::encoding::text::encode(&mut text, &registry).expect("a string takes whatever is written");
+        prometheus_client::encoding::text::encode(&mut text, &registry).expect("writing to a string cannot fail");
         text
     }
 
@@ -179,7 +179,7 @@ impl Observer {
 
     fn backups(&self, sheet: &mut Sheet) {
         let state = self.status.member.meta().borrow().backups.clone();
-        sheet.gauge("paused", "1 from a restore until `commons resume`", state.paused.into());
+        sheet.gauge("paused", "1 after a restore, until `commons resume` is run", state.paused.into());
         let problems = backup::health::problems(&self.status.member.meta().borrow().backup_health).len() as u64;
         sheet.gauge("backup_problems", "Backups that fail, go somewhere else or need an unsaved secret", problems);
         if let Some(age) = state.last.and_then(|last| backup_age(last.taken_ns)) {

@@ -43,25 +43,26 @@ use wire::error::reasons;
 use wire::ids::NodeId;
 use wire::{Endpoint, Error, Request};
 
-/// A node that takes longer to give its part counts as unreachable.
+/// A node that takes longer than this to answer a telemetry query counts as unreachable.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 const SLOW_CALL_MS: u64 = 1000;
 const TRACES_PER_SECOND: u32 = 10;
 
-/// What `commons start` is told about it. The variables also reach the nodes of `commons dev`.
+/// The telemetry options of `commons start`. Their environment variables also apply to the nodes of `commons dev`.
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "observe")]
 pub struct Settings {
     /// Log calls that take this long or longer
     #[arg(long, env = "COMMONS_SLOW_CALL_MS", value_name = "MS", default_value_t = SLOW_CALL_MS)]
     pub slow_call_ms: u64,
-    /// Trace up to so many calls a second, beside those whose callers ask for it
+    /// Trace up to this many calls per second, in addition to those whose callers ask for tracing
     #[arg(long, env = "COMMONS_TRACES_PER_SECOND", value_name = "N", default_value_t = TRACES_PER_SECOND)]
     pub traces_per_second: u32,
-    /// Send spans to this OpenTelemetry collector (OTLP/HTTP), as http://localhost:4318, with the headers in OTEL_EXPORTER_OTLP_HEADERS
+    /// Send spans to this OpenTelemetry collector (OTLP/HTTP), such as http://localhost:4318, with the headers in
+    /// OTEL_EXPORTER_OTLP_HEADERS
     #[arg(long, env = "COMMONS_OTLP_ENDPOINT", value_name = "URL", value_parser = otlp::Collector::parse)]
     pub otlp_endpoint: Option<otlp::Collector>,
-    /// Where log lines are kept; whoever sets up logging adds it as a layer.
+    /// The buffer of recent log lines. The code that sets up logging must add it as a `tracing` layer.
     #[arg(skip)]
     pub logs: Logs,
 }
@@ -77,7 +78,7 @@ impl Default for Settings {
     }
 }
 
-/// Answers operators and other nodes. Its tasks end when it is dropped.
+/// A node's telemetry, which answers queries from operators and other nodes. Its tasks end when it is dropped.
 pub struct Observer {
     /// The statistics to which the listeners report.
     pub calls: Arc<Calls>,
@@ -95,22 +96,23 @@ pub struct Observer {
     _tasks: JoinSet<()>,
 }
 
-/// What one node asks another. In JSON, so that neighbouring releases understand as much as they have in common.
+/// A telemetry query from one node to another. It is sent as JSON, so that nodes of consecutive releases understand the
+/// parts that both know.
 #[derive(Serialize, Deserialize)]
 enum Question {
     Trace([u8; 16]),
     Traces(TracesRequest),
     Logs(LogsRequest),
     Load,
-    /// The doctor's finding about the node's TLS certificate. An older node refuses this question.
+    /// Asks for any problem with the node's TLS certificate, for `commons doctor`. An older node refuses this query.
     Certificate,
     /// These entries carried traced commands: record the fsyncs that made them durable.
     Traced(Vec<fsyncs::Traced>),
-    /// An older node refuses this question.
+    /// Asks for an account's recent calls. An older node refuses this query.
     RecentCalls(RecentCallsRequest),
 }
 
-/// The endpoints, for the catalogue.
+/// Returns the telemetry endpoints, for the catalogue.
 pub fn endpoints() -> [Endpoint; 5] {
     [
         Endpoint::of::<TraceRequest>(),
@@ -122,7 +124,7 @@ pub fn endpoints() -> [Endpoint; 5] {
 }
 
 impl Observer {
-    /// Begins to watch `node`.
+    /// Starts collecting telemetry for `node`.
     pub fn start(node: &Assembled, settings: &Settings) -> Arc<Observer> {
         Observer::start_with(node, settings, Bounds::default(), Vec::new())
     }
@@ -181,9 +183,9 @@ impl Observer {
         reply.map(Bytes::from)
     }
 
-    /// This node's part of an answer.
+    /// Answers an encoded `Question` from this node's own data.
     pub fn answer_node(&self, question: &[u8]) -> Result<Bytes, Error> {
-        let unknown = |why| reasons::BAD_BODY.refuse(format!("not a question that this node knows: {why}"));
+        let unknown = |why| reasons::BAD_BODY.refuse(format!("this node does not know this telemetry query: {why}"));
         Ok(match serde_json::from_slice(question).map_err(unknown)? {
             Question::Trace(id) => json(&self.spans_of(id)),
             Question::Traces(asked) => json(&self.recent_calls(&asked)),
@@ -198,7 +200,7 @@ impl Observer {
         })
     }
 
-    /// What `nodes` answer, all in one list, and those that do not.
+    /// Asks each of `nodes`. Returns their answers merged into one list, and the ids of the nodes that did not answer.
     async fn ask<T: DeserializeOwned>(&self, nodes: Vec<NodeId>, question: &Question) -> (Vec<T>, Vec<u64>) {
         let (mut all, mut unreachable) = (vec![], vec![]);
         let answers = futures::future::join_all(nodes.iter().map(|node| self.ask_node(*node, json(question)))).await;

@@ -120,7 +120,7 @@ impl Collector {
                         position = batch.next;
                     }
                     let wait = answer.header("retry-after").and_then(|value| retry_after(value, SystemTime::now()));
-                    Some((format!("it answered with status {}", answer.status), wait))
+                    Some((format!("the collector answered with status {}", answer.status), wait))
                 }
                 Err(error) => Some((error.detail, None)),
             };

@@ -37,7 +37,7 @@ pub(super) fn of(name: (&str, &str), error: &Error, request: impl FnOnce() -> Op
 }
 
 fn of_db(endpoint: &str, error: &Error, request: &Value) -> Option<(String, String)> {
-    // The detail of a call with several steps begins with the refused one, as in `writes[2]: `.
+    // If a call has several steps, the error's detail begins with the step that was refused, as in `writes[2]: `.
     let named = error.detail.split_once("]: ").and_then(|(place, rest)| {
         let (list, at) = place.split_once('[')?;
         Some((request.get(list)?.get(at.parse::<usize>().ok()?)?, rest))

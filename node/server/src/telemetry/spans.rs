@@ -23,7 +23,7 @@ impl Observer {
         let number = number.ok_or_else(|| reasons::BAD_FIELD.refuse("id: a trace's id is 32 hex digits"))?;
         let (mut spans, unreachable) = self.ask::<SpanInfo>(self.nodes(), &Question::Trace(number.to_be_bytes())).await;
         if spans.is_empty() {
-            let who = if unreachable.is_empty() { "no node" } else { "some nodes do not answer, and no other" };
+            let who = if unreachable.is_empty() { "no node" } else { "some nodes are unreachable, and no other node" };
             let detail = format!("{who} has trace {id}: its call is still in flight, was not traced, or is too old");
             return Err(NO_SUCH_TRACE.refuse(detail));
         }

@@ -37,13 +37,13 @@ pub struct BalanceRequest {
     pub id: String,
 }
 
-/// Count.
+/// Stream a count.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct WatchRequest {
     pub messages: i64,
 }
 
-/// Something heavy.
+/// Send a large request.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct WeighRequest {
     pub file: wire::Bytes,

@@ -65,7 +65,7 @@ async fn run_node(data: &Path, work: impl AsyncFnOnce(String)) {
     };
     let node = tokio::spawn(run(start, services::all(), stop, Box::new(ready)));
     let Ok(listen) = timeout(TIMEOUT, told).await.expect("ready in time") else {
-        panic!("it ended before it was ready: {:?}", node.await.unwrap());
+        panic!("the node stopped before it was ready: {:?}", node.await.unwrap());
     };
     work(listen).await;
     stopper.stop();

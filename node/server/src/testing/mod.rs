@@ -73,16 +73,16 @@ impl Dispatch for Fake {
             endpoint: endpoint.name,
             account: call.account.to_string(),
             request_id: call.request_id,
-            body: (endpoint.request_to_json)(&call.body).expect("listeners hand on what decodes"),
+            body: (endpoint.request_to_json)(&call.body).expect("listeners dispatch only valid requests"),
         };
         self.seen.lock().unwrap().push(seen.clone());
         let encode = endpoint.response_from_json;
-        let encode = move |value: Value| Bytes::from(encode(value).expect("the test's reply has its type"));
+        let encode = move |value: Value| Bytes::from(encode(value).expect("the reply fits the response type"));
         match (self.react)(&seen) {
             Reaction::Reply(value) if stale => Box::pin(async move { Ok(Answer::Stale(encode(value))) }),
             Reaction::Reply(value) => Box::pin(async move { Ok(Answer::Reply(encode(value))) }),
             Reaction::Fail(error) => Box::pin(async move { Err(error) }),
-            Reaction::Panic => panic!("as the test wanted"),
+            Reaction::Panic => panic!("the test asked for this panic"),
             Reaction::Later(told) => Box::pin(async move {
                 match told.await {
                     Ok(value) => Ok(Answer::Reply(encode(value))),

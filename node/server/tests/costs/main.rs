@@ -1,4 +1,5 @@
-//! Holds the allocations, rows and commits of the most common calls, so that no change adds to them unnoticed.
+//! Checks the allocations, rows and commits of the most common calls against limits, so that no change increases them
+//! unnoticed.
 //!
 //! The limits are the table "What a call costs" in `docs/internals/calls.md`. The counters cover the whole process, so
 //! this program has only one test. They include the node's background work, which only ever adds to a count. The cost
@@ -33,7 +34,7 @@ fn counters() -> Cost {
     [heap.allocations + heap.reallocations, READS.load(Relaxed), WRITES.load(Relaxed), COMMITS.load(Relaxed)]
 }
 
-/// Returns the costs of the calls that `request` makes from their numbers.
+/// Returns the cost of each call after the warm-up. `request` builds a call's request from its sequence number.
 fn measure(mut connection: Connection, request: &dyn Fn(u64) -> Vec<u8>) -> Vec<Cost> {
     let requests: Vec<_> = (1..=WARM_UP + CALLS).map(request).collect();
     let cost = |request: &Vec<u8>| -> Cost {
@@ -46,7 +47,7 @@ fn measure(mut connection: Connection, request: &dyn Fn(u64) -> Vec<u8>) -> Vec<
     costs.split_off(WARM_UP as usize)
 }
 
-/// Returns the value at `rank` in the ascending order of each count.
+/// Sorts each of the four counts separately, in ascending order, and returns their values at index `rank`.
 fn ranked(costs: &[Cost], rank: usize) -> Cost {
     std::array::from_fn(|at| {
         let mut counts: Vec<_> = costs.iter().map(|cost| cost[at]).collect();

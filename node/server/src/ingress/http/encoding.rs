@@ -33,7 +33,7 @@ impl Decoder {
             "gzip" | "x-gzip" => Unpacker::Gzip(Box::new(MultiGzDecoder::new(out))),
             "deflate" => Unpacker::Deflate(Inflate { state: None, ended: false, out }),
             other => {
-                let detail = format!("Content-Encoding {other:?} is not read: gzip, deflate or the body as it is");
+                let detail = format!("Content-Encoding {other:?} is not supported: use gzip, deflate or identity");
                 return Err(MEDIA.refuse(detail));
             }
         };
@@ -122,7 +122,7 @@ impl Inflate {
         let mut buffer = [0; 8 << 10];
         loop {
             if self.ended {
-                return if piece.is_empty() { Ok(()) } else { Err(io::Error::other("something follows its end")) };
+                return if piece.is_empty() { Ok(()) } else { Err(io::Error::other("data follows the stream's end")) };
             }
             let (read, wrote) = (state.total_in(), state.total_out());
             let status = state.decompress(piece, &mut buffer, FlushDecompress::None).map_err(io::Error::other)?;
@@ -134,7 +134,7 @@ impl Inflate {
                 return Ok(());
             }
             if !self.ended && (read, wrote) == (0, 0) {
-                return Err(io::Error::other("it does not go on"));
+                return Err(io::Error::other("decompression makes no progress"));
             }
         }
     }

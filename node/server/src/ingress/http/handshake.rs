@@ -106,7 +106,7 @@ fn open(parts: &mut Parts) -> Result<(Response, OnUpgrade), &'static str> {
     let mut response = Response::new(Body::empty());
     if parts.version != Version::HTTP_2 {
         if !header_contains(&parts.headers, header::CONNECTION, "upgrade") {
-            return Err("Connection: must say Upgrade");
+            return Err("Connection: must include Upgrade");
         }
         let key = parts.headers.get(header::SEC_WEBSOCKET_KEY).ok_or("Sec-WebSocket-Key: is missing")?;
         let accept = HeaderValue::from_str(&derive_accept_key(key.as_bytes()));

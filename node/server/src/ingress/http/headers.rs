@@ -54,7 +54,7 @@ pub fn set_idempotency_retention(headers: &mut HeaderMap, endpoint: &wire::Endpo
     let seconds = match (endpoint.service, endpoint.public_name()) {
         ("account", "CreateToken" | "CreatePublishableToken") => 600,
         ("otp", "Enroll") => 3600,
-        // The reply is deleted when its code expires, and its `expires_at` says when that is.
+        // The reply is deleted when the one-time code in it expires. The reply's `expires_at` gives that time.
         ("otp", "Generate" | "Send") => return,
         _ => actors::call_id::Origin::Caller.retention().as_secs(),
     };

@@ -15,12 +15,12 @@ const CHALLENGES: &str = "/.well-known/acme-challenge/";
 /// A node's domains, as its HTTP listeners use them.
 pub(crate) struct Https {
     pub domains: Arc<Domains>,
-    /// The port to which plain HTTP is redirected, if it is.
+    /// The HTTPS port to which plain HTTP requests are redirected, or `None` if they are not redirected.
     pub redirect_port: Option<u16>,
 }
 
 impl Https {
-    /// Returns the response to a request that must not be routed.
+    /// Returns the answer to an ACME challenge or a redirect to HTTPS, or `None` if the request is routed as usual.
     pub(super) async fn intercept(&self, ingress: &IngressState, parts: &Parts) -> Option<Response> {
         let (host, path) = (public::host_name(parts), parts.uri.path());
         if matches!(path, "/healthz" | "/readyz") || !service_support_guest::site::is_domain(&host) {

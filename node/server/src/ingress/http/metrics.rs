@@ -27,10 +27,10 @@ async fn scrape(ingress: &IngressState, parts: &Parts) -> Result<MetricsResponse
     let found = ingress.catalogue.find(MetricsRequest::SERVICE, MetricsRequest::ENDPOINT).cloned();
     let admitted = Admitted::check(ingress, parts, found).await?;
     let (resolved, request) = admitted.prepare(Given::Nothing, Instant::now())?;
-    // Metrics are needed most when the quorum has just been lost, so the token check may be stale.
+    // Metrics are needed most when the quorum has just been lost, so the token check may use stale data.
     let entering = IngressRequest { stale_ok: true, ..request };
     match call::run(ingress, &resolved, entering).await? {
         IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
-        IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("metrics came as a stream")),
+        IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
     }
 }

@@ -27,12 +27,13 @@ const TOKEN_IGNORED: HeaderValue = HeaderValue::from_static(
 pub struct Client {
     pub peer: Peer,
     pub tls: Option<OverTls>,
-    /// It is absent in tests without a socket.
+    /// The connection's guard, or `None` in tests without a socket.
     pub guard: Option<ConnectionGuard>,
 }
 
 impl Client {
-    /// Adds the connection to the request's extensions, where handlers look for it. A plain call saves that work.
+    /// Adds the connection to the request's extensions, where axum handlers look for it. A call that bypasses the
+    /// router ([`routes::plain_call`]) does not need this.
     fn extend(&self, parts: &mut Parts) {
         parts.extensions.insert(self.peer);
         if let Some(tls) = self.tls {
@@ -97,7 +98,7 @@ impl Middleware {
         self.compressor.compress(accepted, response).await
     }
 
-    /// Counts a response on one of the node's own paths, and adds what it has to say about the caller's token.
+    /// Counts a response on one of the node's own paths, and adds any hint or warning about the caller's token.
     fn finish(&self, mut response: Response, credential: impl Fn() -> Credential) -> Response {
         reply::explain_unauthorized(&mut response, &credential);
         if self.ingress.access.is_keyless() && credential() == Credential::Foreign {

@@ -22,7 +22,7 @@
 //! | `/u/…`, `/files/…`, `/space/…` and others | no | the services' public routes: see [`public_routes`] |
 //! | `/fn/ID/…` | no | the response of a function |
 //! | `/apps/ID/…`, and every path on an app's own host | no | the response of an app |
-//! | `/.well-known/acme-challenge/TOKEN` | no | the answer to a challenge of the cluster's own order |
+//! | `/.well-known/acme-challenge/TOKEN` | no | the answer to an ACME challenge for the cluster's certificates |
 //! | any `OPTIONS` | no | an empty 200 |
 //!
 //! A body is JSON, `application/x-www-form-urlencoded` or `multipart/form-data`, and may be compressed with gzip or
@@ -111,7 +111,7 @@ pub(crate) async fn serve_within(
 ) -> io::Result<()> {
     let middleware = middleware::Middleware::new(ingress, Some(routes));
     let Some(https) = https else { return connection::serve(listener, tls, middleware, limits, stop).await };
-    // The listeners share the node's open files.
+    // The two listeners share the node's limit of open files, so they divide the connection limit between them.
     let quarters = |count: usize| Limits { connections: (limits.connections / 4).max(1) * count, ..limits };
     let plain = connection::serve(listener, None, middleware.clone(), quarters(1), stop.clone());
     let (plain, secure) = tokio::join!(plain, connection::serve(https, tls, middleware, quarters(3), stop));

@@ -44,7 +44,7 @@ pub async fn parse(headers: &HeaderMap, body: Bytes, schema: &Value) -> Result<V
         let field = steps.next_back().unwrap_or_default();
         let parent = steps.fold(&mut form, |object, step| &mut object[step]);
         if parent[field] != "" {
-            return Err(reasons::BAD_BODY.refuse(format!("{path}: a file is given once")));
+            return Err(reasons::BAD_BODY.refuse(format!("{path}: a file field must not be repeated")));
         }
         let asks_for_base64 = parent["encoding"] == "base64";
         let value = if asks_for_base64 { STANDARD.encode(bytes) } else { upload::field_value(schema, path, &bytes) };

@@ -19,7 +19,7 @@ pub async fn enter(ingress: &IngressState, parts: &Parts, kind: Option<Kind>) ->
     enter_from(ingress, parts, parts.extensions.get().copied(), kind).await
 }
 
-/// Like [`enter`], for a request whose extensions do not name its peer.
+/// Like [`enter`], but takes the peer's address as an argument instead of reading it from `parts.extensions`.
 pub async fn enter_from(
     ingress: &IngressState,
     parts: &Parts,

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 use wire::{Error, error::reasons};
 
-/// Dots nest at most this deep.
+/// The most dot-separated parts in a parameter's name.
 const DEPTH_MAX: usize = 16;
 /// The limit on pairs, which is more than any endpoint has fields.
 const PAIRS_MAX: usize = 1_000;
@@ -33,7 +33,7 @@ impl Pairs {
         }
         let path: Vec<&str> = name.trim().split('.').collect();
         if path.len() > DEPTH_MAX {
-            return Err(reasons::BAD_BODY.refuse(format!("{}: dots nest at most {DEPTH_MAX} deep", path[0])));
+            return Err(reasons::BAD_BODY.refuse(format!("{}: is nested more than {DEPTH_MAX} levels deep", path[0])));
         }
         let wrong = |rule| reasons::BAD_BODY.refuse(format!("{}: {rule}", name.trim()));
         put(&mut self.object, &path, value, joins).map_err(wrong)
@@ -65,7 +65,7 @@ fn put(object: &mut Map<String, Value>, path: &[&str], value: String, joins: boo
     }
     match object.get_mut(*first) {
         None => drop(object.insert(first.to_string(), Value::String(value))),
-        Some(Value::String(_)) if !joins => return Err("a file is given once"),
+        Some(Value::String(_)) if !joins => return Err("a file field must not be repeated"),
         Some(Value::String(before)) => {
             before.push(',');
             before.push_str(&value);

@@ -13,7 +13,7 @@ use axum::routing::{any, get};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-/// The peer's address, which is among the extensions of each request that a router serves.
+/// The peer's address. It is stored in the `extensions` of each request that goes through an axum router.
 #[derive(Clone, Copy, Debug)]
 pub struct Peer(pub SocketAddr);
 
@@ -78,6 +78,6 @@ async fn no_such_path(State(ingress): State<Arc<IngressState>>, request: Request
 }
 
 async fn wrong_method(request: Request) -> Response {
-    let detail = format!("{} is not for {}: use GET", request.method(), request.uri().path());
+    let detail = format!("{} is not allowed for {}: use GET", request.method(), request.uri().path());
     reply::error(&METHOD.refuse(detail).at("v1"))
 }

@@ -23,7 +23,7 @@ const HEARTBEAT: Duration = Duration::from_secs(15);
 /// clients that read slowly mistake many of them for an attack.
 const BATCH_BYTES: usize = 8 << 10;
 
-/// A message from the pump to the response body.
+/// A message from the [`Pump`] task to the response body.
 enum Chunk {
     /// Encoded lines, and the number of items among them.
     Lines(Bytes, u64),
@@ -66,7 +66,7 @@ async fn next(reader: Option<Reader>) -> Option<(io::Result<Bytes>, Option<Reade
     match reader.lines.recv().await {
         Some(Chunk::Lines(lines, items)) => Some((Ok(lines), Some(Reader { pending_items: items, ..reader }))),
         Some(Chunk::End) => None,
-        None => Some((Err(io::Error::new(io::ErrorKind::TimedOut, "the reader took nothing")), None)),
+        None => Some((Err(io::Error::new(io::ErrorKind::TimedOut, "the client stopped reading")), None)),
     }
 }
 

@@ -103,12 +103,12 @@ async fn client_hello(stream: &mut TcpStream, mut input: BytesMut) -> Result<Acc
                 if alert.write_all(&mut bytes).is_ok() {
                     let _ = stream.write_all(&bytes).await;
                 }
-                return Err(format!("its TLS begins wrongly: {why}"));
+                return Err(format!("the peer sent an invalid TLS ClientHello: {why}"));
             }
         }
         input.clear();
         match stream.read_buf(&mut input).await {
-            Ok(0) => return Err("it left in the middle of a TLS handshake".into()),
+            Ok(0) => return Err("the peer disconnected during the TLS handshake".into()),
             Ok(_) => {}
             Err(gone) => return Err(gone.to_string()),
         }

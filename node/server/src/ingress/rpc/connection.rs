@@ -193,12 +193,12 @@ impl Connection {
                 }
                 Ok(())
             }
-            kind => Err(format!("{kind:?} is not for clients to send")),
+            kind => Err(format!("a client must not send {kind:?} frames")),
         }
     }
 
     fn call(&mut self, frame: Frame) -> Result<(), String> {
-        let call: Call = codec::decode(&frame.payload).map_err(|why| format!("a call does not decode: {why}"))?;
+        let call: Call = codec::decode(&frame.payload).map_err(|why| format!("cannot decode a call: {why}"))?;
         if self.table.has(frame.stream) {
             return Err(format!("call {} is already in flight", frame.stream));
         }
@@ -229,7 +229,7 @@ impl Connection {
         let resolved = self.ingress.catalogue.find_any_version(&call.service, &call.endpoint)?;
         let named = |error: Error| error.at(&resolved.id);
         if self.stopping.is_some() {
-            return Err(named(reasons::STOPPING.refuse("the node is stopping: ask another").retry_after_ms(100)));
+            return Err(named(reasons::STOPPING.refuse("the node is stopping: try another node").retry_after_ms(100)));
         }
         if let RequestId::Caller(id) = &call.request_id {
             check_request_id(id).map_err(named)?;
@@ -390,7 +390,7 @@ impl Connection {
                 // The client would treat an oversized frame as a protocol error and disconnect, which would fail all of
                 // its calls.
                 self.table.remove(stream);
-                let detail = format!("the answer has {} bytes, and {FRAME_BYTES_MAX} fit: ask for less", bytes.len());
+                let detail = format!("a reply of {} bytes exceeds {FRAME_BYTES_MAX}: request less data", bytes.len());
                 self.fail(stream, reasons::TOO_LARGE.refuse(detail).with_outcome(Outcome::Ran));
             }
             Ok(bytes) => Frame::new(kind, stream, bytes).encode(&mut self.out),

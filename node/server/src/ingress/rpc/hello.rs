@@ -68,7 +68,7 @@ async fn admit(hello: &Hello, peer: SocketAddr, ingress: &IngressState) -> Resul
     match hello.cluster {
         Some(wanted) if wanted != ingress.identity.cluster => {
             let detail =
-                format!("this node is of cluster {}, not {wanted}: check the address", ingress.identity.cluster);
+                format!("this node belongs to cluster {}, not {wanted}: check the address", ingress.identity.cluster);
             Err(OTHER_CLUSTER.refuse(detail).at("v1"))
         }
         _ => Ok(caller),
@@ -117,7 +117,7 @@ pub async fn turn_away(mut stream: impl Socket) {
 
 /// Rejects a client because this node belongs to no cluster yet.
 pub async fn turn_away_waiting(mut stream: impl Socket) {
-    let detail = "this node belongs to no cluster yet; its log says whom it waits for";
+    let detail = "this node belongs to no cluster yet; its log says which nodes it is waiting for";
     let error = reasons::NO_LEADER.refuse(detail).retry_after_ms(500).at("v1");
     let _ = timeout(Duration::from_secs(1), refuse(&mut stream, &error)).await;
 }

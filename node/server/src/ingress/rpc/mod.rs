@@ -233,7 +233,7 @@ impl Listener {
             }
             ConnectionSlot::Spare(_permit) => {
                 hello::turn_away(stream).await;
-                Err(format!("{} clients are connected, and more are not taken", self.limits.connections))
+                Err(format!("{} clients are connected, which is the limit", self.limits.connections))
             }
         }
     }

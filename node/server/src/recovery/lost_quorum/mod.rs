@@ -62,14 +62,16 @@ pub enum RecoverError {
     )]
     Nothing(PathBuf),
     #[error(
-        "what was in {} was damaged and is set aside there: nothing can be recovered from it. Try another node's data directory", .0.display()
+        "the data in {} was damaged and has been set aside: nothing can be recovered from it. \
+         Try another node's data directory", .0.display()
     )]
     SetAside(PathBuf),
     #[error(
-        "the new state takes about {needs} bytes beside the old one, and the disk of {} has {free} free: free some space, then try again", data.display()
+        "the recovery needs about {needs} bytes in addition to the old data, and the disk of {} has {free} free: \
+         free some space, then try again", data.display()
     )]
     NoRoom { data: PathBuf, needs: u64, free: u64 },
-    #[error("copying what is here: {0}")]
+    #[error("cannot copy this node's data: {0}")]
     Copying(#[from] Fatal),
     #[error("messages between entities cannot be read: {0}")]
     Lanes(String),
@@ -217,7 +219,7 @@ impl Plan {
         drop(log);
         secrets::save(&draft.dir().join(FILE), &new).map_err(StartError::from)?;
         cached_meta::save(draft.dir(), &keyring, &CachedMeta { floor, lost: false, meta })
-            .map_err(|error| RecoverError::File("what is known of the cluster", error))?;
+            .map_err(|error| RecoverError::File("the cached cluster metadata", error))?;
         let Plan { mut folder, survivors, engine, .. } = self;
         // The engine must be closed before its directory is moved.
         drop((survivors, engine));

@@ -62,7 +62,7 @@ async fn read(parts: &Parts, body: Body) -> Result<Value, Error> {
     }
     let bytes = small_body(body).await?;
     let media = parts.headers.get(header::CONTENT_TYPE).and_then(|media| media.to_str().ok()).unwrap_or_default();
-    // `curl -d` declares the content type of a form even when it sends JSON.
+    // `curl -d` sends the content type of a form even when the body is JSON.
     let is_form = media.starts_with("application/x-www-form-urlencoded") && !bytes.trim_ascii_start().starts_with(b"{");
     let from_body = match is_form {
         true => REQUEST_FIELDS.coerce_partial(query::parse(text::text(&bytes)?)?, Origin::Text)?,

@@ -114,7 +114,7 @@ async fn open(
     let request = DownloadRequest { project, path, from: from as i64, length: length as i64, if_version };
     let (resolved, answered) = target.enter(ingress, &request, RequestId::None, Instant::now() + PART_WITHIN).await?;
     let IngressResponse::Items(mut items) = answered else {
-        return Err(reasons::BAD_BODY.refuse("a download is a stream").at(&resolved.id));
+        return Err(reasons::BAD_BODY.refuse("expected a stream, but got a single reply").at(&resolved.id));
     };
     match items.recv().await {
         Some(first) => Ok((wire::endpoint::decode(&first.map_err(|error| error.at(&resolved.id))?)?, items)),
@@ -151,6 +151,6 @@ pub async fn next((mut pieces, left): Left) -> Option<(io::Result<Bytes>, Left)>
             Some((piece, (pieces, left)))
         }
         None if left == 0 => None,
-        None => Some((Err(io::Error::new(io::ErrorKind::TimedOut, "the reader took nothing")), (pieces, 0))),
+        None => Some((Err(io::Error::new(io::ErrorKind::TimedOut, "the client stopped reading")), (pieces, 0))),
     }
 }

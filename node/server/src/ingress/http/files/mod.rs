@@ -85,7 +85,7 @@ async fn file(ingress: &Arc<IngressState>, project: &str, path: &str, request: R
         (&Method::GET | &Method::HEAD, _) => get::get(ingress, &target, &parts).await,
         (&Method::DELETE, id) => delete(ingress, &target, id, &parts).await.map_err(with_precondition_status),
         (method, _) => {
-            let refused = METHOD.refuse(format!("{method} is not for files: use PUT, GET, HEAD or DELETE")).at("v1");
+            let refused = METHOD.refuse(format!("{method} is not allowed: use PUT, GET, HEAD or DELETE")).at("v1");
             let mut response = reply::error(&refused);
             let allowed = axum::http::HeaderValue::from_static("PUT, GET, HEAD, DELETE, OPTIONS");
             response.headers_mut().insert(header::ALLOW, allowed);
@@ -96,7 +96,7 @@ async fn file(ingress: &Arc<IngressState>, project: &str, path: &str, request: R
 
 async fn delete(ingress: &IngressState, target: &FileTarget, id: RequestId, parts: &Parts) -> Result<Response, Error> {
     if target.path.is_empty() || target.path.ends_with('/') {
-        return Err(bad("this is a folder: file.Delete deletes all below it").at("file.delete"));
+        return Err(bad("this is a folder: use file.Delete to delete everything in it").at("file.delete"));
     }
     // A retry needs a request id, or it could delete a file that was written in the meantime.
     let id = match id {
@@ -147,7 +147,7 @@ impl FileTarget {
                     return wire::endpoint::decode(&reply);
                 }
                 Ok((resolved, IngressResponse::Items(_))) => {
-                    return Err(reasons::BAD_BODY.refuse("a stream has no reply").at(&resolved.id));
+                    return Err(reasons::BAD_BODY.refuse("expected a single reply, but got a stream").at(&resolved.id));
                 }
                 Err(error) if is_passing(&error) && Instant::now() < deadline => {
                     tokio::time::sleep_until((Instant::now() + AGAIN).into()).await;

@@ -41,7 +41,7 @@ struct Upload {
     /// The [`UploadResponse::digest`] of the content before `at`.
     digest: String,
     conditions: Conditions,
-    /// Whether pieces may be stored that must be discarded if the upload ends now.
+    /// Whether the service may have stored pieces, which must be discarded if the upload ends now.
     is_begun: bool,
 }
 
@@ -83,7 +83,7 @@ async fn take(
     let _permit = ingress.gate.enter(Counted::Upload, 0).map_err(|error| error.at("file.upload"))?;
     let (name, is_named) = match upload {
         RequestId::Caller(name) => (name, true),
-        // The service keeps no result for a name that starts with a space.
+        // A generated name starts with a space, which tells the service not to keep the upload's result.
         _ => (actors::call_id::CallId::generated(rand::random()).key().into(), false),
     };
     let conditions = Conditions::of(&parts.headers);
@@ -219,7 +219,7 @@ fn check(parts: &Parts) -> Result<(), Error> {
         ));
     }
     match parts.headers.get(UPLOAD_COMPLETE) {
-        Some(complete) if complete != "?1" => Err(bad("Upload-Complete: a PUT sends all the rest")),
+        Some(complete) if complete != "?1" => Err(bad("Upload-Complete: must be ?1, because a PUT ends the upload")),
         _ => Ok(()),
     }
 }

@@ -154,7 +154,7 @@ fn check<'a>(headers: &'a HeaderMap, message: &Value) -> Result<Option<&'a str>,
             if !value.is_null() && decoded_header(headers, name).as_deref() != value.as_str() {
                 return Err(ProtocolError::malformed(
                     HEADER_MISMATCH,
-                    format!("the header {name} must say what the body says"),
+                    format!("the header {name} must match the value in the body"),
                 ));
             }
         }

@@ -18,8 +18,8 @@ use wire::{Error, Kind};
 /// The request id argument of every tool that writes. It exists because a model cannot set `Idempotency-Key`.
 const REQUEST_ID: &str = "_request_id";
 
-/// Returns the endpoints that the operator has opened to agents, regardless of the caller. Neither `_` nor `account` is
-/// among the described services.
+/// Returns the endpoints that the operator offers to agents with `--mcp`, regardless of the caller. They never include
+/// the system service `_` or `account`, because the catalogue does not describe those.
 fn offered(ingress: &IngressState) -> impl Iterator<Item = (&Arc<ResolvedEndpoint>, &DescribedEndpoint)> {
     let all = ingress
         .catalogue
@@ -58,7 +58,7 @@ pub async fn call(ingress: &IngressState, parts: Parts, mut params: Value) -> Re
     let name = params["name"].as_str().and_then(|name| name.rsplit_once('_'));
     let found =
         offered(ingress).find(|(resolved, _)| name == Some((resolved.endpoint.service, resolved.endpoint.name)));
-    let (resolved, _) = found.ok_or("name: there is no such tool; tools/list names those there are")?;
+    let (resolved, _) = found.ok_or("name: there is no such tool; tools/list returns the available tools")?;
     let mut ignored = vec![];
     let answer = enter(ingress, &parts, resolved, params["arguments"].take(), &mut ignored).await;
     let is_error = answer.is_err();

@@ -72,7 +72,7 @@ struct Connection {
 /// A stream that is opening or live. Dropping it ends the stream.
 struct OpenStream {
     task: AbortHandle,
-    /// It is set once the stream is live.
+    /// Reports how many items the client has acknowledged. It is `None` until the stream is live.
     taker: Option<Taker>,
     /// For each item that the client has not acknowledged yet, the part of the stream's flow control window that it
     /// occupies.

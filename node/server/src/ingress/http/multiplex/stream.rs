@@ -121,6 +121,6 @@ async fn forward(
 /// Waits until the window has `bytes` free.
 async fn reserve(window: &Arc<Semaphore>, bytes: usize) -> Result<OwnedSemaphorePermit, Error> {
     let reserved = timeout(TAKES_WITHIN, window.clone().acquire_many_owned(bytes as u32)).await;
-    let too_slow = || TOO_SLOW.refuse(format!("the reader took no item for {} s", TAKES_WITHIN.as_secs()));
+    let too_slow = || TOO_SLOW.refuse(format!("the client acknowledged no item for {} s", TAKES_WITHIN.as_secs()));
     reserved.ok().and_then(Result::ok).ok_or_else(too_slow)
 }

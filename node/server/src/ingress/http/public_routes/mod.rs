@@ -112,7 +112,8 @@ impl Routes {
         if let Some(id) = site::id_of(&self.settings, self.domain.as_deref().unwrap_or_default(), &host) {
             return guests::at_host(&self.guests, id, None, parts);
         }
-        // The id is not resolved, because another account may have taken it after the app was erased.
+        // Use the account and name that are stored with the domain instead of looking up the app's id. Another account
+        // may have taken that id after the app was erased.
         let app = self.https()?.domains.app(&host)?;
         guests::at_host(&self.guests, &app.id, Some(Owned::new(app.account, app.name)), parts)
     }
@@ -195,7 +196,7 @@ async fn answer(
             _ if is_form => get::get(route_call, &parts, &routes.held).await,
             (&Method::PUT, true) => put::put(route_call, &parts, &mut body).await,
             (&Method::HEAD, true) => put::how_far(route_call).await,
-            (method, _) => Err(METHOD.refuse(format!("{method} is not for this link: use {allowed}"))),
+            (method, _) => Err(METHOD.refuse(format!("{method} is not allowed for this link: use {allowed}"))),
         }
     };
     let mut response = answered.await.unwrap_or_else(|error| {
@@ -219,7 +220,7 @@ impl RouteCall {
         let entering = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
         match call::run(&self.ingress, &self.found.resolved, entering).await.map_err(for_visitors)? {
             IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
-            IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a route cannot lead to a stream")),
+            IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a public route's endpoint must not stream")),
         }
     }
 
@@ -249,5 +250,5 @@ fn for_visitors(error: Error) -> Error {
 
 /// Converts a service's text into a header value.
 fn value(text: &str) -> Result<HeaderValue, Error> {
-    HeaderValue::from_str(text).map_err(|_| reasons::PANICKED.refuse("the service's answer fits into no header"))
+    HeaderValue::from_str(text).map_err(|_| reasons::PANICKED.refuse("the service returned an invalid header value"))
 }

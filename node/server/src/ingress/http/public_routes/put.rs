@@ -54,7 +54,7 @@ fn completes(parts: &Parts, length: Option<i64>) -> Result<bool, Error> {
             Err(BAD_BODY.refuse("Content-Encoding: only the last part of an upload may be compressed"))
         }
         Some(b"?0") if length.is_some_and(|length| length % PIECE_BYTES as i64 == 0) => Ok(false),
-        _ => Err(BAD_BODY.refuse(format!("Upload-Complete: ?1, or ?0 with a multiple of {PIECE_BYTES} bytes"))),
+        _ => Err(BAD_BODY.refuse(format!("Upload-Complete: must be ?1, or ?0 with a multiple of {PIECE_BYTES} bytes"))),
     }
 }
 

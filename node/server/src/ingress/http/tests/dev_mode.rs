@@ -33,7 +33,7 @@ async fn a_foreign_host_is_refused() {
 }
 
 #[tokio::test]
-async fn a_request_across_sites_is_refused() {
+async fn a_cross_site_request_is_refused() {
     assert_eq!(code("POST", "/v1/demo/Credit", HERE, &[("sec-fetch-site", "cross-site")]).await, 403);
     assert_eq!(code("POST", "/v1/demo/Credit", HERE, &[("sec-fetch-site", "same-site")]).await, 200);
 }

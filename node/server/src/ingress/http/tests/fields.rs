@@ -1,4 +1,5 @@
-//! Tests of extensions and of the unknown-field policy, in JSON bodies, forms, queries and MCP.
+//! Tests of extensions (newer versions of an endpoint with more fields) and of the unknown-field policy, in JSON
+//! bodies, forms, queries and MCP.
 
 use super::*;
 use crate::ingress::Catalogue;

@@ -90,7 +90,7 @@ async fn a_web_socket_is_an_extended_connect() {
     assert_eq!((&heard[..], fake.seen().len()), (&want[..], 1));
 }
 
-/// A client that writes its own frames.
+/// Opens an HTTP/2 connection on which the test writes raw frames.
 async fn raw(ingress: &Arc<IngressState>) -> (DuplexStream, Held) {
     let (mut pipe, held) = pipe(ingress, 1 << 20);
     pipe.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();

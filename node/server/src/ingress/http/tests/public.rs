@@ -126,7 +126,7 @@ async fn the_catalogue_is_listed_and_searched_as_m3o_does() {
 async fn search_ranks_names_before_endpoints_before_descriptions() {
     use crate::testing::{BalanceRequest, WatchRequest};
     let by_summary = Service::new("aaa", "keeps a demo");
-    // Its endpoint is listed as `Demo.Watch`, which the term "watch" alone must find.
+    // This service has the endpoint `Demo.Watch`, so a search for "watch" must find it.
     let by_endpoint = Service::new("demo", "x").not_yet::<WatchRequest>("y").not_yet::<BalanceRequest>("y");
     let by_name = Service::new("watchers", "z");
     let server = with(&[by_summary, by_endpoint, by_name, Service::new("bbb", "to watch")]);

@@ -26,7 +26,7 @@ async fn run(fake: Arc<Fake>, edit: impl FnOnce(&mut Limits)) -> Running {
     Running { at, stopper, task }
 }
 
-/// Sends, then reads until the node closes.
+/// Sends `text`, and returns everything that arrives until the node closes the connection.
 async fn talk(at: SocketAddr, text: &str) -> String {
     let mut stream = TcpStream::connect(at).await.unwrap();
     stream.write_all(text.as_bytes()).await.unwrap();

@@ -98,7 +98,7 @@ async fn each_item_is_a_text_frame_and_the_stream_ends_with_a_close_frame() {
 }
 
 #[tokio::test]
-async fn an_endpoint_without_a_stream_answers_once() {
+async fn a_non_streaming_endpoint_sends_one_reply() {
     let ingress = ingress(Fake::echo(), |_| {});
     for (path, request) in [
         ("/v1/demo/Credit", r#"{"amount":"5"}"#),

@@ -1,9 +1,10 @@
-//! Serves the public URLs of users' code, such as `/fn/ID`. They take any method and need no token.
+//! Serves the public URLs of *guests*, which are users' functions and apps, such as `/fn/ID`. These URLs take any
+//! method and need no token.
 //!
 //! These paths share the console's origin. A response is therefore sandboxed, and loses the headers that would affect
 //! the whole origin. Cookies and Commons tokens, which belong to that origin, are not passed to the code.
 //!
-//! An app also has a host of its own, where it gets every path, its cookies and no sandbox.
+//! An app also has a host of its own. There it serves every path, receives its cookies and is not sandboxed.
 
 mod relay;
 mod response;
@@ -71,7 +72,7 @@ pub(super) struct Target {
     /// The path and query after the id.
     rest: String,
     pub origin: Origin,
-    /// The app, if the host has already named it.
+    /// The app's account and name, if they are already known from the request's custom domain.
     owned: Option<Owned>,
 }
 
@@ -199,7 +200,7 @@ async fn ask<T: DeserializeOwned>(
 ) -> Result<T, Error> {
     match enter(ingress, account, resolved, request).await? {
         IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
-        IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a stream answered a call")),
+        IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
     }
 }
 
@@ -229,9 +230,9 @@ fn passed_headers(parts: &Parts, origin: Origin) -> Vec<Header> {
     passed.map(|(name, value)| Header::new(name.as_str(), String::from_utf8_lossy(value.as_bytes()))).collect()
 }
 
-/// Derives the invocation's id from `Idempotency-Key`. Visitors share one account, so the id also covers the request and
-/// its credentials, and a visitor who guesses another's key gets none of that visitor's stored replies. Of a
-/// streamed body it covers only the start, so no response to such a request is stored.
+/// Derives the invocation's id from `Idempotency-Key`. Visitors share one account, so the id also covers the request
+/// and its credentials, and a visitor who guesses another's key gets none of that visitor's stored replies. If the body
+/// is streamed, the id covers only its start, so no response to such a request is stored.
 fn request_id(parts: &Parts, request: &HttpRequest) -> Result<String, Error> {
     let RequestId::Caller(key) = headers::request_id(&parts.headers)? else { return Ok(String::new()) };
     let is_credential =

@@ -1,8 +1,8 @@
-//! The server's side of [`service_support_guest::visit`]. It relays a guest's response to the visitor, and the
-//! visitor's body to the guest.
+//! The server's side of [`service_support_guest::visit`]. It relays the response of a guest (a user's function or app)
+//! to the visitor, and the visitor's request body to the guest.
 //!
-//! The guest's time limit frees its slot whatever the visitor does. What it has written by then, at most about a
-//! mebibyte, waits for a slow visitor a little longer.
+//! When the guest reaches its time limit, its slot is freed whatever the visitor does. The output that it has written
+//! by then, at most about a mebibyte, is kept a little longer for a slow visitor.
 
 use super::upload::Unread;
 use super::{GuestRoute, TIME, enter, for_visitors};
@@ -34,7 +34,7 @@ pub(super) async fn visit(
     let (id, deadline) = (sdk::hex(&rand::random::<[u8; 16]>()), Instant::now() + TIME);
     let visit = Visit::default().serve(serve).id(id.clone()).has_more(unread.is_some());
     let IngressResponse::Items(items) = enter(ingress, account, &route.visit, &visit).await? else {
-        return Err(reasons::PANICKED.refuse("a call answered a stream"));
+        return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
     };
     let (inside, endpoint) = (ingress.dispatch.clone(), route.signal.endpoint.clone());
     let signals = Signals { inside, endpoint, account: account.into(), id };
@@ -60,13 +60,13 @@ pub(super) async fn visit(
 }
 
 /// Returns a body that is complete when it receives `None`. If the sender is dropped before that, the connection is
-/// broken off, so that the visitor cannot take the start for the whole.
+/// aborted, so that the visitor cannot mistake a partial response for a complete one.
 fn body(received: mpsc::Receiver<Option<Vec<u8>>>) -> Body {
     Body::from_stream(futures::stream::try_unfold(received, |mut received| async move {
         match received.recv().await {
             Some(piece) => Ok(piece.map(|piece| (piece, received))),
             None => {
-                // hyper sends what it has buffered only when the body is not ready.
+                // Yield before failing, because hyper sends its buffered data only while the body is pending.
                 tokio::task::yield_now().await;
                 Err(io::Error::other("the response was cut off"))
             }
@@ -79,7 +79,7 @@ struct Relay {
     /// Asks [`Signals::feed`] for a piece.
     wanted: mpsc::Sender<()>,
     signals: Signals,
-    /// Makes a node that stops wait for the guest, as it does for a request.
+    /// Makes a stopping node wait for the guest to finish, as it waits for any request in flight.
     _guard: Option<ConnectionGuard>,
 }
 
@@ -104,7 +104,7 @@ impl Relay {
                 () = pieces.closed() => break,
                 part = self.next() => part,
             };
-            // The guest's log has the error.
+            // An error can be dropped here, because it is already in the guest's log.
             let Ok(Some(part)) = part else { return };
             if pieces.send((!part.is_last).then_some(part.piece.0)).await.is_err() {
                 break;
@@ -113,7 +113,7 @@ impl Relay {
                 return self.finish().await;
             }
         }
-        // If this is lost, the guest runs until its time limit.
+        // Tell the guest that the visitor has left. If this signal is lost, the guest runs until its time limit.
         let _ = self.signals.send(Signal::default().has_left(true)).await;
         self.finish().await;
     }
@@ -124,7 +124,8 @@ impl Relay {
     }
 }
 
-/// Sends the signals of one visit. They belong to a request that has been admitted, so no quota counts them.
+/// Sends signals to the guest that serves one request: pieces of the body, errors, and that the visitor has left. The
+/// request has already been admitted, so the signals count against no quota.
 #[derive(Clone)]
 struct Signals {
     inside: Arc<dyn Dispatch>,
@@ -147,7 +148,7 @@ impl Signals {
         self.inside.call(call).await.map(drop)
     }
 
-    /// Sends a piece of the body for each that the guest asks for.
+    /// Sends the next piece of the request body each time the guest asks for one.
     async fn feed(self, mut unread: Unread, mut wants: mpsc::Receiver<()>) -> Result<(), Error> {
         let mut number = 0;
         while wants.recv().await.is_some() {

@@ -1,5 +1,6 @@
-//! Reads a visitor's body. A short one is read whole before the guest starts, so that a slow sender holds none of the
-//! account's slots. A long one is read piece by piece, as the guest asks for it.
+//! Reads a visitor's request body for a guest (a user's function or app). A short body is read completely before the
+//! guest starts, so that a slow sender occupies none of the account's slots for running guests. A long body is read
+//! piece by piece, as the guest asks for it.
 
 use crate::ingress::http::headers::IDEMPOTENCY_KEY;
 use crate::ingress::http::{body, files};
@@ -14,14 +15,14 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use wire::{Error, error::reasons};
 
-/// How long a body of unknown length may take before the guest starts without its end.
+/// How long to wait for the end of a body of unknown length. After that, the guest starts with what has arrived.
 const WHOLE_WITHIN: Duration = Duration::from_millis(250);
-/// A piece has what arrives within this time of its first bytes.
+/// How long to wait for more data after a piece's first bytes, before the piece is passed on.
 const PIECE_WITHIN: Duration = Duration::from_millis(1);
 const PIECE_BYTES_MAX: usize = 256 << 10;
 
-/// The part of a body that has not been passed on. What is left of it in the end is discarded, because a client may
-/// read the response only after it has sent everything.
+/// The part of a body that has not been passed to the guest yet. Whatever the guest never asks for is read and
+/// discarded, because some clients read the response only after they have sent everything.
 pub(super) struct Unread {
     /// The length of the whole body, if the visitor declared it.
     pub length: Option<usize>,
@@ -32,7 +33,7 @@ pub(super) struct Unread {
     has_ended: bool,
 }
 
-/// Returns the start of a body, and its rest unless the start is all of it.
+/// Reads the start of a body. Returns those bytes, and the unread rest if there is any.
 pub(super) async fn start(
     ingress: &IngressState,
     headers: &HeaderMap,
@@ -51,8 +52,8 @@ pub(super) async fn start(
         Some(length) if length > STREAM_BYTES_MAX => return Err(too_large(STREAM_BYTES_MAX)),
         Some(_) if !has_key => {}
         _ => {
-            // The id of a request that may be retried covers the start, which therefore must not depend on timing, or
-            // on whether the length is declared.
+            // With an `Idempotency-Key`, the request id is derived from the start of the body too. The start must
+            // therefore not depend on timing, or on whether the length is declared.
             let until = Instant::now() + if has_key { super::TIME } else { WHOLE_WITHIN };
             match timeout_at(until, unread.fill(&mut start, BODY_BYTES_MAX, |bytes| arriving.grow(bytes))).await {
                 Ok(filled) => filled?,
@@ -74,7 +75,7 @@ impl Unread {
         Ok((piece, self.has_ended))
     }
 
-    /// Adds to `piece` until the body has ended or has more than fits. It is cancel-safe.
+    /// Appends to `piece` until the body ends or exceeds `bytes_max`. It is cancel-safe.
     async fn fill(
         &mut self,
         piece: &mut Vec<u8>,
@@ -92,7 +93,7 @@ impl Unread {
         }
     }
 
-    /// Waits until there is a surplus or the body has ended.
+    /// Waits until `surplus` holds some bytes or the body has ended.
     async fn receive(&mut self) -> Result<(), Error> {
         while self.surplus.is_empty() && !self.has_ended {
             let frame = self.body.frame().await.transpose();
