@@ -3,9 +3,10 @@
 
 use wire::{Bytes, Endpoint, Error, Format, Reason, Request};
 
-/// The groups did not stand still together, or one of them has no leader. Nothing was changed.
+/// No consistent snapshot could be taken, because a group changed during the attempt or has no leader. Nothing was
+/// changed.
 pub const NO_CUT: Reason = Reason::unavailable("no_cut");
-/// The node has restarted, or has released the cut because nobody read it. The backup must begin again.
+/// The node has restarted, or has released the snapshot because nobody read it. The backup must begin again.
 pub const CUT_GONE: Reason = Reason::conflict("cut_gone");
 /// The operator's copy of the secret is not the one under which backups are now encrypted.
 pub const OTHER_SECRET: Reason = Reason::conflict("other_secret");
@@ -42,16 +43,17 @@ pub trait Cluster: Sync {
 }
 
 wire::api_types! {
-    /// Takes a cut: the rows of all groups at one moment. `commons backup create` calls this.
+    /// Takes a consistent snapshot of all groups, which is called a cut. `commons backup create` calls this.
     pub struct BeginBackupRequest {}
 
-    /// A cut. Nodes hold it until `EndBackup`, or until it has not been read for two minutes.
+    /// A consistent snapshot of all groups. Nodes hold it until `EndBackup`, or until it has not been read for two
+    /// minutes.
     pub struct BackupCut {
-        /// The id of the cut.
+        /// The id of the snapshot.
         pub cut: String,
         /// The id of the cluster.
         pub cluster: String,
-        /// The moment of the cut, in nanoseconds since 1970.
+        /// When the snapshot was taken, in nanoseconds since 1970.
         pub taken_ns: i64,
         /// The id of the cluster secret that decrypts the backup.
         pub secret: String,
@@ -59,9 +61,10 @@ wire::api_types! {
         pub header: Bytes,
         /// All groups, in order.
         pub groups: Vec<BackupGroup>,
-        /// The sum of the groups' log indexes, which places the cut in the log archive. It is 0 before format 5.
+        /// The sum of the groups' log indexes, which is the snapshot's position in the log archive. It is 0 before
+        /// format 5.
         pub entries: u64,
-        /// The sum of the groups' rebuild numbers.
+        /// How often groups have been rebuilt after losing their quorum, summed over all groups.
         pub rebuilds: u64,
         /// Where the cluster came from, if it was restored or recovered.
         pub origin: Option<BackupOrigin>,
@@ -77,7 +80,7 @@ wire::api_types! {
         pub recovered: bool,
     }
 
-    /// One group of a cut.
+    /// One group's part of the snapshot.
     pub struct BackupGroup {
         /// The group's id.
         pub group: u64,
@@ -87,9 +90,9 @@ wire::api_types! {
         pub bytes: u64,
     }
 
-    /// Reads one chunk of a cut. A group's chunks are read in order, and the latest one can be read again.
+    /// Reads one chunk of a snapshot. A group's chunks are read in order, and the latest one can be read again.
     pub struct ReadBackupRequest {
-        /// The id of the cut.
+        /// The id of the snapshot.
         pub cut: String,
         /// The group's id.
         pub group: u64,
@@ -101,7 +104,7 @@ wire::api_types! {
         pub hash_only: bool,
     }
 
-    /// One chunk of a cut.
+    /// One chunk of a snapshot.
     pub struct BackupChunk {
         /// The SHA-256 hash of the data, in hexadecimal.
         pub hash: String,
@@ -113,19 +116,19 @@ wire::api_types! {
         pub tag: String,
     }
 
-    /// Releases a cut, and records the backup if it was completed.
+    /// Releases a snapshot, and records the backup if it was completed.
     pub struct EndBackupRequest {
-        /// The id of the cut.
+        /// The id of the snapshot.
         pub cut: String,
         /// The name of the completed backup. Empty if it failed.
         pub name: String,
-        /// The moment of the cut, as `BeginBackup` returned it.
+        /// When the snapshot was taken, as `BeginBackup` returned it.
         pub taken_ns: i64,
         /// Whether the schedule made the backup.
         pub scheduled: bool,
     }
 
-    /// The cut is released.
+    /// The snapshot is released.
     pub struct EndBackupResponse {}
 
     /// Records that a backup failed, so that `Doctor` reports it until one succeeds.
@@ -134,15 +137,16 @@ wire::api_types! {
         pub why: String,
     }
 
-    /// Confirms what the cluster cannot know about its backups. `commons backup confirm` calls this.
+    /// Records that the operator has saved the cluster secret, or has checked the location of scheduled backups.
+    /// `commons backup confirm` calls this.
     pub struct ConfirmBackupsRequest {
         /// The ids of the secrets that the operator has saved. If there are any, the current secret must be among them.
         pub secrets: Vec<String>,
-        /// Whether the place of scheduled backups is the right one, although earlier backups are missing there.
+        /// Confirms that the location of scheduled backups is correct, although earlier backups are missing there.
         pub place: bool,
     }
 
-    /// The cluster has recorded it.
+    /// The cluster has recorded the failure or the confirmation.
     pub struct BackupsRecorded {}
 
     /// Starts the timers, jobs and outbound calls of a cluster that was restored from a backup.

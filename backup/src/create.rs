@@ -16,7 +16,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// How many groups are copied at a time.
 const CONCURRENCY: usize = 4;
-/// How many cuts are tried if nodes fail during the copy.
+/// How many snapshots are tried if nodes fail during the copy.
 const ATTEMPTS: usize = 3;
 
 /// How a backup is made.
@@ -93,7 +93,7 @@ async fn copy_and_commit<C: Cluster>(
                 return Ok(Created { manifest, unrecorded: cluster.call(end).await.err() });
             }
             Err(error) => {
-                // If this fails too, the nodes release the cut after a while.
+                // If this fails too, the nodes release the snapshot after a while.
                 let _ = cluster.call(end).await;
                 if attempt == ATTEMPTS || !matches!(error, Error::Cluster(_)) {
                     return Err(error);
@@ -126,7 +126,7 @@ struct Copier<'a, C> {
 }
 
 impl<C: Cluster> Copier<'_, C> {
-    /// Copies a cut to the store. `stored` holds the size of each chunk that is already in the store.
+    /// Copies a snapshot to the store. `stored` holds the size of each chunk that is already in the store.
     async fn copy(&self, cut: BackupCut, stored: &BTreeMap<String, u64>) -> Result<Manifest, Error> {
         if !stored.is_empty()
             && let Some(base) = read::newest_under(self.store, &cut.secret).await?

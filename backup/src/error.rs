@@ -34,7 +34,7 @@ pub enum Error {
     Newer(String),
     #[error("backup {name} needs the cluster secret {needed}, but the secret file holds {given}")]
     OtherSecret { name: String, needed: String, given: String },
-    #[error("backup {0} was abandoned, because `commons backup prune` took it for an interrupted one")]
+    #[error("backup {0} was abandoned, because `commons backup prune` treated it as interrupted")]
     Abandoned(String),
 }
 

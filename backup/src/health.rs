@@ -35,8 +35,9 @@ impl Report {
     }
 }
 
-/// Records that a backup was completed under the secret with the id `secret`. Until the operator says otherwise, the
-/// saved secret is that of the first backup, or the one that was replaced before it.
+/// Records that a backup was completed under the secret with the id `secret`. Until the operator confirms a saved
+/// secret, the cluster assumes that they have the secret of the first backup. If the secret was rotated before that
+/// backup, it assumes that they have only the `replaced` one.
 pub(crate) fn completed(health: &mut BackupHealth, secret: String, replaced: Option<String>) {
     if health.saved_secret.is_empty() {
         health.saved_secret = replaced.unwrap_or_else(|| secret.clone());
@@ -69,8 +70,8 @@ pub fn problems(health: &BackupHealth) -> Vec<Problem> {
         title: "Earlier backups are missing",
         is_error: true,
         what: format!("backups now go somewhere else: {location} no longer holds {name}, which {node} wrote there"),
-        remedy: "mount the same disk there on every node. If you replaced or emptied the place yourself, run commons \
-                 backup confirm --place",
+        remedy: "mount the same disk there on every node. If you replaced or emptied the location yourself, run \
+                 commons backup confirm --place",
     });
     let unsaved = unsaved_secret.as_ref().map(|needed| Problem {
         title: "Needs a new secret",
@@ -88,13 +89,13 @@ pub fn problems(health: &BackupHealth) -> Vec<Problem> {
     [failing, missing, unsaved, failed].into_iter().flatten().collect()
 }
 
-/// Returns whether the store has this very backup.
+/// Returns whether the store has the manifest of this backup.
 pub async fn holds(store: &dyn Store, backup: &ScheduledBackup) -> Result<bool, Error> {
     Ok(store.get(&format!("{MANIFESTS}/{}", backup.name)).await?.is_some())
 }
 
-/// Returns whether the store has neither the cluster's last scheduled backup nor a later one, for which it may have been
-/// pruned.
+/// Returns whether the store has neither the cluster's last scheduled backup nor a later one. If a later backup exists,
+/// the scheduled one may simply have been pruned.
 pub async fn has_lost(store: &dyn Store, cluster: &str, last: &ScheduledBackup, now_ns: i64) -> Result<bool, Error> {
     if holds(store, last).await? {
         return Ok(false);
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_by_hand_does_not_hide_that_the_schedule_fails() {
+    fn a_manual_backup_does_not_hide_that_the_schedule_fails() {
         let mut health = BackupHealth::default();
         Report::ScheduleFailed(Some("full\n".repeat(1000))).apply(&mut health);
         Report::CreateFailed("full".into()).apply(&mut health);

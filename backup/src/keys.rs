@@ -60,7 +60,7 @@ impl Keys {
         Some(text)
     }
 
-    /// Starts computing the authentication tag for one group's chunks in one cut.
+    /// Starts computing the authentication tag for one group's chunks in the snapshot with the id `cut`.
     pub(crate) fn tag(&self, cut: &str, group: u64) -> Tag {
         let mut tag = Tag(hmac::Context::with_key(&self.tags));
         tag.add(cut);

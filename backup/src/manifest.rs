@@ -43,18 +43,19 @@ pub struct Manifest {
     /// The cluster from which this one was restored or recovered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
-    /// Where the log archive continues the backup. It is missing before format 5.
+    /// The log position from which the archive is replayed on top of this backup. It is missing before format 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<LogPosition>,
 }
 
-/// The place of a cut in the cluster's history.
+/// The position of a snapshot or restore point in the cluster's history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct LogPosition {
-    /// The sum of the groups' log indexes. Of two cuts of one history, the later has no smaller index in any group, so
-    /// this number orders them without a clock.
+    /// The sum of the groups' log indexes. Indexes only grow within one history, so this number orders snapshots
+    /// without a clock.
     pub entries: u64,
-    /// The sum of the groups' rebuild numbers. A rebuild begins another history.
+    /// How often groups have been rebuilt after losing their quorum, summed over all groups. A rebuild begins a new
+    /// history.
     pub rebuilds: u64,
 }
 
@@ -142,7 +143,7 @@ impl Manifest {
         }
         let manifest: Manifest = serde_json::from_str(json).map_err(|why| damaged(&format!("is invalid: {why}")))?;
         if manifest.name != name {
-            return Err(damaged("has another name inside; was the file renamed?"));
+            return Err(damaged("contains a different backup name; was the file renamed?"));
         }
         // These names are used in file paths, so they must be validated.
         if !manifest.chunks().all(|chunk| is_name(&chunk.backup) && is_name(&chunk.hash)) {

@@ -17,8 +17,8 @@ const CONCURRENCY: usize = 8;
 /// What to remove.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// How many of the newest backups of each cluster stay. Those that were made after a gap in the log archive do not
-    /// count, or a bad hour would push out weeks of backups.
+    /// How many of the newest backups of each cluster are kept. Backups that were made because of a gap in the log
+    /// archive do not count. Otherwise an hour with many gaps could cause weeks of backups to be removed.
     pub keep: NonZeroUsize,
     /// Removes only backups of the cluster with this id.
     pub cluster: Option<String>,

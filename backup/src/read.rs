@@ -142,8 +142,8 @@ pub struct Unlocked {
 }
 
 impl Unlocked {
-    /// Proves that the manifest lists exactly the chunks that the nodes produced for one cut. Together with [`verify`],
-    /// this authenticates the whole backup.
+    /// Proves that the manifest lists exactly the chunks that the nodes produced for one snapshot. Together with
+    /// [`verify`], this authenticates the whole backup.
     pub fn new(manifest: Manifest, secrets: &[Secret]) -> Result<Unlocked, Error> {
         let id = |secret: &Secret| secret.key_id().to_string();
         let Some(secret) = secrets.iter().find(|secret| id(secret) == manifest.secret).cloned() else {

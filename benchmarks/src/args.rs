@@ -47,10 +47,11 @@ pub struct Args {
     /// Compare with another build of Commons instead of the other stores, to measure a change
     #[arg(long, value_name = "BINARY")]
     pub before: Option<PathBuf>,
-    /// The build of `--before` is release 0.1.1, against which the cases on records have targets
+    /// Declare that the `--before` build is release 0.1.1, so that the `db` record cases are checked against their
+    /// targets for that release
     #[arg(long, requires = "before")]
     pub released: bool,
-    /// Put the table of the cases on records into a database, if the build has databases
+    /// In the `db` record cases, use a table in a database instead of a standalone table, if the build supports that
     #[arg(long)]
     pub database: bool,
     /// Start the comparisons of writes on empty stores, which saves the time to write every key once

@@ -37,7 +37,8 @@ const fn case(id: &'static str, what: &'static str, ours: Kind, theirs: Kind, wo
     }
 }
 
-/// A signed-in user's call, against the same call with an ordinary token. The ratio shows the cost of the rule.
+/// Compares a signed-in user's call with the same call under an ordinary token. The ratio shows the cost of the table's
+/// access rule.
 const fn records(id: &'static str, what: &'static str, call: RecordCall) -> Case {
     case(id, what, Records { is_end_user: true }, Records { is_end_user: false }, Work::Records(call)).by(&[32])
 }

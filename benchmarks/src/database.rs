@@ -1,4 +1,5 @@
-//! Loads `--keys` records into one database, reads a page of them under a team rule, and moves the replica under load.
+//! Loads `--keys` records into one database, reads a page of them under an access rule that checks team membership, and
+//! moves the replica to a second node under load.
 //!
 //! Both nodes share the machine's disk and cores. They may send 1 GiB a second, far above the default `--move-rate`.
 
@@ -18,7 +19,7 @@ use std::time::{Duration, Instant};
 const TEAMS: u64 = 5;
 const BATCH: u64 = 100;
 const LOADERS: u64 = 4;
-/// A query that reads more rows than this fails, which shows that a page reads only its own.
+/// A query that reads more rows than this fails, which proves that reading a page does not scan the table.
 const SCAN_ROWS: u64 = 100;
 const MOVE_MAX: Duration = Duration::from_secs(1800);
 

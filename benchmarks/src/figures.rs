@@ -84,8 +84,8 @@ async fn fail(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
         ours.nodes[round % 3].process.kill();
         write().await?;
         longest = longest.max(killed.elapsed());
-        // The node's last report counts for a while, and makes the cluster look settled. The next round would then kill
-        // a second node before this one is back.
+        // The killed node's last status report stays valid for a while, and makes the cluster look settled. Without
+        // this wait, the next round would kill a second node before the first is back.
         until(async || {
             let leading = ours.leads().await?.into_iter().filter(|leads| *leads > 0).count();
             ensure!(leading < 3, "the killed node still counts as a leader");
@@ -117,7 +117,7 @@ async fn flat(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
         }
         costs.push(median(rounds));
     }
-    let flat = figure("flat", format!("× the CPU time of a write with {keys} keys against 1000"), costs[1] / costs[0]);
+    let flat = figure("flat", format!("× CPU time per write, {keys} keys relative to 1000"), costs[1] / costs[0]);
     figures.push(Figure { target: (keys >= 3_000_000).then_some((2.0, 1.3)), ..flat });
     Ok(figures)
 }

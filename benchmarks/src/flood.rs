@@ -72,7 +72,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
         .map(|((when, ..), seen)| figure("flood", format!("ms p99 of a low-traffic account {when}"), seen.p99_ms))
         .collect();
     let [_, with, peak, without, _, control] = medians;
-    let ratio = "× the p99 during a flood without a quota against a flood of another cluster";
+    let ratio = "× the p99 during a flood without a quota, relative to a flood of another cluster";
     figures.push(Figure { target: Some((1.3, 1.3)), ..figure("flood", ratio, without.p99_ms / control.p99_ms) });
     for (of, most, PhaseResult { done, refused, .. }) in [("quota", QUOTA.into(), with), ("peak", peak.done, without)] {
         let what = format!("% of the {of} of {most:.0} calls/s completed, {refused:.0}/s rejected");

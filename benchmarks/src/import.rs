@@ -13,7 +13,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 const BATCH: u64 = 100;
-/// As many batches as the command has in flight.
+/// The number of concurrent batches, which is the same as in `commons db import`.
 const WRITERS: u64 = 8;
 
 pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
@@ -56,6 +56,6 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     Ok(vec![
         figure("dbimport", format!("rows imported per second, of {rows}"), rows as f64 / imported),
         figure("dbimport", "that rate relative to db.Batch from Rust", from_rust / imported),
-        figure("dbimport", "MiB of the command at its peak", peak_kib / 1024.0),
+        figure("dbimport", "MiB resident at the import command's peak", peak_kib / 1024.0),
     ])
 }

@@ -1,8 +1,8 @@
 //! Measures `commons restore` from a directory: a backup alone, and the same backup with the log that followed it.
 //!
-//! With the default `--keys`, the backup has 1 GiB of values, and the log as many writes as an hour of 1,000 a second. They
-//! are written as fast as possible, so one log entry holds more of them than it would at that rate. The files were just
-//! written, so they are read from the page cache.
+//! With the default `--keys`, the backup has 1 GiB of values, and the log holds the equivalent of one hour at 1,000
+//! writes a second. The writes are made as fast as possible, so one log entry holds more of them than it would at that
+//! rate. The files were just written, so they are read from the page cache.
 
 use crate::report::{Figure, figure};
 use crate::stores::Commons;

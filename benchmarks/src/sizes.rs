@@ -99,7 +99,7 @@ pub async fn keys(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
 }
 
 /// Measures the memory of a node and its sandbox process while idle actors accumulate. Each has handled one call. The
-/// memory of the state engine, which is its cache and its unflushed rows, has a fixed limit and is reported apart.
+/// memory of the state engine, which is its cache and its unflushed rows, has a fixed limit and is shown separately.
 pub async fn actors(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     const CALLERS: usize = 64;
     let (all, ours) = (bench.args.keys.min(1_000_000), Actors::in_scripts(bench, binary).await?);

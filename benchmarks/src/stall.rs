@@ -52,7 +52,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let [alone, control, beside_sorts, sorts] = [alone, control, beside_sorts, sorts].map(percentiles_ms);
     let mut figures = Vec::new();
     for (n, (name, target)) in [("median", Some((3.0, 3.0))), ("p99", None)].into_iter().enumerate() {
-        let ratio = format!("× the {name} of cache.Get beside four sorts against four busy processes");
+        let ratio = format!("× the {name} of cache.Get beside four sorts, relative to four busy processes");
         figures.extend([
             Figure { target, ..figure("stall", ratio, beside_sorts[n] / control[n]) },
             figure("stall", format!("ms {name} beside four sorts of {RECORDS} records"), beside_sorts[n]),

@@ -32,7 +32,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let took = called.into_values().fold(0.0, f64::max) - burst.into_values().fold(f64::MAX, f64::min);
     Ok(vec![
         figure("timers", format!("ms from the due time to cron's callback, the median of {SPREAD}"), median(late)),
-        figure("timers", "ms for the latest of them", latest),
+        figure("timers", "ms for the most delayed of those callbacks", latest),
         figure("timers", format!("callbacks per second for {BURST} jobs scheduled at once"), f64::from(BURST) / took),
     ])
 }

@@ -6,7 +6,7 @@ use client::actor::{Actor, Class, Context, Failure, Handle, Message, Methods};
 use serde::{Deserialize, Serialize};
 use std::hint::black_box;
 
-/// The first argument of a copy that is a worker. The node's address and the concurrency follow.
+/// The first argument that makes this program run as a worker. The node's address and the concurrency follow.
 pub const FLAG: &str = "--serve-actors";
 /// The file in a worker's directory that holds its token.
 pub const TOKEN_FILE: &str = "token";

@@ -17,7 +17,7 @@ struct Counter {
 #[derive(Serialize, Deserialize)]
 struct Add(u32);
 
-// A caller needs only these two, even if the class is a script.
+// A caller needs to implement only `Class` and `Message`, even if the actor is written in JavaScript.
 impl Class for Counter {
     const NAME: &str = "Counter";
 }

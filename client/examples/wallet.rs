@@ -8,7 +8,7 @@ async fn main() -> Result<(), Error> {
     let node = std::env::var("COMMONS_NODE").unwrap_or_else(|_| "127.0.0.1:7070".into());
     let client = Client::connect(node).await?;
 
-    // Done once, however often the client has to ask: its request id was made before the first try.
+    // The credit is applied once even if the client retries, because every attempt carries the same request id.
     let tip = wallet::CreditRequest { amount: 5, reference: "tip".into(), ..Default::default() };
     let credited = client.call(tip).await?;
     println!("balance {}", credited.balance);
@@ -20,7 +20,7 @@ async fn main() -> Result<(), Error> {
     let rent = wallet::DebitRequest { amount: i64::MAX, reference: "rent".into(), ..Default::default() };
     match client.call(rent).await {
         Err(error) if error.is(&wallet::INSUFFICIENT_CREDIT) => println!("not enough for the rent: {error}"),
-        other => println!("a very full wallet: {other:?}"),
+        other => println!("unexpected result: {other:?}"),
     }
     Ok(())
 }

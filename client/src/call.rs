@@ -167,7 +167,7 @@ impl Client {
         decode_json(client.run(&client.by_name(service, endpoint, request), true).await?)
     }
 
-    /// Returns a client for the nth of several calls that the caller's one request id stands for.
+    /// Returns a client for attempt `n` of an operation. Its request id is derived from the caller's, if there is one.
     pub(crate) fn with_id_suffix(&self, n: u32) -> Client {
         Client { request_id: self.request_id.as_ref().map(|id| format!("{id}.attempt-{n}")), ..self.clone() }
     }
@@ -397,6 +397,6 @@ pub(crate) fn decode_json(reply: rpc::Reply) -> Result<Value, Error> {
         Body::Json(text) => {
             wire::exact::parse(&String::from_utf8_lossy(&text.0)).map_err(|why| Error::Unreadable(why.to_string()))
         }
-        Body::Binary { .. } => Err(Error::Unreadable("binary, although it was asked in JSON".into())),
+        Body::Binary { .. } => Err(Error::Unreadable("the node sent a binary reply to a JSON request".into())),
     }
 }

@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn call_numbers_have_no_gaps_and_low_is_the_first_unanswered_call() {
+    fn call_numbers_have_no_gaps_and_ids_include_the_lowest_unanswered_number() {
         let session = Session::new();
         let (one, two, three) = (session.ticket(), session.ticket(), session.ticket());
         let client = parts(&one).0;

@@ -31,7 +31,7 @@ impl Tls {
             roots.add(certificate).map_err(|why| bad(why.to_string()))?;
         }
         if roots.is_empty() {
-            return Err(bad("it begins with -----BEGIN CERTIFICATE-----, as `commons secret ca` prints it".into()));
+            return Err(bad("it must begin with -----BEGIN CERTIFICATE-----, as `commons secret ca` prints it".into()));
         }
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let trusted = roots.subjects();

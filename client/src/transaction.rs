@@ -12,7 +12,7 @@ use wire::Reason;
 
 const CONFLICT: Reason = Reason::conflict("conflict");
 const ATTEMPTS: u32 = 20;
-/// The fields of `db.Read` that a check can repeat.
+/// The fields of `db.Read` that `db.Transact` accepts when it checks that a read still gives the same result.
 const PAGE_FIELDS: [&str; 7] = ["query", "params", "orderBy", "order", "limit", "offset", "cursor"];
 
 /// One attempt of [`Client::transaction`]. All reads must come before the first write.
@@ -65,7 +65,7 @@ impl Client {
             let handle = || Transaction { client: client.clone(), database: database.into(), steps: steps.clone() };
             let (given, kept) = (handle(), handle());
             let result = body(given).await;
-            // An error may come from reads that never held together, so they are still checked.
+            // The closure may have failed because its reads were inconsistent, so they are checked even after an error.
             let keeps_writes = result.is_ok();
             match kept.commit(keeps_writes).await {
                 Ok(()) => return result,
@@ -90,7 +90,7 @@ impl Transaction {
     }
 
     /// Returns the reply of `db.Read` for `page`, which is an object with fields such as `query`, `params` and `limit`.
-    /// A record that would newly be on that page is a conflict too.
+    /// If another record enters that page before the commit, the transaction conflicts too.
     pub async fn read(&self, table: &str, page: Value) -> Result<Value, Error> {
         let (mut check, reply) = self.ask("Read", table, page, &PAGE_FIELDS).await?;
         (check["versions"], check["more"]) = (reply["versions"].clone(), json!(reply["cursor"] != ""));

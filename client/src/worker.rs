@@ -11,7 +11,7 @@ pub(crate) const REOPEN_PAUSE: Duration = Duration::from_millis(500);
 /// A longer reason could exceed the limit of `Nack`.
 const REASON_CHARS_MAX: usize = 256;
 
-/// Takes the events of a group one at a time, so that none waits for this worker while another is idle.
+/// Takes the events of a consumer group one at a time, so that no event waits here while another worker is idle.
 ///
 /// ```no_run
 /// # async fn example(client: client::Client) -> Result<(), client::Error> {
@@ -45,15 +45,15 @@ pub struct Job {
 }
 
 impl Client {
-    /// Returns a worker for a group. A new group starts with the next event, so call `event.ConfigureGroup` before you
-    /// publish.
+    /// Returns a worker for a consumer group. A new group starts with the next event, so call `event.ConfigureGroup`
+    /// before you publish.
     pub fn worker(&self, topic: impl Into<String>, group: impl Into<String>) -> Worker {
         Worker { client: self.clone(), topic: topic.into(), group: group.into(), ack_wait_secs: 30 }
     }
 }
 
 impl Worker {
-    /// Sets how long a job stays with a worker that has died, in whole seconds. The default is 30.
+    /// Sets how long the job of a dead worker waits before it is delivered again, in whole seconds. The default is 30.
     pub fn ack_wait(self, time: Duration) -> Worker {
         Worker { ack_wait_secs: time.as_secs().max(1), ..self }
     }
@@ -61,8 +61,8 @@ impl Worker {
     /// Runs `handle` for each job, and extends the job's deadline meanwhile, so `handle` must not block its thread.
     /// `Ok` acknowledges the job, and `Err` fails the attempt with its text.
     ///
-    /// The worker reconnects for as long as that takes, and returns only if the cluster refuses it. To stop it, drop
-    /// the future.
+    /// The worker keeps reconnecting without a time limit, and returns only if the cluster rejects its requests. To
+    /// stop it, drop the future.
     pub async fn run<F, E>(&self, mut handle: impl FnMut(Job) -> F) -> Result<Infallible, Error>
     where
         F: Future<Output = Result<(), E>>,

@@ -115,7 +115,7 @@ impl Run {
         if self.id.is_empty() {
             return Err(Error::Unsendable("the id of a run must not be empty".into()));
         }
-        // A call by name does not do this itself, and a retry needs to know other nodes.
+        // `call_json` does not refresh the topology, and a retry needs the addresses of other nodes.
         self.client.inner.refresh_topology();
         (fields["name"], fields["id"]) = (self.name.as_str().into(), self.id.as_str().into());
         Ok(fields)

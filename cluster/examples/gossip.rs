@@ -31,7 +31,7 @@ fn number(text: &str) -> u64 {
     text.parse().expect("a number")
 }
 
-/// Says what it sees at each change, and its counters when asked.
+/// Runs one node. It prints the members' liveness at each change, and its counters for each line on standard input.
 fn node_main(node: u64, incarnation: u64, secret: &str, seeds: &str) {
     let seeds: Vec<String> = seeds.split(',').filter(|seed| !seed.is_empty()).map(str::to_string).collect();
     let gossip = Gossip::start(Options {
@@ -84,7 +84,7 @@ struct Node {
     child: Child,
     stdin: ChildStdin,
     address: String,
-    /// What it saw last, and how often it called anybody dead.
+    /// The node's latest report of the members' liveness, and the number of its reports that had a dead member.
     seen: Arc<Mutex<(String, u64)>>,
     counters: Receiver<String>,
 }
@@ -129,7 +129,7 @@ impl Node {
         self.counters.recv().expect("it answers")
     }
 
-    /// Milliseconds of processor so far.
+    /// Returns the CPU time that the process has used so far, in milliseconds.
     fn processor(&self) -> u64 {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.child.id())).expect("it lives");
         let fields: Vec<&str> = stat.rsplit(')').next().expect("fields").split_whitespace().collect();
@@ -148,7 +148,7 @@ fn wait(nodes: &[Node], but: usize, what: &str) -> Duration {
     let begun = Instant::now();
     while nodes.iter().enumerate().any(|(at, node)| at != but && !node.sees(what)) {
         assert!(begun.elapsed() < WITHIN, "nobody saw {what}");
-        // tidy: sleep because another process tells nobody when its state changes; the loop has a deadline
+        // tidy: sleep because the child processes' state has to be polled; the loop has a deadline
         thread::sleep(Duration::from_millis(1));
     }
     begun.elapsed()
@@ -165,15 +165,15 @@ fn measure(count: u64, kills: u64, time: Duration) {
     for node in 1..=count {
         wait(&nodes, usize::MAX, &format!("+{node}.1"));
     }
-    println!("all see all {} ms after the last started", begun.elapsed().as_millis());
+    println!("all nodes saw each other {} ms after the last one started", begun.elapsed().as_millis());
 
     let before: Vec<u64> = nodes.iter().map(Node::processor).collect();
-    // tidy: sleep because the time that passes is the input
+    // tidy: sleep because the measurement lasts for a fixed time
     thread::sleep(time);
     let used = nodes.iter().zip(&before).map(|(node, before)| node.processor() - before);
     let shares: Vec<String> =
         used.map(|used| format!("{:.2} %", used as f64 / time.as_millis() as f64 * 100.0)).collect();
-    println!("idle, of one core: {}", shares.join(", "));
+    println!("CPU use of each idle node, as a share of one core: {}", shares.join(", "));
 
     counters(&mut nodes);
     let (mut dead, mut alive) = (Vec::new(), Vec::new());
@@ -187,7 +187,7 @@ fn measure(count: u64, kills: u64, time: Duration) {
         let begun = Instant::now();
         while nodes.iter().any(|other| !other.sees(&format!("-{node}.{was}"))) {
             assert!(begun.elapsed() < WITHIN, "n{node} is not seen dead");
-            // tidy: sleep because another process tells nobody when its state changes; the loop has a deadline
+            // tidy: sleep because the child processes' state has to be polled; the loop has a deadline
             thread::sleep(Duration::from_millis(1));
         }
         dead.push(begun.elapsed());
@@ -196,13 +196,13 @@ fn measure(count: u64, kills: u64, time: Duration) {
         nodes.insert(at, Node::start(node, incarnation, &secret, &seed));
         alive.push(wait(&nodes, at, &format!("+{node}.{incarnation}")));
         incarnations[at] = incarnation;
-        // So that the next death is one of a node that everybody knew.
+        // Wait until all nodes see each other, so that every node knows the one that is killed next.
         for (other, incarnation) in (1..).zip(&incarnations) {
             wait(&nodes, usize::MAX, &format!("+{other}.{incarnation}"));
         }
     }
-    print_times("killed, seen dead by all", dead);
-    print_times("started, seen alive by all", alive);
+    print_times("from a kill until all nodes see it as dead", dead);
+    print_times("from a restart until all nodes see it as alive", alive);
 
     counters(&mut nodes);
     nodes.iter().for_each(|node| node.seen.lock().expect("whole").1 = 0);
@@ -212,11 +212,11 @@ fn measure(count: u64, kills: u64, time: Duration) {
         let burning = burning.clone();
         thread::spawn(move || while burning.load(Ordering::Relaxed) {});
     }
-    // tidy: sleep because the time that passes is the input
+    // tidy: sleep because the measurement lasts for a fixed time
     thread::sleep(time);
     burning.store(false, Ordering::Relaxed);
     let deaths: u64 = nodes.iter().map(|node| node.seen.lock().expect("whole").1).sum();
-    println!("{burners} threads burning for {} s: {deaths} false deaths", time.as_secs());
+    println!("{burners} busy threads for {} s: {deaths} false reports of a dead node", time.as_secs());
     counters(&mut nodes);
 }
 
@@ -229,6 +229,6 @@ fn counters(nodes: &mut [Node]) {
 fn print_times(what: &str, mut times: Vec<Duration>) {
     times.sort();
     if let (Some(median), Some(most)) = (times.get(times.len() / 2), times.last()) {
-        println!("{what}: p50 {} ms, most {} ms of {}", median.as_millis(), most.as_millis(), times.len());
+        println!("{what}: p50 {} ms, max {} ms, {} samples", median.as_millis(), most.as_millis(), times.len());
     }
 }

@@ -18,7 +18,8 @@ use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
-/// An actor that is busy for longer than this is shown without the details that only it knows.
+/// The time limit for supervisors and actors to report their failures and quarantined entities. If one is too busy to
+/// answer, those details are omitted.
 const ACTOR_TIMEOUT: Duration = Duration::from_millis(500);
 
 crate::system_endpoints! {

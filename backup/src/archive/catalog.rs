@@ -22,7 +22,7 @@ pub struct Wanted {
     pub at_ns: Option<i64>,
 }
 
-/// A period without a gap, to any time of which a cluster can be restored.
+/// A period that the log archive covers without a gap. A cluster can be restored to any restore point in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Range {
     pub cluster: String,
@@ -78,13 +78,15 @@ impl Catalog {
         Some((chain, span, chain.path(span, parts.len() as u64 - 1, true)))
     }
 
-    /// Returns how far each chain leads from a backup. The first result is the backup alone.
+    /// Returns, for each chain that continues the backup, the spans that follow the backup without a gap. The first
+    /// result is the backup alone.
     fn reaches<'a>(&'a self, backup: &'a Manifest) -> Vec<Reach<'a>> {
         let mut reaches = vec![Reach { backup, chain: None, spans: Vec::new() }];
         for (chain, spans) in &self.0 {
             let Some(mut reached) = chain.base(backup) else { continue };
             let mut reach = Reach { backup, chain: Some(chain), spans: Vec::new() };
-            // An earlier span with later entries is from a history that was lost when old disks were put back.
+            // Skip spans that are older than the backup. If such a span has later entries, they belong to a history
+            // that was lost when the nodes were started from old disks.
             for (span, parts) in
                 spans.iter().filter(|(span, _)| span.point_ns.saturating_add(SKEW_NS) >= backup.taken_ns)
             {
@@ -98,7 +100,7 @@ impl Catalog {
         reaches
     }
 
-    /// Returns the way from one of the backups to the last point at or before a time.
+    /// Returns the backup and the archive files that are needed to restore the last point at or before `at_ns`.
     pub fn route(&self, backups: &[Manifest], at_ns: i64) -> Option<Route> {
         let reaches = backups.iter().flat_map(|backup| self.reaches(backup));
         let ends = reaches.filter_map(|reach| {
@@ -117,8 +119,8 @@ impl Catalog {
         Some(Route { manifest: reach.backup.clone(), point_ns, warnings: Vec::new(), parts })
     }
 
-    /// Fails if a span is missing between a backup and a later span of its chain that is dated up to `until_ns`. A gap
-    /// begins a new chain, so such a hole means that a file was lost.
+    /// Fails if a span is missing between a backup and a later span of its chain that is dated up to `until_ns`. The
+    /// archiver begins a new chain whenever it misses entries, so a hole within a chain means that a file was lost.
     pub async fn check_holes(&self, store: &dyn Store, backup: &Manifest, until_ns: i64) -> Result<(), Error> {
         let holes = self.holes(backup, until_ns);
         if holes.is_empty() {
@@ -130,10 +132,11 @@ impl Catalog {
             return Ok(());
         };
         let (point, name) = (Rfc3339(ns), &backup.name);
-        Err(Error::DamagedLog(format!("a file is missing after {point}, so backup {name} leads to no later point")))
+        Err(Error::DamagedLog(format!("a file is missing after {point}, so backup {name} has no later restore point")))
     }
 
-    /// Returns each chain that goes on beyond the backup's reach, with the time of the last point that is reached.
+    /// Returns each chain that has more spans after a missing one, with the time of the last point that can be restored
+    /// from the backup.
     fn holes(&self, backup: &Manifest, until_ns: i64) -> Vec<(Chain, i64)> {
         let hole = |reach: Reach<'_>| {
             let chain = reach.chain?;
@@ -153,7 +156,7 @@ impl Catalog {
         let (mut ranges, mut last_chain) = (Vec::<Range>::new(), None);
         for reach in reaches {
             let Manifest { cluster, secret, taken_ns, .. } = reach.backup;
-            // A backup may be taken after the chain's newest point.
+            // A backup that was taken shortly after the chain's newest point still belongs to the same range.
             let slack = if reach.chain.is_some() && reach.chain == last_chain { USUAL_DISTANCE_NS } else { 0 };
             let points = reach.points().map(|(ns, _)| ns);
             match ranges.last_mut() {
@@ -211,7 +214,7 @@ impl Range {
 pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<Route, Error> {
     let refused = |why: String| Error::NoPoint { at: Rfc3339(whole_ms(wanted.at_ns.unwrap_or(now_ns))), why };
     if wanted.at_ns.is_some_and(|at_ns| is_future(at_ns, now_ns)) {
-        return Err(refused(format!("it is only {} now. Check the time zone", Rfc3339(whole_ms(now_ns)))));
+        return Err(refused(format!("the current time is only {}. Check the time zone", Rfc3339(whole_ms(now_ns)))));
     }
     let newest = match &wanted.name {
         Some(name) => read::manifest(store, name).await?,
@@ -221,7 +224,7 @@ pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<R
         let point_ns = whole_ms(newest.taken_ns);
         return Ok(Route { manifest: newest, point_ns, warnings: Vec::new(), parts: Vec::new() });
     }
-    // The commands of older releases make backups from which no chain can continue.
+    // A backup made by an older release's CLI has no log position, so the archive cannot be replayed on top of it.
     let backups = match wanted.name.is_none() && (wanted.at_ns.is_some() || newest.log.is_none()) {
         true => read::readable(store).await?.into_iter().filter(|backup| backup.cluster == newest.cluster).collect(),
         false => vec![newest.clone()],
@@ -243,7 +246,7 @@ pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<R
         _ => None,
     };
     let is_distant = wanted.at_ns.is_some() && at_ns.saturating_sub(route.point_ns) > USUAL_DISTANCE_NS;
-    let distant = || format!("the last restore point before {} is as early as {point}", Rfc3339(whole_ms(at_ns)));
+    let distant = || format!("the last restore point before {} is much earlier, at {point}", Rfc3339(whole_ms(at_ns)));
     route.warnings.extend(gap.or_else(|| is_distant.then(distant)));
     if is_future(route.point_ns, now_ns) {
         route.warnings.push(format!("the restore point {point} is dated in the future, so a clock is or was wrong"));

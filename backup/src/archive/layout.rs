@@ -14,17 +14,17 @@ use storage::replica::Rows;
 use xxhash_rust::xxh3::Xxh3;
 
 pub(crate) const LOG: &str = "log";
-/// Points are dated to the millisecond, so that a printed time selects its own point.
+/// Restore points are dated in whole milliseconds, so that restoring to a point's printed time selects that point.
 pub(crate) const MS: i64 = 1_000_000;
 /// How far the clocks that date backups and points may differ.
 pub(crate) const SKEW_NS: i64 = 5_000 * MS;
 const CHECKSUM_BYTES: usize = 64;
 
-/// Where one group stands at a restore point.
+/// The log position of one group at a restore point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Position {
     pub index: u64,
-    /// How often the group has been rebuilt. A rebuild uses indexes again.
+    /// How often the group has been rebuilt after losing its quorum. A rebuilt group reuses log indexes.
     pub rebuilds: u64,
     /// The [`marks_hash`] of the rows, against which a restore checks its result.
     pub marks: Option<u64>,
@@ -38,7 +38,7 @@ pub(crate) fn summary(groups: &[Position]) -> LogPosition {
     LogPosition { entries, rebuilds }
 }
 
-/// Hashes a group's fence marks, which name the last entry of each writer.
+/// Hashes a group's fencing marks, which record the last applied entry of each writer.
 pub(crate) fn marks_hash(rows: &Rows<'_>) -> Result<u64, storage::replica::Error> {
     let mut hash = Xxh3::new();
     for (writer, mark) in marks_in(rows)? {
@@ -48,7 +48,7 @@ pub(crate) fn marks_hash(rows: &Rows<'_>) -> Result<u64, storage::replica::Error
     Ok(hash.digest())
 }
 
-/// What the folder of a chain says about it.
+/// The properties of a chain that are encoded in the path of its folder.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Chain {
     pub cluster: String,
@@ -59,7 +59,7 @@ pub(crate) struct Chain {
     pub secret: String,
 }
 
-/// What the names of a span's parts say about it. Spans sort by where they end.
+/// The properties of a span that are encoded in the names of its files. Spans sort by where they end.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Span {
     /// [`LogPosition::entries`] at its end.

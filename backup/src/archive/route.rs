@@ -12,7 +12,7 @@ use cluster::runtime::{CopiedReplica, Fatal};
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use std::collections::BTreeSet;
 
-/// A backup, and the parts of the archive that lead from it to a restore point.
+/// A backup, and the archive files that must be replayed on top of it to restore one point.
 #[derive(Debug)]
 pub struct Route {
     pub manifest: Manifest,
@@ -72,8 +72,8 @@ impl Route {
         Ok(())
     }
 
-    /// Brings replicas that hold the backup's rows forward to the point. It reads and checks the entries of all groups,
-    /// also of those that are not among `replicas`.
+    /// Replays the archived entries up to the restore point on replicas that hold the backup's rows. It reads and
+    /// checks the entries of all groups, including groups that are not among `replicas`.
     pub async fn replay(
         &self,
         store: &dyn Store,
@@ -109,7 +109,7 @@ impl Route {
         for replica in replicas {
             let marks = replica.store.view(marks_hash).map_err(|error| Error::Store(error.to_string()))?;
             if point.get(replica.group.0 as usize).and_then(|at| at.marks).is_some_and(|expected| expected != marks) {
-                return Err(damaged(last, "is from another history than the backup or the entries before it"));
+                return Err(damaged(last, "belongs to a different log history than the backup or earlier entries"));
             }
         }
         Ok(())

@@ -1,7 +1,8 @@
 //! Archives the log (P32). One loop takes restore points, and another stores the entries between them.
 //!
-//! Writes never wait for the store. While it is slow or down, the points queue up and the replicas retain their entries.
-//! Once they have had to drop some, the chain ends. The next one begins at once, and asks for a backup as its base.
+//! Writes never wait for the store. While it is slow or down, the points queue up and the replicas retain their
+//! entries. If the replicas have to drop entries, the current chain (an unbroken series of archived entries) ends. A
+//! new chain begins at once, and the archiver reports that it needs a new backup as its base.
 
 use super::holder::lock;
 use super::points::{EntriesRequest, Point};
@@ -21,9 +22,10 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use wire::ids::{GroupId, Index, NodeId};
 
-/// The limit of a point's pause. It doubles after each failure, so that a cluster with slow disks gets points too.
+/// The initial limit on how long taking a restore point may pause writes. The limit doubles after each failure, so that
+/// a cluster with slow disks gets restore points too.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
-/// The wait after a failed point is this many times its pause.
+/// After a failed attempt to take a restore point, the archiver waits this many times the limit of the pause.
 const REST_FACTOR: u32 = 10;
 /// The longest wait before a span is tried again.
 const RETRY_WAIT: Duration = Duration::from_secs(5);
@@ -31,10 +33,11 @@ const RETRY_WAIT: Duration = Duration::from_secs(5);
 const QUEUE_MAX: usize = 360;
 /// A part ends when its entries reach this size.
 const PART_BYTES: usize = 8 << 20;
-/// A point is taken early when this node retains this much for the archive, which it checks once in a [`TICK`].
+/// A restore point is taken early when this node retains this many bytes of log for the archive. That is checked once
+/// per [`TICK`].
 const EARLY_BYTES: usize = 32 << 20;
 const TICK: Duration = Duration::from_secs(1);
-/// An idle cluster stores a point this often, to show that the chain goes on.
+/// An idle cluster stores a restore point this often, to show that archiving still works.
 const IDLE_NS: i64 = 60_000 * MS;
 
 /// Opens the store. It is called for each span, so that it notices new credentials or a disk that is gone.
@@ -45,7 +48,7 @@ pub type OpenStore = Box<dyn Fn() -> BoxFuture<'static, Result<Arc<dyn Store>, E
 pub struct Report {
     /// The latest moment whose state can be restored.
     pub restorable_ns: Option<i64>,
-    /// When the chain was last seen to lack a backup.
+    /// When the archiver last found no backup on which the current chain could be replayed.
     pub no_base_ns: Option<i64>,
     /// Why the latest point could not be taken or stored.
     pub problem: Option<String>,
@@ -75,7 +78,7 @@ struct Tip {
     chain: Chain,
     point: Point,
     base: Option<String>,
-    /// The backups that are known not to be a base.
+    /// The backups that were checked and cannot be the base of this chain.
     unfit: BTreeSet<String>,
 }
 
@@ -89,7 +92,7 @@ enum Failure {
 
 const REBUILT: Failure = Failure::Broken("a group was rebuilt");
 const OTHER_HISTORY: Failure = Failure::Broken("the cluster has lost writes that were archived");
-const DROPPED: Failure = Failure::Broken("the nodes no longer had the entries when the archive could take them");
+const DROPPED: Failure = Failure::Broken("the nodes dropped log entries before they could be archived");
 const UNREADABLE: Failure = Failure::Broken("its newest file cannot be read");
 const NEW_SECRET: Failure = Failure::Broken("the cluster secret was changed");
 const CLOCK_SET_BACK: Failure = Failure::Broken("the clock was set back");
@@ -101,7 +104,7 @@ impl From<Error> for Failure {
 }
 
 impl Agent {
-    /// Returns the latest report that this node has heard.
+    /// Returns the latest report on the log archive that this node has received.
     pub fn archive_report(&self) -> Report {
         lock(&self.report).clone()
     }
@@ -125,13 +128,14 @@ impl Archiver {
         Archiver { agent, every, open, state }
     }
 
-    /// Runs until it is dropped. It calls `begun` when it has its first point. Every later backup can be a base.
+    /// Runs until it is dropped. It calls `begun` once it has taken its first restore point. The archive can be
+    /// replayed on any backup that is taken after that.
     pub async fn run(&self, begun: impl FnOnce()) {
         let (points, queue) = mpsc::channel(QUEUE_MAX);
         futures::join!(self.take_points(points, begun), self.store_points(queue));
     }
 
-    /// Changes the report, and tells all nodes. This also renews their holds.
+    /// Changes the report, and sends it to all nodes. This also renews the request that they retain unarchived entries.
     fn publish(&self, change: impl FnOnce(&mut Report)) {
         let mut state = lock(&self.state);
         change(&mut state.0);
@@ -152,7 +156,7 @@ impl Archiver {
                     let _ = points.try_send(point);
                     begun.take().into_iter().for_each(|begun| begun());
                     while Instant::now() < due {
-                        // tidy: sleep because points are due by the clock
+                        // tidy: sleep because restore points are taken at fixed intervals
                         tokio::time::sleep_until(due.min(Instant::now() + TICK)).await;
                         if points.capacity() == QUEUE_MAX && self.agent.held_bytes().await > EARLY_BYTES {
                             break;
@@ -161,7 +165,7 @@ impl Archiver {
                 }
                 Err(error) => {
                     lock(&self.state).0.problem = Some(format!("no restore point can be taken: {}", error.detail));
-                    // tidy: sleep because elections and held calls need time, and no event reports their end
+                    // tidy: sleep because elections and paused calls need time, and no event reports their end
                     tokio::time::sleep(self.every.min(REST_FACTOR * pause_max)).await;
                     pause_max = PAUSE_MAX.min(2 * pause_max);
                 }
@@ -198,7 +202,7 @@ impl Archiver {
         }
     }
 
-    /// Extends the chain to `point`. Without a tip it continues the store's newest chain, or else begins one.
+    /// Extends the chain to `point`. If `tip` is `None`, it continues the store's newest chain or begins a new one.
     async fn advance(
         &self,
         tip: &mut Option<Tip>,
@@ -239,7 +243,7 @@ impl Archiver {
                 tip.insert(Tip { chain, point, base: None, unfit: BTreeSet::new() })
             }
         };
-        // The entry at the tip stays too, so that it can be compared.
+        // The replicas also retain the last archived entry, so that its hash can be compared with the archived one.
         lock(&self.state).1 = tip.point.groups.iter().map(|at| at.index.saturating_sub(1)).collect();
         let looked_ns = self.agent.parts.host.now_ns();
         let latest_ns = self.latest_ns();
@@ -346,7 +350,8 @@ impl Archiver {
     }
 }
 
-/// Finds the end of the newest chain that ends by `latest_ns`. If these keys cannot read it, its point has no groups.
+/// Finds the end of the newest chain that ends by `latest_ns`. If `keys` cannot decrypt the chain's last file, the
+/// returned point has no groups.
 async fn find_tip(store: &dyn Store, catalog: &Catalog, keys: &Keys, latest_ns: i64) -> Result<Option<Tip>, Error> {
     let Some((chain, span, path)) = catalog.newest(latest_ns) else { return Ok(None) };
     let decoded = store.get(&path).await?.and_then(|file| layout::decode(&path, &file, keys));
@@ -354,7 +359,8 @@ async fn find_tip(store: &dyn Store, catalog: &Catalog, keys: &Keys, latest_ns: 
     Ok(Some(Tip { chain: chain.clone(), point, base: None, unfit: BTreeSet::new() }))
 }
 
-/// Checks that the chain still has its base, or else looks for one. Returns the time of a base that it has just found.
+/// Checks that the chain's base backup still exists, or else looks for another. Returns the time of a base backup that
+/// it has just found.
 async fn find_base(store: &dyn Store, tip: &mut Tip, latest_ns: i64) -> Result<Option<i64>, Error> {
     let names = read::complete(store).await?;
     tip.base.take_if(|base| !names.contains(base.as_str()));
@@ -364,7 +370,7 @@ async fn find_base(store: &dyn Store, tip: &mut Tip, latest_ns: i64) -> Result<O
             continue;
         }
         match read::manifest(store, &name).await {
-            // No span that is stored now follows a backup that is dated in the future.
+            // A backup that is dated in the future cannot be the base, because the spans stored now would predate it.
             Ok(manifest) if manifest.taken_ns > latest_ns => {}
             Ok(manifest) if tip.chain.base(&manifest).is_some() => {
                 tip.base = Some(name);

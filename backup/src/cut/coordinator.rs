@@ -34,7 +34,7 @@ impl Agent {
             self.take_cut(&cut).await.inspect_err(|_| self.release(&cut))
         };
         let failed = |error: Error| {
-            let detail = format!("no consistent cut could be taken: {}", error.detail);
+            let detail = format!("no consistent snapshot could be taken: {}", error.detail);
             NO_CUT.refuse(detail).retry_after_ms(RETRY_WAIT.as_millis() as u32)
         };
         retry(deadline, attempt).await.map_err(failed)
@@ -58,7 +58,7 @@ impl Agent {
         };
         let pins: Vec<_> = leaders.iter().map(|(node, groups)| pin(*node, groups.clone())).collect();
         let mut groups = try_join_all(pins).await?.concat();
-        // This is the point in time that the cut represents.
+        // This is the point in time that the snapshot represents.
         let taken_ns = self.parts.host.now_ns();
         let mut positions = Vec::new();
         if self.meta().active >= Format::V5 && !self.has(Mutant::ConfirmEarly) {
@@ -92,7 +92,8 @@ impl Agent {
         })
     }
 
-    /// Confirms a cut or a restore point on its nodes, and returns the position of every group. This needs format 5.
+    /// Has `nodes` confirm that their groups have not changed since the snapshot or restore point `id` was pinned, and
+    /// returns the log position of every group. This needs format 5.
     pub(super) async fn positions(&self, id: &str, nodes: Vec<NodeId>) -> Result<Vec<Position>, Error> {
         let until = Instant::now() + PAUSE_MAX + ANSWER_TIMEOUT;
         let confirm = |node| self.ask::<Vec<(GroupId, Position)>>(node, PeerRequest::ConfirmAt(id.into()), until);
@@ -125,8 +126,8 @@ impl Agent {
         if !self.nodes().contains(&node) {
             return Err(crate::api::CUT_GONE.refuse(format!("{node} is not a node of this cluster")));
         }
-        // Report the cut as gone, because it does not survive the loss of its node. Clients would keep retrying a plain
-        // "unavailable" error.
+        // Report the snapshot as gone, because it does not survive the loss of its node. Clients would keep retrying a
+        // plain "unavailable" error.
         let gone = |error: Error| crate::api::CUT_GONE.refuse(format!("cannot read from {node}: {}", error.detail));
         self.ask(node, PeerRequest::Read(request), until).await.map_err(gone)
     }
@@ -180,7 +181,7 @@ async fn retry<T, F: Future<Output = Result<T, Error>>>(
             Err(_) if Instant::now() + RETRY_WAIT + 2 * ANSWER_TIMEOUT + PAUSE_MAX < deadline => {}
             result => return result,
         }
-        // tidy: sleep because elections and held calls need time, and no event reports their end
+        // tidy: sleep because elections and paused calls need time, and no event reports their end
         tokio::time::sleep(RETRY_WAIT).await;
     }
 }

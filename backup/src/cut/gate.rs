@@ -1,4 +1,5 @@
-//! A gate briefly holds back a group's proposals, so that the group's rows do not change while a cut is taken.
+//! A gate briefly holds back a group's proposals, so that the group's rows do not change while a backup takes its
+//! *cut*, a consistent snapshot of all groups.
 //!
 //! To the proposer this looks like a slow commit. The correctness of a cut never depends on a gate, because every cut
 //! is verified.

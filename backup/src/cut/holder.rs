@@ -1,5 +1,5 @@
-//! One node's part in a cut: the node pins a snapshot of some groups, confirms that they have not changed, and then
-//! serves their chunks.
+//! One node's part in a *cut*, a consistent snapshot of all groups. The node pins a snapshot of some groups, confirms
+//! that they have not changed, and then serves their chunks.
 
 use super::snapshot::Snapshot;
 use super::{Agent, Change, Gate, Mutant, PAUSE_MAX, PeerRequest};
@@ -24,7 +24,7 @@ use wire::Error;
 use wire::error::reasons;
 use wire::ids::{GroupId, Index, ReplicaId};
 
-/// A cut that nobody reads is released after this long, because its views keep deleted rows on disk.
+/// A cut (a backup's snapshot) that nobody reads is released after this long, because it keeps deleted rows on disk.
 const IDLE_MAX: Duration = Duration::from_secs(120);
 /// How often a node whose groups are being read reminds the other nodes to keep their parts of the cut.
 const KEEP_EVERY: Duration = Duration::from_secs(20);
@@ -63,10 +63,10 @@ impl Agent {
         lock(&self.cuts)
     }
 
-    /// Returns a cut, and updates the time of its last use.
+    /// Returns the snapshot with the id `cut`, and updates the time of its last use.
     pub(super) fn held(&self, cut: &str) -> Result<Arc<HeldCut>, Error> {
         let mut cuts = self.cuts();
-        let (used, held) = cuts.get_mut(cut).ok_or_else(|| CUT_GONE.refuse("the node no longer holds this cut"))?;
+        let (used, held) = cuts.get_mut(cut).ok_or_else(|| CUT_GONE.refuse("the node no longer has this snapshot"))?;
         *used = Instant::now();
         Ok(held.clone())
     }
@@ -102,7 +102,7 @@ impl Agent {
         Ok(sizes)
     }
 
-    /// Keeps a cut until it is released or idle.
+    /// Keeps a backup's snapshot until it is released or has been idle for too long.
     fn hold(&self, cut: String, held: HeldCut) {
         let mut cuts = self.cuts();
         if cuts.len() >= CUTS_MAX
@@ -115,14 +115,15 @@ impl Agent {
         tokio::spawn(async move {
             let expiry = || lock(&cuts).get(&cut).map(|(used, _)| *used + IDLE_MAX);
             while let Some(expiry) = expiry().filter(|expiry| *expiry > Instant::now()) {
-                // tidy: sleep because a killed client never releases its cut, so the cut must time out
+                // tidy: sleep because a killed client never releases its snapshot, which must therefore time out
                 tokio::time::sleep_until(expiry).await;
             }
             lock(&cuts).remove(&cut);
         });
     }
 
-    /// Confirms a cut or a restore point, ends its pause, and returns the positions of its groups on this node.
+    /// Confirms that the groups pinned for a snapshot or a restore point have not changed, lets their writes continue,
+    /// and returns their log positions.
     pub(super) async fn confirm(&self, id: &str) -> Result<Vec<(GroupId, Position)>, Error> {
         let point = lock(&self.point).take_if(|point| point.id == id);
         let (pinned, _pause) = match point {
@@ -155,7 +156,7 @@ impl Agent {
         let (applied, rebuilds, marks) = read.map_err(|_| failed("cannot be read"))?;
         match applied == index || self.has(Mutant::IgnoreMoves) {
             true => Ok((group, Position { index: index.0, rebuilds, marks: Some(marks), entry: None })),
-            false => Err(failed("changed while the cut was taken")),
+            false => Err(failed("changed while the snapshot was taken")),
         }
     }
 
@@ -224,7 +225,7 @@ impl Reader {
 /// after `limit`.
 pub(super) async fn pause(gates: Vec<Arc<Gate>>, limit: Duration) -> Result<oneshot::Sender<()>, Error> {
     let closed: Option<Vec<_>> = gates.iter().map(Gate::close).collect();
-    let closed = closed.ok_or_else(|| NO_CUT.refuse("another backup is taking its cut"))?;
+    let closed = closed.ok_or_else(|| NO_CUT.refuse("another backup is taking its snapshot"))?;
     let (pause, ended) = oneshot::channel();
     let ended = timeout(limit, ended);
     tokio::spawn(async move {
@@ -233,7 +234,7 @@ pub(super) async fn pause(gates: Vec<Arc<Gate>>, limit: Duration) -> Result<ones
     });
     let give_up = Instant::now() + limit / 2;
     while !gates.iter().all(|gate| gate.is_drained()) && Instant::now() < give_up {
-        // tidy: sleep because a notification would add overhead to every proposal, and cuts are rare
+        // tidy: sleep because a notification would add overhead to every proposal, and pauses are rare
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     Ok(pause)

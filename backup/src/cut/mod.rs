@@ -1,4 +1,4 @@
-//! Takes a consistent cut of all groups (P24), and hands it out as encrypted chunks.
+//! Takes a *cut*, a consistent snapshot of all groups (P24), and hands it out as encrypted chunks.
 //!
 //! 1. *Pin.* One replica of each group keeps a view of its rows, at some applied index.
 //! 2. *Confirm.* After **all** groups are pinned, each of those replicas makes a linearizable read, and checks that its
@@ -45,7 +45,7 @@ use wire::error::reasons;
 use wire::ids::{ClusterId, GroupId, NodeId};
 use wire::{Endpoint, Error, Request};
 
-/// The longest time for which a cut holds back proposals.
+/// The longest time for which taking a snapshot holds back proposals.
 const PAUSE_MAX: Duration = Duration::from_millis(800);
 /// The time limit of the calls that a node makes for its own backups.
 const OWN_CALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -80,19 +80,19 @@ pub struct Parts {
 /// A deliberate fault that disables one check. Simulations use it to prove that they detect the resulting bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// A cut is accepted although an applied index has moved.
+    /// A snapshot is accepted although a group's applied index has changed.
     IgnoreMoves,
     /// The applied index is compared without a linearizable read.
     ConfirmLocally,
     /// A node confirms its groups before all other groups are pinned.
     ConfirmEarly,
-    /// A restore point ends in each group by the entries' timestamps, and not at a cut.
+    /// A restore point selects each group's entries by their timestamps, instead of by a consistent set of log indexes.
     StopByClock,
     /// A replica hands entries to the archive that it does not know to be committed.
     ArchiveUncommitted,
-    /// A chain goes on although entries were dropped before they were archived.
+    /// The archive continues its chain although entries were dropped before they were archived.
     AcceptGap,
-    /// A chain goes on although a group was rebuilt.
+    /// The archive continues its chain although a group was rebuilt.
     ChainAcrossRebuild,
 }
 
@@ -119,7 +119,7 @@ pub(crate) enum PeerRequest {
     /// Checks that the pinned groups have applied no further entries, and ends the pause.
     Confirm(String),
     Read(ReadBackupRequest),
-    /// Asks the node to keep its part of the cut, because the cut is still being read on another node.
+    /// Asks the node to keep its part of the snapshot, because another node's part is still being read.
     Keep(String),
     Release(String),
     /// Changes the cluster's metadata, on the meta leader. Returns whether the cluster was paused before, and the
@@ -132,7 +132,7 @@ pub(crate) enum PeerRequest {
         groups: Vec<GroupId>,
         pause_ms: u64,
     },
-    /// Like `Confirm`, for a cut or a restore point, and returns the groups' positions.
+    /// Like `Confirm`, for a snapshot or a restore point, and returns the groups' log positions.
     ConfirmAt(String),
     Entries(points::EntriesRequest),
     /// Reports on the log archive, and asks the node to retain each group's entries after an index.
@@ -181,7 +181,7 @@ impl Agent {
         self.handle(decode(body)?).await
     }
 
-    /// Releases all cuts, so that the state engine can be closed.
+    /// Releases all snapshots, so that the state engine can be closed.
     pub fn stop(&self) {
         self.cuts().clear();
     }
@@ -208,7 +208,7 @@ impl Agent {
         reply.map(Bytes::from)
     }
 
-    /// Drops this node's part of a cut or a restore point, and returns whether it had one.
+    /// Drops this node's part of a snapshot or a restore point, and returns whether it had one.
     fn forget(&self, id: &str) -> bool {
         let point = holder::lock(&self.point).take_if(|point| point.id == id);
         self.cuts().remove(id).is_some() || point.is_some()

@@ -1,4 +1,5 @@
-//! Takes restore points, which are cuts without rows, and fetches the entries between them from the replicas (P32).
+//! Takes restore points, and fetches the entries between them from the replicas (P32). A restore point is the log index
+//! of every group at one moment.
 
 use super::holder::{lock, pause};
 use super::{Agent, Mutant, PeerRequest};
@@ -46,7 +47,7 @@ pub(crate) struct EntriesRequest {
     pub rebuilds: u64,
 }
 
-/// The first of the requested entries. There is at least one.
+/// A prefix of the requested entries. It has at least one entry.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Entries {
     /// The hash of the entry at `after`, if the replica still has it.
@@ -58,7 +59,7 @@ pub(super) struct Entries {
 }
 
 impl Agent {
-    /// Takes a point, for which writes wait no longer than `pause_max`.
+    /// Takes a restore point, which pauses writes for at most `pause_max`.
     pub(super) async fn take_point(&self, pause_max: Duration) -> Result<Point, Error> {
         let id = format!("{:016x}", self.parts.host.random());
         let leaders = self.leaders(&self.parts.groups.keys().copied().collect::<Vec<_>>()).await?;

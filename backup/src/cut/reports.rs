@@ -13,7 +13,8 @@ impl Agent {
         self.parts.me
     }
 
-    /// Records a report of this node's schedule. It does nothing while the cluster has nodes that could not read it.
+    /// Records a report from this node's backup schedule. It does nothing before format 5, because older nodes could
+    /// not read the report.
     pub async fn report(&self, report: Report) -> Result<(), Error> {
         if self.meta().active >= Format::V5 {
             self.record(Change::Report(report), Instant::now() + OWN_CALL_TIMEOUT).await?;

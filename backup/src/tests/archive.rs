@@ -91,7 +91,7 @@ async fn the_last_point_at_or_before_a_time_is_chosen() {
 }
 
 #[tokio::test]
-async fn a_range_ends_at_a_span_that_lacks_a_part_and_a_restore_says_so() {
+async fn a_missing_archive_file_ends_the_restorable_range_and_causes_a_warning() {
     let store = archive();
     store.files().remove(&part(500, 530, 0, true));
     store.files().insert(part(500, 530, 1, true), "part".into());
@@ -138,7 +138,7 @@ async fn pruning_keeps_the_log_from_the_oldest_backup_on() {
 }
 
 #[test]
-fn a_part_is_read_only_under_its_own_name_and_secret() {
+fn an_archive_file_decodes_only_with_its_own_path_and_secret() {
     let (keys, path, mut packed) = (Keys::of(&SECRET), part(100, 110, 0, true), Vec::new());
     layout::pack(b"the balance of alice", &mut packed);
     let index = Index { path: path.clone(), runs: vec![layout::Run { group: 1, after: 4, count: 1 }], point: vec![] };

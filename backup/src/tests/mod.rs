@@ -1,4 +1,5 @@
-//! Tests of the stored format and of one node's part in a cut. The simulator tests cuts across nodes.
+//! Tests of the stored format and of one node's part in a backup's snapshot. The simulator tests snapshots across
+//! nodes.
 
 mod archive;
 mod choosing;
@@ -140,7 +141,7 @@ async fn a_pause_ends_by_itself_and_keeps_the_order_of_proposals() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn chunks_are_read_in_order_and_an_idle_cut_is_released() {
+async fn chunks_are_read_in_order_and_an_idle_snapshot_is_released() {
     let node = small();
     let cut = node.agent.call(BeginBackupRequest::default()).await.unwrap().cut;
     let read = |chunk| node.agent.call(ReadBackupRequest::default().cut(cut.clone()).node(1).group(1).chunk(chunk));

@@ -31,13 +31,13 @@ pub enum Work {
     Relay,
     /// Resize a picture, which stores nothing.
     Resize,
-    /// Order one of a random item. Items are named and checked like wallets.
-    /// They are spread over this many databases.
+    /// Order one unit of a random item. Items are spread over `databases` databases, and their stock is verified like
+    /// the balances of wallets.
     Order {
         databases: usize,
     },
     Records(RecordCall),
-    /// Add one to a random actor. Actors are named and checked like wallets.
+    /// Add one to a random counter actor. The counts are verified like the balances of wallets.
     Count,
     /// Make a random actor compute.
     Compute,

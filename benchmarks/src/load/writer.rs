@@ -36,7 +36,7 @@ pub trait Writer {
         bail!("this store has no orders")
     }
 
-    /// Takes one of an item from the stock and creates an order for it, in one transaction.
+    /// Takes one unit of an item from the stock and creates an order for it, in one transaction.
     async fn order(&mut self, _shop: usize, _item: &str) -> Result<()> {
         bail!("this store has no orders")
     }

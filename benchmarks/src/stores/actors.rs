@@ -39,7 +39,7 @@ impl Actors {
 
     pub async fn on_workers(bench: &Bench, binary: &Path, count: usize, is_capped: bool) -> Result<Actors> {
         let mut actors = Actors { commons: Commons::start(bench, binary, 1).await?, workers: Vec::new() };
-        // A worker that computes on its one thread takes only enough turns to never wait for the next.
+        // A capped worker computes on one thread, so it takes only enough work at once to keep that thread busy.
         let (node, concurrency) = (actors.commons.nodes[0].listen.to_string(), if is_capped { "4" } else { "64" });
         for _ in 0..count {
             let folder = bench.scratch.folder("worker")?;

@@ -13,7 +13,8 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// The calls that the benchmark's account may have in flight on a node. It raises the account's window to 256 calls.
+/// The quota of calls in flight on a node for the benchmark's account. With it, the node admits 256 of the account's
+/// calls at a time.
 const IN_FLIGHT: u32 = 4096;
 
 pub struct Commons {

@@ -75,7 +75,7 @@ impl Grpc {
         }
         let trailers = body.trailers().await?.unwrap_or(head.headers);
         ensure!(trailers.get("grpc-status").is_some_and(|status| status == "0"), "etcd answered {trailers:?}");
-        Ok(reply.get(5..).context("a reply without a message")?.to_vec())
+        Ok(reply.get(5..).context("the gRPC reply has no message")?.to_vec())
     }
 }
 

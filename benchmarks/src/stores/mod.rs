@@ -33,7 +33,8 @@ use std::process::Command;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Rpc(usize),
-    /// Like `Rpc`, with a restore point in a directory every second, so that each short round pays for some.
+    /// Like `Rpc`, with the log archived to a directory. A restore point is taken every second, so that even a short
+    /// round includes that cost.
     Archiving(usize),
     Http,
     /// A table of `db` over HTTP, called by a signed-in user or with an ordinary token.

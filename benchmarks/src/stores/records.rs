@@ -95,7 +95,7 @@ pub struct RecordWriter {
     table: &'static str,
     owner: String,
     owned: u64,
-    /// The query that finds the user's records. It is empty if the rule does that.
+    /// The query that selects the user's records. It is empty if the table's access rule already selects them.
     own: String,
 }
 

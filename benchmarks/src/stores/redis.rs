@@ -131,7 +131,7 @@ impl Writer for RedisWriter {
         self.consumer = Some(consumer);
         ensure!(got == message, "received an unexpected message");
         self.ask(&["XACK", topic, "g", &id])?;
-        ensure!(self.lines(1).await? == ":1", "it was not acknowledged");
+        ensure!(self.lines(1).await? == ":1", "XACK did not acknowledge the message");
         Ok(())
     }
 
@@ -163,7 +163,7 @@ pub fn stored(reply: &[u8]) -> Result<()> {
 /// Returns the text in the reply to a `GET`.
 pub fn value(reply: &[u8]) -> Result<String> {
     ensure!(reply.starts_with(b"$"), "GET answered {}", String::from_utf8_lossy(reply));
-    let start = find(reply, b"\r\n").context("a reply without a line")? + 2;
+    let start = find(reply, b"\r\n").context("the reply has no line ending")? + 2;
     Ok(String::from_utf8(reply[start..reply.len() - 2].to_vec())?)
 }
 

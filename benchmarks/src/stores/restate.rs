@@ -1,7 +1,7 @@
 //! Restate's server, with a counter that is a virtual object in a Node.js process. Its log is synced before it replies,
 //! and every call has an idempotency key.
 //!
-//! The server asks GitHub for its latest release at every start, and has no option against that. Both processes
+//! The server asks GitHub for its latest release at every start, and has no option to disable that. Both processes
 //! therefore run in a network namespace that has only loopback, and the callers use the server's Unix socket.
 
 use super::Http;
@@ -46,7 +46,7 @@ impl Restate {
         std::fs::write(folder.join("config.toml"), CONFIG)?;
         std::fs::write(folder.join("counter.cjs"), include_str!("../../restate/counter.cjs"))?;
         let modules =
-            server.ancestors().find(|dir| dir.ends_with("node_modules")).context("Restate is not from npm")?;
+            server.ancestors().find(|dir| dir.ends_with("node_modules")).context("Restate was not installed with npm")?;
         let (server, modules) = (server.to_string_lossy(), modules.to_string_lossy());
         let words = ["--net", "--map-root-user", "sh", "-c", START, "sh", &server, &modules];
         let restate = Restate { process: Process::start(&folder, "unshare", words)?, folder: File::open(&folder)? };

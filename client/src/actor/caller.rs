@@ -72,14 +72,15 @@ impl<C: Class> ActorRef<C> {
         let args = serde_json::to_value(message)
             .map_err(|why| Error::Unsendable(format!("the message is not JSON: {why}")))?;
         let request = json!({"class": C::NAME, "key": self.key, "method": M::METHOD, "args": args});
-        // A call by name does not do this itself, and a retry needs to know other nodes.
+        // `call_json` does not refresh the topology, and a retry needs the addresses of other nodes.
         self.client.inner.refresh_topology();
         self.client.call_json("actor", endpoint, &request).await
     }
 }
 
 impl Updates {
-    /// Waits for the next update. It reconnects for as long as that takes, and fails only if the cluster refuses it.
+    /// Waits for the next update. It keeps reconnecting without a time limit, and fails only if the cluster rejects the
+    /// request.
     pub async fn next(&mut self) -> Result<Update, Error> {
         loop {
             let Some(items) = &mut self.items else {
@@ -89,7 +90,8 @@ impl Updates {
                     Err(error) if is_temporary(&error) => continue,
                     opened => self.items = Some(opened?),
                 }
-                // The stream broke before it had told its position.
+                // The previous stream broke before it reported an event id to resume from, so events may have been
+                // missed.
                 if self.request["after"].is_null() {
                     return Ok(Update::Gap);
                 }

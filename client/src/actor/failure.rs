@@ -6,7 +6,8 @@ use std::fmt;
 /// A longer text could exceed the limit of `actor.Commit`.
 const DETAIL_CHARS_MAX: usize = 1000;
 
-/// Why a message has no effect. The operator `?` turns any error into a failure with the reason `actor_failed`.
+/// The error with which a message fails, so that it has no effect. The operator `?` turns any error into a failure with
+/// the reason `actor_failed`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Failure {
     code: u16,

@@ -33,7 +33,8 @@ impl<A: Actor> Methods<A> {
         self
     }
 
-    /// Adds a message that end users who are signed in may send too. With [`Watch`](super::Watch), they may watch.
+    /// Adds a message that signed-in end users may send too. Adding [`Watch`](super::Watch) lets them watch the actor's
+    /// events.
     pub fn open<M>(mut self) -> Methods<A>
     where
         M: Message<A, Reply: Serialize> + DeserializeOwned,
@@ -61,14 +62,15 @@ where
     A: Handle<M>,
 {
     Box::pin(async move {
-        let unfit = |why| Failure::refusal("bad_args", format!("the argument does not fit {}: {why}", M::METHOD));
+        let unfit = |why| Failure::refusal("bad_args", format!("invalid argument for {}: {why}", M::METHOD));
         let message: M = decode_args(&args).map_err(unfit)?;
         let reply = actor.handle(message, cx).await?;
         serde_json::to_value(reply).map_err(|why| Failure::exception(format!("the reply is not JSON: {why}")))
     })
 }
 
-/// A script does not distinguish a missing argument from an empty object, so each also fits the type of the other.
+/// JavaScript callers do not distinguish a missing argument from an empty object, so if one of the two fails to decode,
+/// the other is tried.
 fn decode_args<M: DeserializeOwned>(args: &Value) -> serde_json::Result<M> {
     M::deserialize(args).or_else(|error| match args {
         Value::Null => M::deserialize(Value::Object(Map::new())),

@@ -1,4 +1,5 @@
-//! The loop of a worker: it takes turns from the cluster, runs them and commits them.
+//! The loop of a worker: it fetches *turns* from the cluster, runs them and commits them. A turn is a batch of the
+//! waiting messages of one actor.
 
 use super::rows::Reader;
 use super::turn::{self, Turn};
@@ -24,8 +25,8 @@ const BUSY: Reason = Reason::conflict("busy");
 
 /// A worker for the class `A`. Await it to run it.
 ///
-/// It reconnects for as long as that takes, and fails only if the cluster refuses it. If it is dropped or its process is
-/// killed, its turns go to other workers after the [timeout](Server::timeout).
+/// It keeps reconnecting without a time limit, and fails only if the cluster rejects its requests. If it is dropped or
+/// its process is killed, its unfinished messages go to other workers after the [timeout](Server::timeout).
 #[must_use = "a worker runs only when it is awaited"]
 pub struct Server<A> {
     runner: Runner<A>,
@@ -58,8 +59,8 @@ impl<A: Actor> Server<A> {
         Server { concurrency: actors.max(1), ..self }
     }
 
-    /// Sets the time limit of a turn, in whole seconds from 1 to 30. The default is 10. It is also how long an actor
-    /// waits after its worker has died.
+    /// Sets the time limit of a turn (one batch of an actor's messages), in whole seconds from 1 to 30.
+    /// The default is 10. It is also how long an actor waits after its worker has died.
     pub fn timeout(mut self, time: Duration) -> Server<A> {
         self.runner.timeout = Duration::from_secs(time.as_secs().max(1));
         self
@@ -168,8 +169,8 @@ impl<A: Actor> Runner<A> {
     }
 }
 
-/// Calls an endpoint of `actor` that is safe to repeat without a request id. After an error that may pass, it pauses,
-/// and tries again unless the deadline is over.
+/// Calls an endpoint of `actor` that is safe to repeat without a request id. After a temporary error it pauses, and
+/// tries again unless the deadline has passed.
 async fn call_until(
     client: &Client,
     endpoint: &str,
@@ -177,7 +178,8 @@ async fn call_until(
     deadline: Option<Instant>,
 ) -> Result<Value, Error> {
     loop {
-        // A call by name does not do this itself, and the worker must know other nodes before its own fails.
+        // `read_json` does not refresh the topology, and the worker must learn of other nodes before its current node
+        // fails.
         client.inner.refresh_topology();
         let error = match client.read_json("actor", endpoint, request).await {
             Err(error) if may_pass(&error) => error,

@@ -19,7 +19,7 @@ impl Default for Tally {
     }
 }
 
-/// Counts, has one effect of each kind, and then does what it says.
+/// Increments the count, causes one effect of each kind, and then performs the action that `then` names.
 #[derive(Serialize, Deserialize)]
 struct Step {
     #[serde(default)]
@@ -133,7 +133,7 @@ async fn a_message_returns_its_state_result_and_effects() {
 }
 
 #[tokio::test]
-async fn a_failed_message_and_a_watch_leave_nothing_behind() {
+async fn a_failed_message_or_a_watch_request_changes_no_state_and_has_no_effects() {
     for (message, error) in [
         (step("refuse"), json!([409, "no"])),
         (step("panic"), json!([500, "actor_failed"])),

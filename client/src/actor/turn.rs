@@ -14,7 +14,7 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::{Duration, Instant};
 
-// A turn leaves its remaining messages to the next turn once it has reached one of these.
+// A turn leaves its remaining messages to the next turn once it has reached one of these limits.
 const TURN_EFFECTS: usize = 256;
 const TURN_BYTES: usize = 256 << 10;
 const TURN_TIME: Duration = Duration::from_millis(500);
@@ -30,7 +30,8 @@ pub(super) struct Turn {
     messages: Vec<Envelope>,
 }
 
-/// Returns the fields of the commit that hold the state and the outcomes, or else the crash.
+/// Runs the turn, and returns fields for `actor.Commit`: the new state and each message's outcome, or `crash` if the
+/// whole turn failed.
 pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Reader) -> Value {
     let Turn { key, mut state, mut state_version, messages, .. } = turn;
     let mut cx = Context::<A>::new(Rows::new(reader, A::NAME, key));
@@ -46,7 +47,7 @@ pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Read
         }
         let mut outcome = json!({"id": cx.envelope.id});
         match cx.failure.take().map_or(handled, Err) {
-            // A watch has no effects, and its result matters only if it keeps the user out.
+            // A request to watch has no effects. Its result matters only if it is `false`, which denies access.
             Ok((Value::Bool(false), _)) if cx.envelope.method == WATCH => outcome["result"] = false.into(),
             Ok(_) if cx.envelope.method == WATCH => {}
             Ok((result, new_state)) => {
@@ -112,14 +113,14 @@ async fn handle<A: Actor>(
         _ => load(stored)?,
     };
     let result = method(&mut actor, cx.envelope.args.take(), cx).await?;
-    let unfit = |why| Failure::exception(format!("the new state does not survive as JSON: {why}"));
+    let unfit = |why| Failure::exception(format!("the new state cannot be stored as JSON and read back: {why}"));
     let state = serde_json::to_value(&actor).map_err(unfit)?;
     // A state that cannot be read back, for example because it has a NaN, would fail every later message.
     A::deserialize(&state).map_err(unfit)?;
     Ok((result, state))
 }
 
-/// Decodes a state. If it does not fit, its missing top-level fields are taken from the default.
+/// Decodes a state. If that fails, it tries again with the missing top-level fields taken from the default.
 fn load<A: Actor>(stored: &Value) -> Result<A, Failure> {
     let filled = |error| match (serde_json::to_value(A::default())?, stored) {
         (Value::Object(mut fields), Value::Object(stored)) => {

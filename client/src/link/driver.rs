@@ -172,7 +172,7 @@ impl Driver {
                 // The caller expects one reply, but the endpoint is a stream. Fail only this call.
                 Frame::new(Kind::Cancel, stream, Bytes::new()).encode(&mut self.out);
                 if let Some(Waiting::Call(answer, _)) = self.waiting.remove(&stream) {
-                    let detail = "it is a stream, which has items and no reply: open it as one";
+                    let detail = "this endpoint is a stream: open it with `stream` or `stream_json`";
                     drop(answer.send(CallResult::Failed(BAD_BODY.refuse(detail))));
                 }
                 return Some(());

@@ -1,7 +1,7 @@
 //! Retains log entries for the log archive, and reads them (P32).
 //!
-//! The archive never slows a group down. A hold ends when it is not renewed or uses too much memory, and the archive
-//! then has a gap.
+//! A *hold* keeps entries from being purged until they are archived. The archive never slows a group down: a hold ends
+//! when it is not renewed or uses too much memory, and the archive then has a gap.
 
 use super::replica::Replica;
 use super::settings::Settings;
@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 use wire::ids::Index;
 
-/// How long a hold lasts. It outlasts a change of the node that archives.
+/// How long a hold lasts. This is long enough for another node to take over the archiving.
 const HOLD_MAX: Duration = Duration::from_secs(120);
 
 /// The entries after `after` are not purged before `until`.

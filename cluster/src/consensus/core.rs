@@ -46,10 +46,11 @@ pub struct Core {
     /// Destroyed replicas whose logs this turn's batch will delete.
     destroyed: Vec<ReplicaId>,
     next_tick: Duration,
-    /// Until then the archive may not have renewed its holds after a restart.
+    /// The limit on the total size of the in-memory logs applies only from this time, so that the archive can first
+    /// renew its holds on log entries after a restart.
     limit_windows_from: Duration,
     rolled_back: Option<Damage>,
-    /// The end of the node's lease, if it needs one (P29).
+    /// When the node's lease ends, if it needs one. A node takes part in consensus only while it has a lease (P29).
     active_until: Option<Duration>,
     /// The lease has ended. No replica leads, campaigns or handles messages.
     suspended: bool,

@@ -12,7 +12,8 @@ use raft::eraftpb as pb;
 use std::time::Duration;
 use wire::ids::ReplicaId;
 
-/// The ticks between the turns of two voters. Nodes tick at different moments, so one tick would not keep them apart.
+/// Voters campaign one after another, this many ticks apart. Nodes tick at different moments, so one tick would not
+/// keep them apart.
 const TURN_TICKS: usize = 2;
 /// The most early campaigns of a replica until it has a leader again. After that only its election timeout applies.
 const CAMPAIGNS_MAX: u32 = 6;
@@ -20,7 +21,8 @@ const CAMPAIGNS_MAX: u32 = 6;
 /// What a node knows after it has failed to connect to a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FailedDial {
-    /// The peer's host answered that nothing listens on the port. A timeout, a reset or a rejection is no refusal.
+    /// The peer's host answered that nothing listens on the port. This is false after a timeout, a reset or a rejected
+    /// handshake.
     pub is_refused: bool,
     /// The Raft connection that the peer dialled is still open, so its messages may still arrive.
     pub has_inbound: bool,
@@ -46,7 +48,7 @@ struct NextCampaign {
     /// The campaign is cancelled if the replica leaves this term, because an election is then in progress.
     term: u64,
     ticks_left: usize,
-    /// The ticks in which every voter has one turn.
+    /// The number of ticks that it takes for every voter to campaign once.
     round_ticks: usize,
 }
 

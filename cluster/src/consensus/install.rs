@@ -66,7 +66,7 @@ impl Replica {
         out: &mut Vec<Effect>,
     ) {
         let start = Start { index: Index(metadata.index), term: Term(metadata.term) };
-        let generation = self.staged_generation.take().expect("a snapshot is stepped only when staged");
+        let generation = self.staged_generation.take().expect("raft-rs sees a snapshot only after it is staged");
         self.node.mut_store().reset(start);
         // Earlier writes of this turn must be written with the log reset or after it, never before the switch to the
         // new generation (the flip).

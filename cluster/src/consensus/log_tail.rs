@@ -32,7 +32,7 @@ pub fn unapplied_tail(seed: &ReplicaSeed) -> Result<LogTail, Damage> {
         let conf = replica.changed(&entry_from_log(entry.clone())).map_err(|why| Damage {
             group: seed.group,
             replica: seed.replica,
-            what: format!("the change of membership at {} does not fit: {why}", entry.index),
+            what: format!("the change of membership at {} cannot be applied: {why}", entry.index),
         })?;
         if entry.index <= seed.log.hard_state.commit {
             tail.memberships.clear();

@@ -105,8 +105,8 @@ impl Memory {
         self.entries.iter().filter(|entry| entry.index > index).map(entry_to_log).collect()
     }
 
-    /// Returns those of the entries that are present, and the index of the first. After two entries it stops at
-    /// `bytes_max`. The data of membership changes is left out.
+    /// Returns the index of the first entry, and the entries in `indexes` that are still in memory. It stops at
+    /// `bytes_max`, but not before it has two entries. Membership changes are returned with empty data.
     pub(super) fn slice(&self, indexes: RangeInclusive<u64>, bytes_max: usize) -> (Index, Vec<(Term, Bytes)>) {
         let first = (self.cut.index.0 + 1).max(*indexes.start());
         let (mut bytes, mut found) = (0, Vec::new());

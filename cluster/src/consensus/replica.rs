@@ -199,7 +199,7 @@ impl Replica {
         if self.node.store().bytes() <= settings.window_bytes_max || self.installing() {
             return;
         }
-        // A log that is long only for the archive's sake must not cost a peer its hold.
+        // The log may be long only because the archive retains it. That must not release the entries that a peer needs.
         let is_too_long = self.node.store().bytes() > settings.held_bytes_max && self.archive_hold.is_none();
         if is_too_long && self.outgoing.release_holds() {
             tracing::warn!(

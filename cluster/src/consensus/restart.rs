@@ -1,5 +1,5 @@
-//! Opens a replica. The log and the state are checked against each other, and a crash between a snapshot's flip and the
-//! reset of the log is repaired (Raft §2).
+//! Opens a replica. The log and the state are checked against each other. If the node crashed after it switched to a
+//! snapshot's rows (the flip) but before it reset the log, the log is repaired (Raft §2).
 
 use super::convert::{entry_from_log, hard_state_from_log, hard_state_to_log};
 use super::memory::Memory;
@@ -33,7 +33,7 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
         before = Start { index: entry.index, term: entry.term };
     }
     if !log.entries.is_empty() && before.term > log.hard_state.term {
-        return Err(damaged(format!("an entry of {} under a hard state of {}", before.term, log.hard_state.term)));
+        return Err(damaged(format!("entry term {} exceeds hard state term {}", before.term, log.hard_state.term)));
     }
     // Raft §2: raft-rs would panic. A replica whose log lost committed entries must be replaced.
     if log.hard_state.commit > before.index {
@@ -54,7 +54,7 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     }
     if applied.index <= log.hard_state.commit {
         return Err(damaged(format!(
-            "the state has {} at {}, the committed log {log_term:?}",
+            "the state has term {} at {}, but the committed log has {log_term:?}",
             applied.term, applied.index
         )));
     }

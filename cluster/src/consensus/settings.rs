@@ -31,13 +31,14 @@ pub struct Settings {
     pub promote_lag_max: u64,
     /// When a replica's in-memory log exceeds this many bytes, it is purged down to half of that.
     pub window_bytes_max: usize,
-    /// The most bytes in the windows of all replicas of the node together.
+    /// The most bytes in the in-memory logs of all replicas of the node together.
     pub all_windows_bytes_max: usize,
     /// The most log bytes that a replica retains for peers that catch up from a snapshot. Beyond that they start over.
     pub held_bytes_max: usize,
-    /// The most log bytes that all replicas of the node together retain for the log archive, beyond their windows.
+    /// The most log bytes that all replicas of the node together retain for the log archive, beyond `window_bytes_max`
+    /// each.
     pub archive_bytes_max: usize,
-    /// How long a replica that opens with a long log retains it, so that the archive can renew its hold.
+    /// How long a replica that opens with a long log retains it, so that the archive has time to ask for it again.
     pub archive_start_hold: Duration,
     /// The most bytes of entries in one message to a peer.
     pub message_bytes_max: u64,

@@ -48,7 +48,8 @@ impl SnapshotCache {
     }
 }
 
-/// A retained log of this size has the highest pressure, even if the node has the memory for a longer one.
+/// [`super::GroupView::pressure`] reaches its maximum when this much log is retained for peers, even if the node has
+/// the memory for more.
 const FULL_PRESSURE_BYTES: usize = 128 << 20;
 
 /// A peer that is catching up from a snapshot. It is tracked until it has nearly the whole log.

@@ -36,7 +36,7 @@ impl Select {
         PageRequest { limit: self.limit, skip: 0, cursor: self.cursor.clone() }
     }
 
-    /// The first lines after the cursor. `services` are those that the filter selects.
+    /// Returns the first lines of the table after the cursor. `services` are the services that the filter selects.
     pub(super) fn scan(&self, rows: &dyn Rows, group: GroupId, services: &[&str]) -> Result<Part, Error> {
         let from = self.wanted().after()?.map(|place| key_after(&place)).unwrap_or_default();
         let mut scan = Scan { select: self, rows, group, from, limit: self.wanted().of_each(), part: Part::default() };
