@@ -22,19 +22,20 @@ macro_rules! types {
 }
 
 types! {
-    /// Deploy to one stage after the other by `POST SERVER/deploy/STAGE`, each once, and check `GET SERVER/health/STAGE` after each.
+    /// Deploys to each stage in order, once, with `POST SERVER/deploy/STAGE`. After each stage, it checks
+    /// `GET SERVER/health/STAGE`.
     ReleaseRequest { id: String, server: String, stages: Vec<String> }
-    /// The job of a release.
+    /// The durable job that carries out a release.
     RollRequest { server: String, stages: Vec<String> }
-    /// Set so many timers, a millisecond apart.
+    /// Sets `timers` timers, one millisecond apart, starting at `first`.
     RemindRequest { id: String, first: Time, timers: u16 }
-    /// One of them.
+    /// The command that runs when one of the timers fires.
     RingRequest { id: String, number: u16, due: Time }
-    /// Tell how they have rung.
+    /// Returns the counts of the timers that have fired.
     CountRequest { id: String }
-    /// How many rang, how many of those early, and the sum of their numbers.
+    /// How many timers have fired, how many of them fired early, and the sum of their numbers.
     Counts { rang: u32, early: u32, sum: u32 }
-    /// It is on disk.
+    /// The empty reply of a command that has committed.
     Done { }
 }
 

@@ -1,5 +1,5 @@
-//! A shop that keeps nothing itself: customers are `user`s, money lies in `wallet`s, orders are `event`s, receipts are `file`s, and
-//! `cron` asks for the daily report. Kill a node, or the shop, at any moment: each order that was taken is paid once.
+//! A shop that stores nothing itself: customers are `user`s, money is in `wallet`s, orders are `event`s, receipts are
+//! `file`s, and `cron` triggers the daily report. Each accepted order is paid once, even if a node or the shop dies.
 //!
 //! ```text
 //! commons dev &
@@ -9,7 +9,7 @@
 //! commons call file List --project shop
 //! ```
 //!
-//! `COMMONS_NODE` and `COMMONS_TOKEN` name another cluster than that of `commons dev`.
+//! Set `COMMONS_NODE` and `COMMONS_TOKEN` to use a cluster other than that of `commons dev`.
 
 use anyhow::{Context, Result, bail, ensure};
 use client::{Client, Error};
@@ -19,15 +19,15 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
-/// In cents.
+/// The price of each item, in cents.
 const PRICES: [(&str, i64); 3] = [("tea", 30), ("mug", 800), ("samovar", 25_000)];
 const WELCOME_GIFT: i64 = 1_000;
-/// The name of its wallet, its project of files, its topic, its consumer group and its schedule.
+/// The name of the shop's wallet, file project, topic, consumer group and schedule.
 const SHOP: &str = "shop";
 
 #[derive(Serialize, Deserialize)]
 struct Order {
-    /// Chosen by the customer: ordered again under it, it is the same order.
+    /// The customer chooses the id. Ordering again with the same id counts as the same order.
     id: String,
     customer: String,
     item: String,
@@ -47,7 +47,7 @@ async fn main() -> Result<()> {
     }
 }
 
-/// The wallet comes first, so that a crash leaves no customer without one.
+/// Creates the wallet before the user, so that a crash cannot leave a customer without a wallet.
 async fn sign_up(client: &Client, email: &str, password: &str) -> Result<()> {
     let id = client.call(wallet::CreateRequest::default()).await?.account.id;
     let gift = wallet::CreditRequest { amount: WELCOME_GIFT, reference: "welcome".into(), ..Default::default() };
@@ -68,7 +68,8 @@ async fn log_in(client: &Client, email: &str, password: &str) -> Result<()> {
     Ok(())
 }
 
-/// One write takes the order; all else follows from it.
+/// Places an order with a single write, which publishes an event. The event's consumer charges it and saves the
+/// receipt.
 async fn buy(client: &Client, session: &str, id: &str, item: &str) -> Result<()> {
     let is_plain = id.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
     ensure!(is_plain && (1..=40).contains(&id.len()), "an order's name has 1 to 40 letters, digits and dashes");
@@ -86,7 +87,7 @@ async fn serve(client: &Client, address: &str) -> Result<()> {
         Err(error) if !error.is(&wallet::ALREADY_EXISTS) => return Err(error.into()),
         _ => {}
     }
-    // Made anew, for the address may be another one.
+    // Recreate the schedule, because the shop's address may have changed.
     client.call(cron::DeleteRequest { id: SHOP.into() }).await?;
     let (name, description) = ("Daily report".into(), "Writes down what is in the till".into());
     let (interval, callback) = ("0 0 * * *".into(), format!("http://{}/", listener.local_addr()?));
@@ -94,7 +95,7 @@ async fn serve(client: &Client, address: &str) -> Result<()> {
     let reporter = client.clone();
     tokio::spawn(async move {
         while let Ok((caller, _)) = listener.accept().await {
-            // What fails is not answered, so cron calls again.
+            // If the report fails, the request gets no response, so cron retries it.
             tokio::spawn(report(reporter.clone(), caller));
         }
     });
@@ -102,14 +103,15 @@ async fn serve(client: &Client, address: &str) -> Result<()> {
         if let Err(error) = work(client).await {
             eprintln!("shop: {error:#}; going on");
         }
-        // tidy: sleep because a cluster that is down is not helped by being asked at once
+        // tidy: sleep because retrying at once does not help while the cluster is down
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
 
-/// An order comes again until it is acknowledged.
+/// Charges each order. An order is redelivered until it is acknowledged.
 async fn work(client: &Client) -> Result<()> {
-    // A new group begins with the orders that were taken before it; one that was here goes on where it was.
+    // With this early offset, a new consumer group also gets the orders placed before it existed. An existing group
+    // continues where it stopped.
     let offset = serde_json::from_value("2000-01-01T00:00:00Z".into())?;
     let all = event::ConsumeRequest { offset, manual_ack: true, ack_wait: 5, ..Default::default() };
     let mut orders = client.stream(event::ConsumeRequest { topic: SHOP.into(), group: SHOP.into(), ..all }).await?;
@@ -120,7 +122,8 @@ async fn work(client: &Client) -> Result<()> {
     Ok(())
 }
 
-/// May run twice: the transfer counts once under its key, and the receipt is the same.
+/// Charges an order and saves its receipt. This is safe to repeat: the transfer has an idempotency key, and the receipt
+/// is the same each time.
 async fn charge(client: &Client, Order { id, customer, item, price }: Order) -> Result<()> {
     let receipt = format!("receipts/{customer}/{id}");
     let (to_id, reference) = (SHOP.into(), item.clone());
@@ -137,13 +140,13 @@ async fn charge(client: &Client, Order { id, customer, item, price }: Order) -> 
         Err(error) if error.is(&wallet::INSUFFICIENT_CREDIT) => {
             save(client, &receipt, format!("{item}: declined")).await
         }
-        // Something else was bought under this name: that order and its receipt stand.
+        // The order id was already used for a different purchase. Keep that order and its receipt.
         Err(error) if error.is(&wallet::KEY_REUSED) => Ok(()),
         Err(error) => Err(error.into()),
     }
 }
 
-/// Answers cron's call. Anybody may have the report written, so its signature is not looked at.
+/// Handles cron's request by writing the report. Anyone may trigger the report, so the signature is not checked.
 async fn report(client: Client, mut caller: TcpStream) -> Result<()> {
     let mut head = BufReader::new((&mut caller).take(8 << 10)).lines();
     while head.next_line().await?.is_some_and(|line| !line.is_empty()) {}
@@ -158,7 +161,7 @@ async fn save(client: &Client, path: &str, content: String) -> Result<()> {
     Ok(())
 }
 
-/// It was not done, for certain.
+/// Returns whether the call was refused, and so certainly had no effect.
 fn is_refusal(error: &Error) -> bool {
     error.answer().is_some_and(|answer| answer.is_refusal())
 }

@@ -20,8 +20,8 @@ fuzz_target!(|bytes: &[u8]| {
     let (endpoint, fit) = &ENDPOINTS[*which as usize % ENDPOINTS.len()];
     let origin = if from % 2 == 0 { Origin::Json } else { Origin::Text };
     let Ok(strict) = fit.coerce(value, origin) else { return };
-    let bytes = (endpoint.request_from_json)(strict.clone()).expect("what fits is what the type takes");
-    let again = fit.coerce(fit.render(strict), Origin::Json).expect("what is shown fits");
+    let bytes = (endpoint.request_from_json)(strict.clone()).expect("a coerced value is a valid request");
+    let again = fit.coerce(fit.render(strict), Origin::Json).expect("a rendered value can be coerced again");
     assert_eq!((endpoint.request_from_json)(again).expect("again"), bytes);
     if let Err(error) = endpoint.check(&bytes) {
         assert!((400..500).contains(&error.code), "{error}");

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use std::fmt::Write;
 
 // Include the source file directly, because depending on `node` would build RocksDB.
-#[allow(dead_code, reason = "the server uses more of it")]
+#[allow(dead_code, reason = "only the server uses the rest of this module")]
 #[path = "../../node/server/src/ingress/http/query.rs"]
 mod query;
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use wire::Formats;
 use wire::ids::{ClusterId, Incarnation, NodeId};
 
-/// The most addresses and logged reasons that are remembered. Unauthenticated peers could create any number.
+/// How many addresses and logged reasons are remembered. Without a limit, unauthenticated peers could add any number.
 const REMEMBERED: usize = 256;
 /// The most bytes that are kept of a peer's rejection text.
 const TEXT_BYTES_MAX: usize = 512;
@@ -40,7 +40,7 @@ pub enum Rejection {
     OtherCluster { theirs: ClusterId, ours: ClusterId },
     #[error("it belongs to no cluster yet, and may only ask to join")]
     NotJoined,
-    #[error("it answers for no cluster yet: it is joining one itself")]
+    #[error("it is not a member of a cluster yet: it is joining one itself")]
     Joining,
     #[error("it is another process with this node's id {0}: the data directory was copied")]
     OwnNode(NodeId),

@@ -69,7 +69,8 @@ impl Default for Limits {
     }
 }
 
-/// The most concurrent snapshots to one peer. More than it accepts at once would only hold connections open.
+/// The most concurrent snapshots to one peer. Sending more than the peer accepts at once would only hold connections
+/// open.
 const SNAPSHOTS_TO_A_PEER: usize = 2;
 
 pub struct NetworkState {
@@ -121,7 +122,7 @@ impl NetworkState {
         self.me.formats.since(Format(self.active.load(Relaxed)))
     }
 
-    /// Returns the watch for a new connection, which fires only for later replacements of the secrets.
+    /// Returns a watch on the secrets for a new connection. It fires only when they are replaced after this call.
     pub fn secrets(&self) -> Secrets {
         let mut secrets = self.secrets.clone();
         secrets.mark_unchanged();

@@ -26,7 +26,7 @@ pub struct Throttle {
     /// The rate limit while every group is fully replicated. It is low because a move that only rebalances should not
     /// slow down calls, and each byte that it transfers is compacted several times.
     rebalance_bytes_per_second: u64,
-    /// The pressure of the log that is retained for receivers, from 0 to 8.
+    /// How urgently receivers must catch up, from 0 to 8. It grows with the size of the log that is retained for them.
     pressure: AtomicU8,
     fully_replicated: AtomicBool,
     /// The end of the pause that must follow the data sent so far.

@@ -41,10 +41,10 @@ pub enum TrustError {
     #[error("the data is too short to have been encrypted with the cluster's secret")]
     NotSealed,
     #[error(
-        "it is sealed under the secret {0}, which this node does not hold: give it the cluster's secret (`commons secret show` on a node that works)"
+        "the data is encrypted under the secret {0}, which this node does not hold: give the node the cluster's secret (`commons secret show` on a node that works)"
     )]
     OtherSecret(KeyId),
-    #[error("it is sealed under the secret {0}, and does not open: it was altered, or damaged")]
+    #[error("the data is encrypted under the secret {0}, but cannot be decrypted: it was altered or damaged")]
     Altered(KeyId),
 }
 

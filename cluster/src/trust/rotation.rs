@@ -61,7 +61,7 @@ pub enum Phase {
 /// This node cannot follow the rotation, because it was down throughout or was given another secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "this node holds the secret {holds}, and its cluster uses {uses} by now: stop it, give it that one (`commons secret show` on a node that works, piped into `commons secret set --data DIR` here), and start it"
+    "this node holds the secret {holds}, but its cluster now uses {uses}: stop the node, give it the cluster's secret (`commons secret show` on a node that works, piped into `commons secret set --data DIR` here), and start it"
 )]
 pub struct Missed {
     pub holds: KeyId,
@@ -164,7 +164,7 @@ impl Rotation {
 pub enum FollowError {
     #[error("{0}")]
     Missed(#[from] Missed),
-    #[error("the new secret does not open: {0}")]
+    #[error("the new secret cannot be decrypted: {0}")]
     Sealed(#[from] TrustError),
     #[error("the decrypted value is not a valid secret")]
     NoSecret,

@@ -31,7 +31,7 @@ pub enum SecretError {
     Length(usize),
     #[error("character {0} of the secret is not a hexadecimal digit (0-9, a-f)")]
     Digit(usize),
-    #[error("the secret's last 8 digits do not fit the others: one of them is mistyped")]
+    #[error("the secret does not match its checksum (the last 8 digits): a digit is mistyped")]
     Check,
 }
 

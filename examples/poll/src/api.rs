@@ -1,4 +1,4 @@
-//! What the world sees of `poll`. The docs in here are its help, its OpenAPI text and its forms.
+//! The public API of `poll`. These doc comments become its help text, its OpenAPI description and its console forms.
 
 use sdk::prelude::*;
 use std::collections::BTreeMap;
@@ -10,70 +10,70 @@ endpoints! { poll:
     reads Stream Watch(WatchRequest) -> Poll;
 }
 
-/// There is no poll of this id.
+/// No poll has this id.
 pub const NOT_FOUND: Reason = Reason::not_found("poll_not_found");
-/// There is one already.
+/// A poll with this id already exists.
 pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
-/// The choice is none of the poll's, or is there twice.
+/// The vote is for a choice that the poll does not have, or a new poll lists a choice twice.
 pub const BAD_CHOICE: Reason = Reason::bad_request("bad_choice");
-/// Each voter has one vote.
+/// This voter has already voted in the poll.
 pub const ALREADY_VOTED: Reason = Reason::conflict("already_voted");
 
-/// A poll and how it stands.
+/// A poll and its current results.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Poll {
-    /// its name
+    /// The poll's id.
     pub id: String,
-    /// what is asked
+    /// The question that the poll asks.
     pub question: String,
-    /// votes by choice
+    /// The number of votes for each choice.
     pub votes: BTreeMap<String, i64>,
 }
 
-/// Ask a question.
+/// Creates a poll.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// its name; empty = a new one
+    /// The poll's id. If it is empty, an id is generated.
     #[schemars(length(max = 64))]
     pub id: String,
-    /// what is asked
+    /// The question that the poll asks.
     #[schemars(length(min = 1, max = 500))]
     pub question: String,
-    /// the possible answers
+    /// The possible answers.
     #[schemars(length(min = 2, max = 20), inner(length(min = 1, max = 100)))]
     pub choices: Vec<String>,
 }
 
-/// Vote, once.
+/// Casts a vote. Each voter can vote once in a poll.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct VoteRequest {
-    /// which poll
+    /// The poll's id.
     #[schemars(length(min = 1, max = 64))]
     pub id: String,
-    /// who votes
+    /// The voter's name.
     #[schemars(length(min = 1, max = 128))]
     pub voter: String,
-    /// one of the poll's choices
+    /// One of the poll's choices.
     #[schemars(length(min = 1, max = 100))]
     pub choice: String,
 }
 
-/// See how a poll stands.
+/// Returns a poll with its current results.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// which poll
+    /// The poll's id.
     #[schemars(length(min = 1, max = 64))]
     pub id: String,
 }
 
-/// See how a poll stands, now and whenever that changes.
+/// Streams a poll's results, now and whenever they change.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct WatchRequest {
-    /// which poll
+    /// The poll's id.
     #[schemars(length(min = 1, max = 64))]
     pub id: String,
 }

@@ -1,4 +1,4 @@
-//! A node with one service more: polls, with one vote for each voter and live results. It is the whole `commons` command.
+//! The complete `commons` command with one extra service: polls, with one vote for each voter and live results.
 //!
 //! ```text
 //! poll dev

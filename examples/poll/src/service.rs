@@ -1,10 +1,10 @@
-//! The rows of a poll, and the rules on them.
+//! The storage and the endpoints of the `poll` service.
 
 use crate::api::*;
 use sdk::prelude::*;
 
 static POLL: Row<Poll> = Row::new("poll");
-/// Who has voted; for what is not kept.
+/// The voters who have voted. Their choices are not stored.
 static VOTERS: Table<String, ()> = Table::new("voters");
 
 pub fn service() -> Service {
@@ -21,21 +21,22 @@ pub fn service() -> Service {
 
 fn create(tx: &mut Tx, req: CreateRequest) -> Result<Poll> {
     if tx.get(&POLL)?.is_some() {
-        return Err(ALREADY_EXISTS.because("id: there is such a poll already"));
+        return Err(ALREADY_EXISTS.because("id: a poll with this id already exists"));
     }
     let votes = req.choices.iter().map(|choice| (choice.clone(), 0)).collect();
     let poll = Poll { id: tx.key().into(), question: req.question, votes };
     if poll.votes.len() < req.choices.len() {
-        return Err(BAD_CHOICE.because("choices: one is there twice"));
+        return Err(BAD_CHOICE.because("choices: a choice is listed twice"));
     }
     tx.put(&POLL, &poll)?;
     Ok(poll)
 }
 
-/// Commands of one poll run one at a time, and both rows are written or neither: no lock, and no vote counts twice.
+/// Commands of one poll run one at a time, and both rows are written atomically. So no vote counts twice, and no lock
+/// is needed.
 fn vote(tx: &mut Tx, req: VoteRequest) -> Result<Poll> {
     let mut poll = tx.need(&POLL, NOT_FOUND, "no such poll")?;
-    *poll.votes.get_mut(&req.choice).ok_or_else(|| BAD_CHOICE.because("choice: none of this poll's"))? += 1;
+    *poll.votes.get_mut(&req.choice).ok_or_else(|| BAD_CHOICE.because("choice: not offered by this poll"))? += 1;
     if tx.get_at(&VOTERS, &req.voter)?.is_some() {
         return Err(ALREADY_VOTED.because("voter: has voted already"));
     }

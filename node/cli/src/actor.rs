@@ -104,10 +104,10 @@ pub struct Deploy {
     /// What this.call may call, such as db or wallet:Transfer, or none; may be repeated [default: your token's scopes]
     #[arg(long, value_name = "SCOPE", value_delimiter = ',')]
     scope: Vec<String>,
-    /// The time limit of a turn, up to 30 [default: 10]
+    /// The time limit of a turn (one batch of messages), up to 30 [default: 10]
     #[arg(long, value_name = "SECONDS")]
     timeout: Option<u32>,
-    /// The memory limit of a turn, up to 256 [default: 128]
+    /// The memory limit of a turn (one batch of messages), up to 256 [default: 128]
     #[arg(long, value_name = "MIB")]
     memory: Option<u32>,
 }
@@ -129,7 +129,7 @@ pub struct Message {
     /// The method's argument, as JSON
     #[arg(default_value = "null", value_parser = argument, allow_negative_numbers = true)]
     json: Value,
-    /// The id under which the message takes effect once
+    /// An idempotency key: a message that is repeated with the same id takes effect once
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
 }
@@ -254,8 +254,8 @@ impl Message {
     }
 }
 
-/// Reads and bundles the script of `what` as a function's is, and returns its source and its runtime. `advice` ends the
-/// error for a file of another language.
+/// Reads and bundles a script in the same way as for a function, and returns its source and its runtime. In errors,
+/// `what` names what is being deployed, and `advice` is appended if the file is in another language.
 pub fn script(file: &Path, what: &str, advice: &str) -> Result<(Value, Value), Failure> {
     let refuse = |why: String| Failure::Usage(format!("{}: {why}", file.display()));
     let extension = file.extension().unwrap_or_default().to_string_lossy().to_lowercase();

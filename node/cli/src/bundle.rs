@@ -108,7 +108,7 @@ impl Syntax {
 fn tokens(script: &str) -> Vec<&str> {
     let is_word = |letter: char| letter.is_alphanumeric() || "_$".contains(letter);
     let (mut tokens, mut rest): (Vec<&str>, _) = (vec![], script.trim_start());
-    // There is one entry for each open brace. It is true if the brace interrupts a template.
+    // There is one entry for each open brace. It is true if the brace starts a `${…}` in a template literal.
     let mut braces = vec![];
     while let Some(first) = rest.chars().next() {
         let until = |end: &str| rest[2..].find(end).map_or(rest.len(), |at| 2 + at + end.len());
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_is_shortened_to_its_errors_and_places() {
+    fn an_esbuild_report_is_shortened_to_its_errors_and_their_locations() {
         let report = "✘ [ERROR] Could not resolve \"fs\"\n\n    a.js:1:15:\n      1 │ import fs from \"fs\"\n\n  \
             The package \"fs\" wasn't found on the file system but is built into node. Are you trying\n\n1 error\n";
         let expected = "esbuild failed: Could not resolve \"fs\" at a.js:1:15 (functions lack Node's modules)";

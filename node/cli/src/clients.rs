@@ -13,7 +13,7 @@ macro_rules! embedded {
     ($($path:literal),* $(,)?) => { &[$(($path, include_str!(concat!("../../../", $path)))),*] };
 }
 
-/// The files by their paths in the repository. A test checks that none is missing.
+/// The clients' source files, by their paths in the repository. A test checks that none is missing.
 const SOURCES: &[(&str, &str)] = embedded![
     "LICENSE",
     "client/account.openapi.json",
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn the_package_replaces_only_itself() {
+    fn the_npm_package_overwrites_an_earlier_copy_but_no_other_package() {
         let folder = tempfile::tempdir().unwrap();
         assert!(check_replaceable(folder.path()).is_ok());
         for (name, is_allowed) in [("mine", false), ("commons-client", true)] {

@@ -137,7 +137,7 @@ impl ConnectArgs {
 fn token_of(context: &Context) -> Result<String, Failure> {
     match (&context.token, &context.token_file) {
         (None, Some(path)) => Ok(read("--token-file", path)?.trim().into()),
-        // `$(cat FILE)` keeps a byte order mark and a carriage return.
+        // A token that was passed as `$(cat FILE)` may still have the file's byte order mark and carriage return.
         (token, _) => Ok(token.as_deref().unwrap_or_default().trim_start_matches('\u{feff}').trim().into()),
     }
 }

@@ -39,7 +39,7 @@ fn read(schema: &Value, file: &str) -> io::Result<Vec<u8>> {
     rest.by_ref().take(REQUEST_BYTES_MAX + 1).read_to_end(&mut content)?;
     // Allow only half of the request limit, because JSON escaping makes the content larger.
     if content.len() as u64 > REQUEST_BYTES_MAX / 2 && schema["title"] == vcard_photos::REQUEST && is_vcard(&content) {
-        output::remark("the photos are not sent, so line numbers in the reply do not count their lines");
+        output::remark("the photos are not sent, so line numbers in the reply refer to the file without them");
         content = vcard_photos::shorten(BufReader::new(content.as_slice().chain(rest)), REQUEST_BYTES_MAX)?;
     }
     if content.len() as u64 > REQUEST_BYTES_MAX {

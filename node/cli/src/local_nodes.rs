@@ -27,7 +27,7 @@ impl LocalNode {
         Some(LocalNode { address: address::read(data)?, data: data.into() })
     }
 
-    /// Returns the cluster's CA certificate if the connection needs TLS, as all do that are not over loopback.
+    /// Returns the cluster's CA certificate if the connection needs TLS, which is the case unless it is over loopback.
     pub fn ca(&self) -> Option<String> {
         if self.address.ip().is_loopback() {
             return None;
@@ -36,8 +36,9 @@ impl LocalNode {
     }
 }
 
-/// Returns how to reach the nodes among the processes in `proc`, or `None` if there are none. `program` is the file
-/// name of this binary. Nothing connects to these nodes, because a token may be meant for another cluster.
+/// Returns advice on how to connect to the nodes that are running according to the directory `proc`, or `None` if there
+/// are none. `program` is the file name of this binary. The CLI does not try these nodes itself, because the token may
+/// be meant for another cluster.
 pub fn advice(proc: &Path, program: &OsStr) -> Option<String> {
     let processes = fs::read_dir(proc).ok()?.flatten().map(|entry| entry.path());
     let processes: Vec<PathBuf> = processes.filter(|process| is_node(process, program)).collect();

@@ -87,7 +87,7 @@ async fn a_failed_backup_and_one_that_needs_a_new_secret_are_reported_at_once() 
     run(&node, &["backup", "confirm", "--secret-file", &saved], 1, "not among the saved ones")?;
     run(&node, &["doctor"], 1, "cannot be restored with")?;
     fs::write(&saved, cli::commons(["secret", "show", "--data", &text(&node.data())])?.out)?;
-    run(&node, &["backup", "confirm", "--secret-file", &saved], 0, "restores new backups")?;
+    run(&node, &["backup", "confirm", "--secret-file", &saved], 0, "can decrypt new backups")?;
     shows(&node, None).await?;
     run(&node, &["doctor"], 0, "")?;
     node.check_no_panic()

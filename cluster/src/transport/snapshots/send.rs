@@ -142,7 +142,7 @@ impl SnapshotSender<'_> {
                 why = guard.ended() => return Err(why.to_string()),
                 _ = tick.tick() => self.on_tick()?,
                 step = step(&mut self.stage, can_send, from) => match step {
-                    Step::Loaded(None) => return Err("it is not wanted any more".into()),
+                    Step::Loaded(None) => return Err("the snapshot was cancelled".into()),
                     Step::Loaded(Some(data)) => self.offer(data)?,
                     Step::Chunk(chunk) => self.put(chunk)?,
                 },
@@ -180,7 +180,7 @@ impl SnapshotSender<'_> {
     fn offer(&mut self, data: SnapshotData) -> Result<(), String> {
         let SnapshotData { head, chunks } = data;
         if head.len() > BODY_BYTES_MAX {
-            return Err(format!("a head of {} bytes; at most {BODY_BYTES_MAX} fit", head.len()));
+            return Err(format!("the snapshot header has {} bytes; the limit is {BODY_BYTES_MAX}", head.len()));
         }
         self.link.put(&Frame::new(Kind::Head, 0, head));
         self.offered = true;
@@ -228,7 +228,7 @@ impl SnapshotSender<'_> {
         };
         match data.try_recv() {
             Ok(data) => self.offer(data)?,
-            Err(oneshot::error::TryRecvError::Closed) => return Err("it is not wanted any more".into()),
+            Err(oneshot::error::TryRecvError::Closed) => return Err("the snapshot was cancelled".into()),
             Err(oneshot::error::TryRecvError::Empty) => {
                 self.stage = SendStage::Loading(data);
                 on_admitted();

@@ -121,7 +121,7 @@ impl SnapshotReceiver<'_> {
                             match frame.kind {
                                 Kind::Head => return Ok((frame.body, turn)),
                                 Kind::KeepAlive => {}
-                                kind => return Err(format!("{kind:?} in place of a snapshot's head")),
+                                kind => return Err(format!("expected a snapshot header, got {kind:?}")),
                             }
                         }
                     }
@@ -151,7 +151,7 @@ impl SnapshotReceiver<'_> {
                         self.quiet = 0;
                         while let Some(frame) = self.link.next().map_err(|why| why.to_string())? {
                             if frame.kind != Kind::KeepAlive {
-                                return Err(format!("{:?} before its turn", frame.kind));
+                                return Err(format!("got {:?} before the sender was admitted", frame.kind));
                             }
                         }
                     }

@@ -17,7 +17,7 @@ async fn a_killed_peer_is_reported() {
 }
 
 #[tokio::test]
-async fn a_peer_that_refuses_connections_is_not_reported_while_its_own_is_open() {
+async fn a_peer_that_refuses_connections_is_not_reported_while_its_outgoing_connection_is_open() {
     let (_testbed, mut one, mut two) = pair().await;
     meet(&one, &two).await;
     two.network.raft(one.id, "open".into());

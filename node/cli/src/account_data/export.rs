@@ -179,12 +179,13 @@ struct Reading {
     ended_ns: i64,
     /// Whether messages were in flight when the pass began.
     under_way: bool,
-    /// The number of rows that came with each key. A group that was rebuilt empty has lost the account's imported key.
+    /// The number of rows that came with each data key. The keys differ if a group was rebuilt empty, because that
+    /// group has lost the key that was imported with the account.
     keys: BTreeMap<wire::Bytes, usize>,
 }
 
 impl Reading {
-    /// Returns the key that most rows came with.
+    /// Returns the data key that most rows came with, and warns if other rows came with a different one.
     fn key(&self, service: &str) -> wire::Bytes {
         let (key, rows) = self.keys.iter().max_by_key(|(_, rows)| **rows).unzip();
         let others = self.keys.values().sum::<usize>() - rows.unwrap_or(&0);
@@ -217,7 +218,8 @@ impl Reading {
 mod tests {
     use super::*;
 
-    /// Ended at second 10, of rows by table, due second and content.
+    /// Builds a pass that ended at second 10. Each row is given as its table, the second when it is due, and its
+    /// content.
     fn reading(rows: &[(&str, i64, u8)]) -> Reading {
         let mut reading = Reading { ended_ns: 10 * SECOND_NS, ..Default::default() };
         for (table, due, content) in rows {

@@ -15,7 +15,8 @@ use node_server::accounts::api as accounts;
 use sdk::runtime::TIMERS;
 use std::path::{Path, PathBuf};
 
-/// A call is sent once it holds this much. With the largest possible row added, it is still within the body limit.
+/// A request is sent once its rows have this many bytes. Even with the largest possible row added, it stays within the
+/// body limit.
 const CALL_BYTES: usize = 512 << 10;
 
 #[derive(clap::Args)]
@@ -121,8 +122,8 @@ impl Pass<'_> {
     }
 }
 
-/// Imports `rows` in as many calls like `template` as they need, and returns the names that are taken. With `paused`,
-/// timers do not fire until they are resumed.
+/// Imports `rows` in as many copies of the request `template` as they need, and returns the names that belong to other
+/// accounts. With `paused`, timers do not fire until they are resumed.
 pub async fn send(
     client: &Client,
     template: &ImportRequest,

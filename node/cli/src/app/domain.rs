@@ -10,7 +10,7 @@ use serde_json::json;
 
 #[derive(Subcommand)]
 pub enum Verb {
-    /// Serve an app at a domain; prints the TXT record that this needs if it is missing
+    /// Serve an app at a domain; if the required TXT record is missing, print it
     Add {
         /// The app's name
         name: String,

@@ -1,4 +1,5 @@
-//! `commons backup confirm`, with which the operator answers what `commons doctor` found about backups.
+//! `commons backup confirm`, with which the operator clears the errors that `commons doctor` reports about a new secret
+//! or a changed backup location.
 
 use super::inspect;
 use crate::connect::ConnectArgs;
@@ -13,7 +14,7 @@ pub struct Confirm {
     /// Your saved copy of the cluster secret. Only the secret's id is sent to the cluster
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,
-    /// The place that backup.to names is the right one, although earlier backups are missing there
+    /// Confirm that the location in backup.to is correct, although earlier backups are missing there
     #[arg(long)]
     place: bool,
 }
@@ -24,8 +25,8 @@ pub(super) async fn confirm(target: &ConnectArgs, asked: Confirm, format: Format
     let request = ConfirmBackupsRequest::default().secrets(ids).place(asked.place);
     let client = target.connect().await?.with_deadline(super::DEADLINE);
     output::show(format, &client.call(request).await?, |_| {
-        let secret = asked.secret_file.iter().map(|file| format!("{} restores new backups", file.display()));
-        let place = asked.place.then(|| "the place is accepted as it is now".to_string());
+        let secret = asked.secret_file.iter().map(|file| format!("{} can decrypt new backups", file.display()));
+        let place = asked.place.then(|| "the backup location is accepted".to_string());
         secret.chain(place).collect::<Vec<_>>().join("\n")
     })
 }

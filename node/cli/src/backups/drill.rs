@@ -22,19 +22,20 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::Rfc3339;
 
-/// `commons doctor` must answer although the cluster cannot read its records.
+/// The time limit for reading the last drill's record. It is short because `commons doctor` must answer even if the
+/// cluster cannot read that record.
 const LAST_WITHIN: Duration = Duration::from_secs(2);
 
 #[derive(clap::Args)]
 pub struct Drill {
     #[command(flatten)]
     origin: Origin,
-    /// Where to keep the restored copy meanwhile; it needs room for the whole cluster [default: $TMPDIR or /tmp]
+    /// Where to put the temporary restored copy; it needs room for the whole cluster [default: $TMPDIR or /tmp]
     #[arg(long, value_name = "DIR")]
     scratch: Option<PathBuf>,
 }
 
-/// What a drill that passed has found.
+/// The results of a successful drill.
 struct Passed {
     restored: Restored,
     rows: u64,
@@ -107,7 +108,7 @@ async fn record(target: &ConnectArgs, passed: &Passed) -> Result<(), String> {
     client.call(request).await.map(drop).map_err(|why| why.to_string())
 }
 
-/// Returns a sentence about the last drill, and its record. Returns `None` if the cluster cannot tell.
+/// Returns a sentence about the last drill, and the drill's record. Returns `None` if the call to the cluster fails.
 pub async fn last_drill(client: &Client) -> Option<(String, Option<api::Drill>)> {
     let drill = client.with_deadline(LAST_WITHIN).call(RestoresRequest::default()).await.ok()?.drill;
     let sentence = match &drill {
@@ -135,7 +136,7 @@ impl Checker {
         let (Some(at), Some(name)) = (keys::parse(key), keys::service_of(key)) else { return Ok(()) };
         let declares = |service: &sdk::Service| service.tables().iter().any(|table| table.name == at.table);
         let Some((_, data)) = self.0.get(&name).filter(|(service, _)| declares(service)) else { return Ok(()) };
-        // An export leaves out shared rows of other owners, so every row is presented as one account's own.
+        // An export skips shared rows that other accounts own, so rewrite every row's key as if one account owned it.
         let key = RowKey::entity(LOCAL, &name, &at.table, &at.entity).row(&at.row);
         let decoded =
             data.export(key.as_bytes(), value, i64::MIN).and_then(|row| row.map(|row| data.prepare(&row)).transpose());

@@ -53,7 +53,7 @@ pub(super) async fn list(store: &dyn Store, format: Format) -> Result<(), Failur
     })
 }
 
-/// Says which cluster is the original, if the place has backups of a restored or recovered one.
+/// Says which cluster is the original, if the store has backups of a restored or recovered cluster.
 fn lineages(manifests: &[Manifest]) -> String {
     let line = |of: &Manifest| Some(format!("\ncluster {:.8}: {}", of.cluster, of.lineage(manifests)?));
     manifests.iter().filter_map(line).collect::<BTreeSet<_>>().into_iter().collect()
@@ -75,7 +75,7 @@ fn range_table(ranges: &[Value]) -> String {
     match ranges.is_empty() {
         true => String::new(),
         false => {
-            format!("\n\n`commons restore --at` reaches these times:\n{}", table(&columns, ranges.iter().map(row)))
+            format!("\n\n`commons restore --at` accepts these times:\n{}", table(&columns, ranges.iter().map(row)))
         }
     }
 }
@@ -87,7 +87,7 @@ pub(super) async fn verify(
     format: Format,
 ) -> Result<(), Failure> {
     let secrets = secret_file.as_deref().map(secrets).transpose()?;
-    // A backup that is named is checked alone, as it is restored alone.
+    // A backup that is given by name is verified without the archived log, just as it is restored without it.
     let catalog = if name.is_none() { Some(Catalog::list(store, "").await?) } else { None };
     let names = match name {
         Some(name) => BTreeSet::from([name]),

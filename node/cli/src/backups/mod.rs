@@ -29,7 +29,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 use wire::error::reasons;
 
-/// The time limit of one call. Within it, the cluster tries for a cut again and again.
+/// The time limit of one call. Until it expires, the cluster keeps trying to take a consistent snapshot of all groups.
 const DEADLINE: Duration = Duration::from_secs(30);
 /// The time limit for telling the cluster that a backup failed.
 const REPORT_DEADLINE: Duration = Duration::from_secs(5);
@@ -90,7 +90,7 @@ pub struct Source {
 
 impl Source {
     fn open(&self) -> Result<Box<dyn Store>, Failure> {
-        // This comes first, because it explains a mistyped bucket.
+        // Open the store before checking the directory, because its error explains a mistyped bucket URL.
         let store = open(&self.from)?;
         if store.is_local() && !std::path::Path::new(&self.from).is_dir() {
             return Err(Failure::Usage(format!("--from {}: there is no such directory", self.from)));
@@ -136,7 +136,8 @@ async fn create(target: &ConnectArgs, store: &dyn Store, full: bool, format: For
     let options = create::Options { name: new_name(SystemEnv.wall_ns(), rand::random()), full, scheduled: false };
     let created = create::create(&cluster, store, &options, &progress_bar("copying")).await;
     if let Err(error) = &created {
-        // Whoever runs this from cron may never see the error. The cluster may be the cause, so this can fail too.
+        // Report the failure to the cluster, because nobody may see the error if cron runs this command. The report can
+        // fail too, since the cluster may be the cause.
         let report = FailBackupRequest::default().why(error.to_string());
         let _ = cluster.0.with_deadline(REPORT_DEADLINE).call(report).await;
     }

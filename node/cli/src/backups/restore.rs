@@ -43,7 +43,7 @@ pub struct Origin {
     /// Restore the last point at or before this time, such as "2026-03-01 14:05" or "10m ago"; without a zone it is UTC
     #[arg(long, value_name = "TIME", value_parser = time::parse)]
     at: Option<i64>,
-    /// The cluster to restore, if the place has several; the start of its id is enough
+    /// The cluster to restore, if the location has backups of several; the start of its id is enough
     #[arg(long, value_name = "ID", conflicts_with = "name")]
     cluster: Option<String>,
     /// The file with the secret that the cluster had when the backup was made
@@ -57,7 +57,7 @@ impl Origin {
         self.restore_regrouped(data, None).await
     }
 
-    /// Fails if a lost file of the log archive keeps `base` from reaching the wanted point.
+    /// Fails if a file of the log archive is missing between the backup `base` and the requested restore point.
     pub(super) async fn check_archive(&self, base: &Manifest) -> Result<(), Failure> {
         if self.name.is_some() && self.at.is_none() {
             return Ok(());

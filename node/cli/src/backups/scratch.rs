@@ -27,7 +27,8 @@ const PREFIX: &str = "commons-scratch-";
 /// A file that the command keeps locked. The kernel releases the lock when the command ends.
 const IN_USE: &str = "in-use";
 const LOG: &str = "node.log";
-/// Removes the directory once the command and the node have both ended, which closes the shell's stdin.
+/// A shell script that removes the directory when its stdin closes, which happens once the command and the node have
+/// both ended.
 const CLEANER: &str = r#"trap '' HUP INT TERM; while read -r line; do :; done; rm -rf -- "$1""#;
 const START_WITHIN: Duration = Duration::from_secs(300);
 /// How long the node gets to deliver the messages that were in flight at the restored moment.
@@ -38,7 +39,7 @@ const POLL: Duration = Duration::from_millis(100);
 pub struct Scratch {
     dir: PathBuf,
     node: Option<Child>,
-    /// It is missing on a machine without a shell.
+    /// The shell that runs [`CLEANER`]. It is `None` on a machine without a shell.
     cleaner: Option<Child>,
     _in_use: File,
 }
@@ -51,7 +52,8 @@ impl Scratch {
         let dir = parent.join(format!("{PREFIX}{:016x}", rand::random::<u64>()));
         let unusable = |why| Failure::Usage(format!("cannot create a directory in {}: {why}", parent.display()));
         fs::DirBuilder::new().mode(0o700).create(&dir).map_err(unusable)?;
-        // The file gets its name only when it is locked, so that no other command takes the directory for abandoned.
+        // Lock the file before giving it its final name, so that no other command mistakes the directory for an
+        // abandoned one.
         let draft = dir.join("new");
         let in_use = File::create(&draft).and_then(|file| {
             file.lock()?;
@@ -84,12 +86,13 @@ impl Scratch {
             if client.is_none() {
                 client = self.connect().await;
             }
-            // The node of an earlier release's backup refuses `Restores` until it has raised its format.
+            // If the backup is from an earlier release, the node refuses `Restores` until it has upgraded its format.
             if let Some(client) = &client
                 && client.call(RestoresRequest::default()).await.is_ok()
                 && let Ok(outbox) = client.call(OutboxRequest::default()).await
             {
-                // Another account's message may be undeliverable. Whoever copies an account checks its own messages.
+                // The wait is limited, because an unrelated account may have an undeliverable message. The code that
+                // copies an account checks that account's messages itself.
                 let is_quiet = outbox.lanes.is_empty() && outbox.cursor.is_empty();
                 if is_quiet || answered.get_or_insert_with(Instant::now).elapsed() > DELIVERY_WITHIN {
                     return Ok(client.clone());
@@ -114,9 +117,10 @@ impl Scratch {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["start", "--with-parent", "--http", "127.0.0.1:0", "--listen", "127.0.0.1:0"]);
         command.args(["--outbound", "off", "--ballast", "0", "--scrub-interval", "0", "--shutdown-delay", "0"]);
-        // A real node may run on this machine.
+        // Limit the memory, because a production node may be running on this machine.
         command.args(["--memory", "1GiB", "--data"]).arg(self.data());
-        // The variables of a real node would give this one its peers, its addresses, its mail server or its collector of traces.
+        // The scratch node must not inherit a real node's peers, addresses, mail server or trace collector from the
+        // environment.
         for (name, _) in std::env::vars_os().filter(|(name, _)| configures_node(&name.to_string_lossy())) {
             command.env_remove(name);
         }
@@ -167,7 +171,7 @@ pub async fn poll() {
     tokio::time::sleep(POLL).await;
 }
 
-/// Runs `work` until it ends or a signal arrives. It is dropped in either case, so that it cleans up.
+/// Runs `work` until it ends or a signal arrives. `work` is dropped in either case, so that its destructors clean up.
 pub async fn until_signal<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let listen = |kind| signal(kind).map_err(|why| Failure::Run(format!("cannot listen for signals: {why}")));
     let (mut interrupt, mut terminate) = (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);

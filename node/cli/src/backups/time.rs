@@ -39,7 +39,7 @@ fn parse_at(text: &str, now: Timestamp) -> Result<Timestamp, String> {
         Some((civil, zone)) if !zone.starts_with(|first: char| first.is_ascii_digit()) => (civil, Some(named(zone)?)),
         _ => (text.as_str(), None),
     };
-    // A time of day is one of today, and its hour may have one digit.
+    // A time without a date means today. Its hour may have a single digit.
     let today = now.to_zoned_datetime(zone.clone().unwrap_or(TimeZone::UTC)).date().to_string();
     let is_time = civil.split_once(':').is_some_and(|(hour, _)| hour.len() <= 2);
     let (date, time) = if is_time { Some((today.as_str(), civil)) } else { civil.split_once([' ', 'T', 't']) }

@@ -9,7 +9,7 @@ use sdk::{Endpoint, Service};
 use serde_json::Value;
 use wire::coerce::{Coercer, Origin};
 
-/// The words a shell hands to the program.
+/// Returns the arguments into which a real shell splits `line`.
 fn words(line: &str) -> Vec<String> {
     let script = format!("show() {{ printf '%s\\0' \"$@\"; }}\nshow {line}");
     let ran = std::process::Command::new("sh").args(["-c", &script]).output().expect("there is a shell");
@@ -18,7 +18,7 @@ fn words(line: &str) -> Vec<String> {
     text.split_terminator('\0').map(str::to_string).collect()
 }
 
-/// As a service would read it.
+/// Converts a JSON request to the bytes that the service would receive.
 fn read(endpoint: &Endpoint, request: Value) -> Vec<u8> {
     let strict = Coercer::of(&(endpoint.request)()).coerce(request, Origin::Json).expect("it fits");
     (endpoint.request_from_json)(strict).expect("it is a request")

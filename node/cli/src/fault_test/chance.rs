@@ -13,7 +13,8 @@ use std::time::Duration;
 
 /// The seed that has no faults.
 pub const CALM_SEED: u64 = 1;
-/// Triggers and steps are tried more often than this by default, so faults alone do not make them give up.
+/// The most faults in one run. By default, triggers and workflow steps get more attempts than this, so faults alone do
+/// not make them give up.
 const FAULTS_MAX: u32 = 3;
 /// The usual delays of one network hop in a run, in microseconds.
 const HOPS_MICROS: [u64; 3] = [200, 1000, 5000];
@@ -51,10 +52,10 @@ const WEIGHTS: [(Fault, u32); 9] = [
     (Fault::FetchNotAnswered, 2),
 ];
 
-/// How many points of each kind a run has passed.
+/// For each kind of fault, how many points a run has passed at which that fault could strike.
 pub type Points = BTreeMap<Fault, u32>;
 
-/// The faults that a test has switched on or off. One that it has not named is on.
+/// The faults that a test has switched on or off. Faults are on by default.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Switches {
@@ -74,15 +75,15 @@ pub struct Chance {
 }
 
 impl Chance {
-    /// Returns the choices for loading a project, which has no faults and almost no delays.
+    /// Returns the `Chance` that is used while a project is being loaded. It has no faults and almost no delays.
     pub fn for_loading() -> Chance {
         let (rates, switches, points) = Default::default();
         Chance { random: StdRng::seed_from_u64(0), hop_micros: 0, rates, switches, points, faults: 0 }
     }
 
-    /// `calm` are the points of the [`CALM_SEED`].
+    /// Chooses the fault rates of a seed. `calm` counts the fault points that the run with [`CALM_SEED`] passed.
     pub fn new(seed: u64, calm: &Points) -> Chance {
-        // The project was loaded with other random bytes than those of any seed.
+        // This key makes every seed's random bytes differ from those that were used to load the project.
         let mut key = [1; 32];
         key[..8].copy_from_slice(&seed.to_le_bytes());
         let (mut random, mut rates) = (StdRng::from_seed(key), BTreeMap::new());
@@ -94,7 +95,8 @@ impl Chance {
                 rates.insert(*fault, (1.5 / f64::from(calm[fault])).min(0.6));
             }
         }
-        // Some points lie only on paths that another fault or order opens, such as the fetch of a refund.
+        // Some fault points, such as the fetch that makes a refund, are reached only after another fault or in a
+        // different order of events. The fault-free run has not counted them, so they get a fixed rate.
         if kinds > 0 {
             rates.extend(WEIGHTS.iter().filter(|(fault, _)| !calm.contains_key(fault)).map(|(fault, _)| (*fault, 0.1)));
         }
@@ -132,13 +134,14 @@ impl Chance {
         strikes
     }
 
-    /// Returns the delay of one hop. Some are long enough for a whole call to overtake them.
+    /// Returns the delay of one network hop. Some delays are long enough for another call to start and finish
+    /// meanwhile.
     pub fn hop(&mut self) -> Duration {
         let longest = self.hop_micros * if self.random.random_ratio(1, 10) { 10 } else { 1 };
         Duration::from_micros(1 + self.random.random_range(0..=longest))
     }
 
-    /// Returns a time of up to about the length of a call.
+    /// Returns a random delay of up to about the duration of a call.
     pub fn jitter(&mut self) -> Duration {
         Duration::from_micros(self.random.random_range(0..=self.hop_micros * 10))
     }

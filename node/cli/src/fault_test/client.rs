@@ -137,7 +137,8 @@ impl Client {
             scopes: if user.is_some() { self.publishable.to_vec() } else { vec!["admin".into()] },
             user,
             depth: 0,
-            // A misspelt field would make a test check something else than its author meant.
+            // Refuse unknown fields, because a misspelt field would make a test check something that its author did not
+            // mean.
             strictness: Strictness::Strict,
             json: request.json(),
             service: request.service,
@@ -148,7 +149,7 @@ impl Client {
         }
     }
 
-    /// Returns a user as a session shows them. A user who was deleted or suspended has no session.
+    /// Returns the identity that a session of this user carries. Fails if the user was deleted or suspended.
     async fn user(&self, id: &str) -> Result<EndUser> {
         let account = match self.ask("user.Read", json!({ "id": id })).await {
             Ok(mut found) if found["account"]["suspended"] != true => found["account"].take(),
@@ -228,7 +229,8 @@ impl Request {
     }
 }
 
-/// Makes attempts until one has a final answer. Repeating a call that does not write would show nothing.
+/// Makes attempts until one has a final answer. Lost replies and early retries are injected only if the call `writes`,
+/// because repeating a read cannot reveal a bug.
 async fn retry<T: Send + 'static>(
     world: &World,
     writes: bool,

@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-/// A wait for longer than this counts as a wait for ever.
+/// A wait that is longer than this is treated as infinite.
 const WAIT_MAX: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -22,11 +22,11 @@ pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// It may wait for any time, like the test, a stream or a timer.
+    /// The task may wait indefinitely, as the test itself, a stream or a timer does.
     Background,
-    /// It is in flight, so the cluster is not idle.
+    /// The task is work in flight, so the cluster is not idle while it runs.
     Work,
-    /// It is work on one node, and ends if that node dies.
+    /// The task is work on one node, and ends if that node dies.
     OnNode,
 }
 
@@ -35,7 +35,7 @@ pub enum Role {
 pub enum Stall {
     /// No task is ready, and no timer is set.
     Deadlock,
-    /// The real time has run out.
+    /// The limit on wall-clock time was reached.
     Timeout,
 }
 
@@ -52,7 +52,7 @@ struct State {
     last_id: u64,
     tasks: BTreeMap<u64, Task>,
     timers: BTreeMap<(Time, u64), Waker>,
-    /// The number of tasks that are not in the background, and who waits for it to be 0.
+    /// The number of tasks that are not in the background. `awaiting_idle` is notified when it reaches 0.
     working: usize,
     awaiting_idle: Vec<oneshot::Sender<()>>,
     /// The role and the label of the task that is being polled.
@@ -116,7 +116,7 @@ impl Executor {
         matches!(lock(&self.state).current, Some((Role::OnNode, _)))
     }
 
-    /// Ends the running task, which is dropped as it is.
+    /// Aborts the running task: it is dropped at this await point.
     pub async fn interrupt(&self) {
         lock(&self.state).is_interrupted = true;
         std::future::pending().await

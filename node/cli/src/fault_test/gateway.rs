@@ -18,7 +18,7 @@ use std::sync::Arc;
 use wire::unknown::Strictness;
 
 impl World {
-    /// Lets the services run guests.
+    /// Gives the services the engine and the gateway that they need to run guests (user code, such as functions).
     pub fn with_guests(self) -> World {
         let resources = lock(&self.resources).clone();
         resources.insert(Arc::new(SharedEngine(Arc::new(self.clone()))));
@@ -52,14 +52,15 @@ impl Gateway for World {
         let writes = self.writes(&call.service, &call.endpoint);
         let request = self.request_of(call);
         Box::pin(async move {
-            // The node makes this call for each variable that names a secret.
+            // The node itself makes this call for each environment variable that names a secret, so it gets no faults
+            // and no line in the timeline.
             if name == "secret.Get" {
                 return simulated::call(&world.program.catalogue, &world, request).await;
             }
             world.travel(|| format!("a call of {name}")).await;
             let reply = simulated::call(&world.program.catalogue, &world, request).await;
             world.note(&format!("{line} -> {}", timeline::result(&reply)));
-            // Dying after a read is no different from dying before it.
+            // Inject a crash only after a write, because a crash after a read is no different from one before it.
             if writes {
                 world.survive(Fault::CrashAfterCall, || format!("after {name} has run")).await;
             }

@@ -26,9 +26,10 @@ use wire::error::reasons::BAD_BODY;
 
 /// The most guests that run at once. The engine allows twice as many, which leaves room for those that are stopping.
 const GUESTS_MAX: usize = 128;
-/// The real time for which a guest may exist. It mostly waits for others, and its limit of CPU time still applies.
+/// The wall-clock limit of a guest. It is long because a guest mostly waits for other tasks. The guest's limit of CPU
+/// time still applies.
 const REAL_TIME: Duration = Duration::from_secs(86_400);
-/// The shortest wait, so that a script that polls lets the clock move.
+/// The shortest wait, so that the virtual clock advances even while a script polls in a loop.
 const WAIT_MIN: Duration = Duration::from_micros(100);
 
 impl Engine for World {
@@ -154,7 +155,7 @@ impl World {
 #[derive(Default)]
 struct Requests<'a> {
     replies: FuturesUnordered<BoxFuture<'a, (u32, Result<StreamReply, Error>)>>,
-    /// The operations on streams, by their numbers.
+    /// The pending stream operations by request number, each with the number of its stream.
     of_streams: BTreeMap<u32, (u32, AbortHandle)>,
 }
 

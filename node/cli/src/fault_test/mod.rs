@@ -137,7 +137,7 @@ fn read(file: &Path) -> Result<Script, Failure> {
         Some(bundle) => (bundle, Language::JavaScript),
         None => (code, if extension.ends_with("ts") { Language::TypeScript } else { Language::JavaScript }),
     };
-    // Whoever works on the harness can try it without a build.
+    // This variable lets a developer try a changed `harness.js` without rebuilding the binary.
     let harness = crate::env::env("COMMONS_TEST_HARNESS").map_or(Ok(HARNESS.into()), |path| text(path.as_ref()))?;
     Ok(Script { code, language, harness })
 }

@@ -46,16 +46,17 @@ async fn exchange(world: &World, fetch: &Fetch) -> Result<Fetched> {
     let shown =
         answer.as_ref().map_or_else(Clone::clone, |fetched| format!("{} {}", fetched.status, text(&fetched.body)));
     world.note(&format!("  fetch {what} {} -> {shown}", text(&fetch.body)));
-    world.survive(Fault::CrashAfterFetch, || "after the server has got the request".into()).await;
+    world.survive(Fault::CrashAfterFetch, || "after the server received the request".into()).await;
     if world.strikes(Fault::FetchNotAnswered) {
-        world.note_fault(&format!("the server has got {what}, but its answer is lost"));
+        world.note_fault(&format!("the server received {what}, but its answer is lost"));
         return Err(broken("connection reset (a fault of the test)".into()));
     }
     world.hop().await;
     answer.map_err(broken)
 }
 
-/// A project may name an OpenID provider, which is made up. It can reach no other server.
+/// Answers a fetch while the project is being loaded. Only OpenID discovery succeeds, with a fake document, because a
+/// project may name an OpenID provider.
 fn while_loading(fetch: &Fetch) -> Result<Fetched> {
     let offline = || OUTBOUND_OFF.refuse(format!("a test has no network, so it cannot fetch {}", fetch.url));
     let issuer = fetch.url.strip_suffix(OIDC_PATH).ok_or_else(offline)?;

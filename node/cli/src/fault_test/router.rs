@@ -236,7 +236,8 @@ impl Caller for Handler {
             if let Some(reply) = world.executor.timeout(time, world.follow(&call, &seen)).await {
                 return reply;
             }
-            // The time may have been too short for even one read, and a row may have expired meanwhile.
+            // Read once more after the timeout: it may have been too short for even one read, and a row may have
+            // expired meanwhile.
             let Run::Query(run) = world.find(&call.endpoint)? else { return Ok(seen) };
             world.query(&call, &**run).map(Bytes::from).map_err(|error| error.at(&call.endpoint.id()))
         })

@@ -73,7 +73,8 @@ impl Runner {
         Client { world, publishable: self.project.publishable().into() }
     }
 
-    /// Runs the harness in a world, which is then stopped. The inner error is the test's.
+    /// Runs the harness in a simulated cluster, which is then stopped. The inner error means that the test itself
+    /// failed.
     fn run(
         &self,
         client: &Client,
@@ -97,7 +98,7 @@ impl Runner {
         })
     }
 
-    /// Runs the top level of a test file. The inner error is the file's.
+    /// Runs the top level of a test file, and returns its exports. The inner error means that the file itself failed.
     pub fn exports(&self, script: &Arc<Script>) -> Result<Result<Exports, String>, Failure> {
         let client = self.start(Snapshot::default(), Chance::for_loading());
         // The first script of a machine waits for the engine to be compiled.

@@ -37,7 +37,7 @@ struct Session {
     client: Client,
     script: Arc<Script>,
     outbound: tokio::sync::Mutex<mpsc::UnboundedReceiver<Outbound>>,
-    /// Where the answers to outbound requests go, by the numbers that the harness knows.
+    /// The reply channel of each outbound request, indexed by the id that the harness was given for it.
     answers: Mutex<Vec<Option<AnswerTo>>>,
     streams: Mutex<Vec<Arc<Stream>>>,
 }
@@ -101,7 +101,8 @@ impl Host for Session {
 }
 
 impl Session {
-    /// Starts an operation. What needs no waiting happens here, in the order of the requests.
+    /// Starts an operation. Any part that does not wait runs right here, so those parts run in the order of the
+    /// requests.
     fn start(&self, operation: &str, args: Value) -> Result<BoxFuture<'_, Result<String>>> {
         let world = &self.client.world;
         let later = match operation {
@@ -147,7 +148,7 @@ impl Session {
             "close" => {
                 let stream = self.stream_of(&args)?;
                 stream.abort.abort();
-                // A read in progress ends, and drops the items itself.
+                // If a read holds the lock, the abort ends that read, which then drops the items itself.
                 stream.items.try_lock().into_iter().for_each(|mut items| *items = futures::stream::empty().boxed());
             }
             "answer" => {

@@ -15,7 +15,8 @@ use storage::state::Op;
 use wire::Formats;
 use wire::ids::{GroupId, Term};
 
-/// Messages within a group arrive at once and in order, so many groups allow many orders.
+/// Messages within a group arrive immediately and in order, so a large number of groups lets a test explore more
+/// message orderings.
 pub const GROUPS: u16 = 64;
 pub const KEY: [u8; 32] = [7; 32];
 pub const PUBLIC_URL: &str = "https://commons.test";
@@ -67,9 +68,9 @@ pub struct Shards {
 
 struct Open {
     shard: Shard,
-    /// The time for which a task is waiting to fire the shard's timers.
+    /// When a sleeping task will wake up to fire the shard's timers.
     alarm: Option<Time>,
-    /// These are dropped when a row changes.
+    /// These senders are dropped when a row changes, which wakes their receivers.
     watchers: Vec<oneshot::Sender<()>>,
 }
 
@@ -129,7 +130,7 @@ impl Shards {
         work
     }
 
-    /// Ends the alarm that was set for `time`. Returns false if an earlier one has replaced it.
+    /// Clears the alarm that was set for `time`. Returns false if an alarm for an earlier time has replaced it.
     pub fn take_alarm(&mut self, address: Address, time: Time) -> bool {
         self.open.get_mut(&address).and_then(|open| open.alarm.take_if(|alarm| *alarm == time)).is_some()
     }

@@ -1,4 +1,4 @@
-//! What happened in one run, as lines for people.
+//! A human-readable log of what happened in one run.
 
 use crate::output::one_line;
 use std::time::Duration;

@@ -27,13 +27,15 @@ const START: Time = wire::Rfc3339(1_893_456_000 * SECOND_NS);
 const SECOND_NS: i64 = 1_000_000_000;
 /// The time limit of a job's attempt on a node.
 const JOB_TIME: Duration = Duration::from_secs(3600);
-/// After a fault, settling waits for the timers of this period. They include a job's lease and the first retries.
+/// After a fault, [`World::settle`] waits for the timers that are due within this time. They include the expiry of a
+/// job's lease and the first retries.
 const RECOVERY: Duration = Duration::from_secs(30);
-/// Settling always waits for a job that is retried this soon, as one is that found its actor busy.
+/// [`World::settle`] always waits for a job retry that is due within this time, such as the retry of a job that found
+/// its actor busy.
 const JOB_RETRY: Duration = Duration::from_secs(2);
-/// Settling gives up after this time, because the application may never be idle.
+/// [`World::settle`] gives up after this time, because the application may never be idle.
 const SETTLING_MAX: Duration = Duration::from_secs(120);
-/// The longest that a call is held up to meet a timer. A client waits for longer than this.
+/// The longest that a call is delayed so that it races with a timer. A client's timeout is longer than this.
 const MEETING_MAX: Duration = Duration::from_secs(5);
 /// The endpoint of the timer that starts a job, or ends its lease.
 const JOB_TIMER: &str = "~Job";
@@ -81,15 +83,15 @@ pub struct Parts {
     pub code: Mutex<BTreeMap<String, Arc<Vec<u8>>>>,
     /// The number of guests that are running.
     pub guests: AtomicUsize,
-    /// Where outbound requests go. There is nothing while the project is loaded.
+    /// Where outbound requests go. It is unset while the project is being loaded.
     pub outside: OnceLock<mpsc::UnboundedSender<Outbound>>,
-    /// Why the run means nothing, if the engine has failed.
+    /// The script engine's error, if it has failed. The result of the run is then invalid.
     pub broken: OnceLock<String>,
     chance: Mutex<Chance>,
-    /// The real time that stands for the start of the virtual clock in deadlines.
+    /// The real instant that corresponds to the start of the virtual clock. Deadlines are computed from it.
     began: Instant,
     recovered_at: Mutex<Time>,
-    /// The number of the last call of a client or attempt of a job.
+    /// The number that was given to the most recent client call or job attempt.
     last_task: Mutex<u64>,
 }
 
@@ -140,7 +142,7 @@ impl World {
         lock(&self.chance)
     }
 
-    /// Returns the virtual time in the form that deadlines have.
+    /// Returns the virtual time as an `Instant`, for use in deadlines.
     pub fn instant(&self) -> Instant {
         self.began + self.executor.elapsed()
     }
@@ -169,19 +171,20 @@ impl World {
         strikes
     }
 
-    /// Takes as long as one hop between nodes.
+    /// Sleeps for the duration of one network hop between nodes.
     pub async fn hop(&self) {
         let time = self.chance().hop();
         self.executor.sleep(time).await;
     }
 
-    /// Takes up to about as long as a call.
+    /// Sleeps for a random time of up to about the duration of a call.
     pub async fn jitter(&self) {
         let time = self.chance().jitter();
         self.executor.sleep(time).await;
     }
 
-    /// Lets a fault hold a client's call up until a timer that is due soon. Chance alone would seldom make them meet.
+    /// May inject a fault that delays a client's call until the next timer is due, so that the two race. Random delays
+    /// alone would seldom cause that race.
     pub async fn meet_timer(&self) {
         let now = self.executor.now();
         let is_ahead = |one: &Due| one.due > now.plus(TIMER_POLL) && one.timer.endpoint != JOB_TIMER;
@@ -193,7 +196,7 @@ impl World {
         }
     }
 
-    /// Takes a hop that a fault may hold up. `what` is on its way.
+    /// Sleeps for one network hop, which a fault may prolong. `what` names the delayed item in the timeline.
     pub async fn travel(&self, what: impl FnOnce() -> String) {
         if self.strikes(Fault::Delay) {
             let time = self.chance().delay();
@@ -232,7 +235,7 @@ impl World {
         self.first_timer(all_until.max(now.plus(JOB_RETRY)), is_awaited)
     }
 
-    /// Returns when the first timer that is wanted is due, if that is by `until`.
+    /// Returns the due time of the first timer that `is_wanted` selects, unless that is later than `until`.
     fn first_timer(&self, until: Time, is_wanted: impl Fn(&Due) -> bool) -> Option<Time> {
         let shards = lock(&self.shards);
         let timers = shards.stored.used.iter().flat_map(|address| shards.timers(*address, until));
@@ -291,7 +294,7 @@ impl World {
         self.executor.sleep(self.executor.now().until(time)).await;
         let due = lock(&self.shards).timers(address, time);
         if let Some(one) = due.iter().find(|one| one.timer.endpoint != JOB_TIMER) {
-            // A timer is as late as a client's call takes to arrive, so that either may win a race.
+            // Delay the timer by about as long as a client's call takes to arrive, so that either may win a race.
             self.jitter().await;
             self.jitter().await;
             self.travel(|| format!("a timer of {} {}", address.0, one.entity)).await;

@@ -52,13 +52,13 @@ pub struct Deploy {
     /// Let end users who are signed in call it through the API
     #[arg(long, conflicts_with = "no_end_users")]
     end_users: bool,
-    /// Close it to end users again
+    /// Stop letting end users call it
     #[arg(long)]
     no_end_users: bool,
     /// Respond at the public URL as soon as the response is ready, while waitUntil goes on
     #[arg(long, conflicts_with = "no_respond_early")]
     respond_early: bool,
-    /// Wait for waitUntil again before responding
+    /// Undo --respond-early: respond only after the work passed to waitUntil has finished
     #[arg(long)]
     no_respond_early: bool,
     /// The time limit of a call, up to 30 [default: 30]

@@ -24,7 +24,7 @@ pub enum Verb {
         /// The JSON object to pass
         #[arg(default_value = "{}")]
         json: String,
-        /// The id under which the function's calls take effect once
+        /// An idempotency key: if you repeat the call with the same id, the function's own calls take effect once
         #[arg(long, value_name = "ID")]
         request_id: Option<String>,
     },

@@ -98,7 +98,8 @@ fn variable(variables: &Variables, name: &str) -> Option<OsString> {
     Some(value.to_str().map_or_else(|| value.clone(), |text| text.trim().into())).filter(|value| !value.is_empty())
 }
 
-/// Returns the word that gives `value` to `flag`. The value is checked here, where its source is still known.
+/// Returns the command-line argument that sets `flag` to `value`. The value is checked here, where its source is still
+/// known.
 fn word(flag: &Arg, value: OsString) -> Result<Option<OsString>, String> {
     let mut word = OsString::from(format!("--{}", name(flag)));
     if !flag.get_action().takes_values() {

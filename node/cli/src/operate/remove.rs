@@ -23,8 +23,8 @@ pub struct RemoveArgs {
     /// The nodes, such as n3 or 3
     #[arg(id = "of", value_name = "NODE", required = true, value_parser = crate::args::node)]
     pub nodes: Vec<u64>,
-    /// Proceed even if fewer nodes remain than each group has replicas. If the nodes are down and took the quorum of
-    /// some groups, rebuild those from their surviving replicas; they may lose their last writes
+    /// Proceed even if fewer nodes remain than each group has replicas. If some groups lost their quorum because these
+    /// nodes are down, rebuild those groups from their surviving replicas; they may lose their last writes
     #[arg(long)]
     pub force: bool,
     /// Only show which groups --force would rebuild

@@ -37,7 +37,7 @@ enum Verb {
         /// Refuse every request made with this token that has an unknown field
         #[arg(long)]
         strict: bool,
-        /// Make a token for a web page, which reaches only what is open to end users
+        /// Create a token for a web page; it can access only what end users may access
         #[arg(long, conflicts_with = "strict")]
         publishable: bool,
     },

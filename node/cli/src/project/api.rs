@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::runtime::Runtime;
 
-/// The seconds by which a rehearsal is advanced until a deployment ends. They cover the retries of its job.
+/// The steps, in seconds, by which a rehearsal's clock is advanced until a deployment ends. Together they cover the
+/// retries of the deployment's job.
 const DEPLOYMENT_WAITS: [u64; 6] = [0, 30, 30, 30, 30, 0];
 
 pub enum Backend {

@@ -4,7 +4,7 @@ use super::Object;
 use super::file::dotted;
 use serde_json::Value;
 
-/// A rule is shown whole, because its end can decide who has access.
+/// The limit is high enough to show an access rule in full, because even its last part can decide who has access.
 const VALUE_CHARS_MAX: usize = 4100;
 
 /// Returns one line for each key that differs. The values of the `private` keys are left out.
@@ -39,7 +39,7 @@ fn shown(value: &Value) -> String {
     text.char_indices().nth(VALUE_CHARS_MAX).map_or(text.clone(), |(end, _)| format!("{}...", &text[..end]))
 }
 
-/// Returns whether a value is what a field has when it is left out.
+/// Returns whether a value is null, false, 0 or empty, which is the value of an omitted field.
 pub fn is_zero(value: &Value) -> bool {
     match value {
         Value::Null => true,

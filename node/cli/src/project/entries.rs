@@ -1,4 +1,4 @@
-//! Finds the entries in a project file, and refuses the keys that mean nothing.
+//! Finds the entries in a project file, and refuses unknown keys.
 
 use super::Object;
 use super::file::File;
@@ -69,7 +69,7 @@ impl Entries {
             if name.iter().any(String::is_empty) {
                 self.mistakes.push(file.mistake(path, "the name is empty"));
             } else if self.all.iter().any(|other| other.kind.id == kind.id && other.name == name) {
-                self.mistakes.push(file.mistake(path, "another entry has this name, apart from its spelling"));
+                self.mistakes.push(file.mistake(path, "another entry has the same name in a different spelling"));
             } else if !(kind.is_extra && value.is_empty()) {
                 self.all.push(Entry { path: path.into(), ..Entry::new(kind, name, value) });
             }

@@ -48,7 +48,8 @@ impl File {
         }
     }
 
-    /// Describes a mistake in the entry at `path`. Its line is that of the key below `path` that `why` names best.
+    /// Formats a mistake in the entry at `path`, with a line number. It uses the line of the entry's key that best
+    /// matches the words in `why`.
     pub fn mistake(&self, path: &[String], why: &str) -> String {
         let named = why.split(", expected").next().unwrap_or(why).split("; did you mean").next().unwrap_or(why);
         let named = named.replace("env_vars", "env").to_lowercase();
@@ -94,7 +95,7 @@ impl Reader {
 
     /// An error is an offset and a message.
     fn table(&mut self, table: &DeTable) -> Result<Object, (usize, String)> {
-        // The order of a schema's properties is the order of a form's fields.
+        // Keep the keys in file order, because the order of a schema's properties decides the order of a form's fields.
         let mut pairs: Vec<_> = table.iter().collect();
         pairs.sort_by_key(|(key, _)| key.span().start);
         let mut object = Object::new();

@@ -12,12 +12,13 @@ const TEMPLATE: [(&str, &str); 4] = [
     ("site/main.js", include_str!("template/main.js.txt")),
     ("tests/tasks.test.js", include_str!("template/tasks.test.js.txt")),
 ];
-/// The shortest name of an app, and the longest that leaves room for the name of a table.
+/// The allowed lengths of a project's name. The minimum is that of an app's name, and the maximum leaves room to append
+/// a table's name.
 const NAME_CHARS: std::ops::RangeInclusive<usize> = 3..=40;
 
 #[derive(Args)]
 pub struct Init {
-    /// The project's folder, which gives it its name
+    /// The project's folder; the project is named after it
     #[arg(value_name = "DIR", default_value = ".")]
     folder: PathBuf,
 }

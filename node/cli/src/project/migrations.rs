@@ -1,7 +1,7 @@
 //! The scripts in `migrations`, which run once each in the order of their numbers.
 //!
-//! A script runs as a private function that exists only meanwhile. It can run in several *steps*, and each step has a
-//! request id that is stored before the step begins. A push that continues after a crash therefore repeats no write.
+//! A script is deployed as a temporary private function. It can run in several *steps*, and each step has a request id
+//! that is stored before the step begins. A push that continues after a crash therefore repeats no write.
 
 use super::api::{Api, Backend, detail};
 use super::notes::{self, digest};
@@ -19,9 +19,9 @@ const EXTENSIONS: [&str; 4] = ["js", "mjs", "ts", "mts"];
 const FUNCTION_PREFIX: &str = "commons-migration-";
 /// For this long after a step has begun, no other push touches the migration. A step takes at most 30 seconds.
 const LEASE_SECS: i64 = 45;
-/// A note is a secret, which holds 64 KiB.
+/// The size limit of a step's `resume` value. It is saved in a note, which is stored as a secret of at most 64 KiB.
 const RESUME_BYTES_MAX: usize = 48 << 10;
-/// A request id is kept for 24 hours. This leaves an hour for clocks that differ.
+/// How long a step can be repeated safely. A request id is kept for 24 hours, and one hour is left for clock skew.
 const REPEATABLE_SECS: i64 = 23 * 3600;
 /// The handler that is added to a script. `MIGRATE` stands for the script's function.
 const HANDLER: &str = r#"
@@ -101,7 +101,8 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
     };
     let name_of = |path: &Path| path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let mut files: Vec<_> = listed.iter().map(|file| file.path()).filter(|path| path.is_file()).collect();
-    // Any other file, such as a README or an editor's copy, is no migration, unless its name says that it should be.
+    // Ignore files such as a README or an editor's backup. Keep scripts in unsupported languages, so that they are
+    // reported as mistakes.
     files.retain(|path| {
         let is_script = EXTENSIONS.iter().any(|known| path.extension().is_some_and(|is| is == *known));
         let is_other_language =
@@ -112,8 +113,8 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
     let mut notes: Vec<(Progress, Value)> = notes::load(planner.context.api, FOLDER)?;
     // The project's own notes take precedence.
     notes.sort_by_key(|(old, _)| old.project != project);
-    // Renaming the project must not run its migrations again, so a project whose migrations are all here, unchanged, is
-    // taken for this one under an earlier name.
+    // Renaming the project must not run its migrations again. So if all migrations that ran under another project name
+    // are in this folder, unchanged, that name counts as an earlier name of this project.
     let is_here = |old: &Progress| {
         let mut numbered = files.iter().filter(|file| number(&name_of(file)) == number(&old.name));
         numbered.any(|file| digest_of(file).is_ok_and(|is| is == old.digest))
@@ -175,7 +176,7 @@ fn resumed(
         }
         if let Some((old, _)) = notes.iter().find(|(old, _)| is_own(old) && old.digest == new.digest) {
             return refuse(format!(
-                "it has already run as {}. To run it again, change it, as with a comment",
+                "it has already run as {}. To run it again, change it, for example by adding a comment",
                 old.name
             ));
         }
@@ -262,7 +263,8 @@ impl Migration {
                     let client = client.with_request_id(&self.progress.request_id);
                     api.runtime.block_on(client.call_json("function", "Call", &request))?
                 }
-                // The ids of new records derive from the request id, which is random, and a test must be repeatable.
+                // A simulation does not send the random request id: the ids of new records derive from it, and a test
+                // must be repeatable.
                 _ => api.call("function.Call", request)?,
             };
             let resume = reply["response"]["resume"].take();

@@ -1,7 +1,8 @@
 //! What a push remembers in the account: which entries a project has pushed, and which migrations have run.
 //!
-//! Notes are secrets below [`PREFIX`]. They decide what `--prune` removes and which token a page gets, and functions
-//! that may write records seldom may write secrets. A note never holds the value of a secret or of a variable.
+//! Notes decide what `--prune` removes and which token a page gets, so they must be hard to tamper with. They are
+//! stored as secrets below [`PREFIX`], because functions are often allowed to write records but seldom secrets. A note
+//! never holds the value of a secret or of a variable.
 
 use super::api::Api;
 use super::{Object, Result};
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 pub const PREFIX: &str = "commons-project";
-/// The limit of a secret, less room for the other fields of a note.
+/// The size limit of [`Note::declared`]. It is that of a secret, minus room for the note's other fields.
 pub const DECLARED_BYTES_MAX: usize = 48 << 10;
 
 /// The note about one entry. Later releases must be able to read it.
@@ -27,9 +28,10 @@ pub struct Note {
     pub inputs: String,
     /// The digest of what the account had after the push. If that differs now, somebody else has changed it.
     pub seen: String,
-    /// Whether a push has set the entry up, rather than found it as the file describes it.
+    /// Whether a push has applied the entry. It is false if the account already matched the file.
     pub is_applied: bool,
-    /// Whether no push has ever created or changed the entry. A pulled file also names what programs have set up.
+    /// Whether no push has ever created or changed the entry. This happens because a pulled file also lists entries
+    /// that programs have created through the API.
     pub is_only_found: bool,
     /// The keys that the account cannot return, and those that name a secret, as the file had them.
     pub declared: Object,

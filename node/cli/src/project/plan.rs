@@ -35,9 +35,9 @@ pub struct Step {
     pub details: Vec<String>,
     /// Whether the entry needs the address of an app that does not exist yet.
     pub is_provisional: bool,
-    /// The note that the account has.
+    /// The entry's note, as it is currently stored in the account.
     pub stored: Option<Note>,
-    /// What the note gets once the entry is applied.
+    /// The values that are saved in the note once the entry is applied.
     pub inputs: String,
     pub declared: Object,
 }
@@ -82,7 +82,8 @@ impl Planner<'_> {
                 let new =
                     Note { project: project.clone(), kind: kind.id.into(), name: name.clone(), ..Note::default() };
                 entry.note = stored.clone().unwrap_or(new);
-                // Projects share the rules for files, and each has its own prefixes.
+                // Projects share one entry for the file rules, each with its own prefixes, so that entry is not a
+                // conflict.
                 let mut owners = others.iter().filter(|note| !note.is_only_found);
                 let other = owners.find(is_about).filter(|_| !(kind.keys)().is_empty());
                 let live =
@@ -166,7 +167,7 @@ impl Planner<'_> {
         });
         if json!(step.declared).to_string().len() > DECLARED_BYTES_MAX {
             let keys = kind.unreadable.join(", ");
-            return Err(Failure::Usage(format!("{keys}: a project allows {} KiB in all", DECLARED_BYTES_MAX >> 10)));
+            return Err(Failure::Usage(format!("{keys}: the total size limit is {} KiB", DECLARED_BYTES_MAX >> 10)));
         }
         (kind.prepare)(entry, &self.context)?;
         let written = json!([entry.value, entry.upload.as_ref().map(digest)]);
@@ -176,7 +177,8 @@ impl Planner<'_> {
             value.retain(|key, _| !kind.unreadable.contains(&key.as_str()));
             value
         };
-        // A change of a readable key shows in the comparison, so only code needs those keys in its digest.
+        // The comparison detects changes to readable keys, so the digest includes those keys only for entries with
+        // code, whose comparison is skipped if the digest is unchanged.
         let unreadable = if kind.has_code { written } else { json!(step.declared) };
         versions.sort();
         let mut inputs = json!([unreadable, versions]);
@@ -212,18 +214,19 @@ impl Planner<'_> {
             entry.upload.iter().map(|_| &"files").chain(kind.unreadable.iter().filter(is_set)).copied().collect();
         let is_known = entry.note.inputs == step.inputs && (is_as_pushed || !step.details.is_empty());
         if !is_known && !unseen.is_empty() && (step.details.is_empty() || !kind.has_code) {
-            step.details.push(format!("{}: not as this project last pushed", unseen.join(" or ")));
+            step.details.push(format!("{}: may differ from this project's last push", unseen.join(" or ")));
         }
         if step.details.is_empty() {
             return Ok(());
         }
         step.action = Action::Update;
-        entry.warnings.extend(other.map(|note| format!("the project {:?} pushes this too", note.project)));
+        entry.warnings.extend(other.map(|note| format!("the project {:?} also pushes this entry", note.project)));
         (kind.check_change)(entry, &self.context)
     }
 
-    /// Replaces the names of secrets by their values, except in an environment, whose secrets the node reads itself.
-    /// Returns the versions of those secrets, and the mistake if a placeholder stands for a value that cannot be read.
+    /// Replaces the names of secrets by their values, except in `env`, whose secrets the node reads itself. Returns the
+    /// versions of the secrets that were read. It also returns an error for the caller to report if a placeholder
+    /// stands for a value that is set in the account but cannot be read.
     fn resolve_secrets(&self, entry: &mut Entry) -> Result<(Vec<String>, Option<Failure>)> {
         let (mut versions, mut missing) = (vec![], None);
         let (path, live) = (entry.kind.path_of(&entry.name), entry.live.clone().unwrap_or_default());

@@ -36,12 +36,12 @@ pub fn run(target: &ConnectArgs, asked: &Pull) -> Result<()> {
     Ok(())
 }
 
-/// Writes files into a folder, and prints their paths. If one exists and differs, `may_replace` decides, and nothing is
-/// written if it holds advice.
+/// Writes files into a folder, and prints their paths. If a file exists with other content and `may_replace` is an
+/// error, nothing is written, and that error is shown as advice.
 pub fn write(folder: &Path, files: &Files, may_replace: Result<(), &str>) -> Result<()> {
     let folder = folder.strip_prefix(".").unwrap_or(folder);
     for (path, content) in files {
-        // The names come from the cluster.
+        // File names come from the cluster, so check them against path traversal.
         if !path.components().all(|part| matches!(part, Component::Normal(_))) {
             return Err(Failure::Run(format!("{} is not inside the project", path.display())));
         }
@@ -83,7 +83,8 @@ pub fn pull(api: &Api) -> Result<(Files, Vec<String>)> {
             let is_built_in = built_in.is_some() || (kind.keys)().is_empty();
             let mut value = without_defaults(live.value.clone(), &built_in.map_or_else(kind.defaults, Value::from));
             let hidden = hide(kind, &path, &mut value, &live, note);
-            // A table or a group that a program has created and nobody has configured is not set-up.
+            // Skip an entry without settings, such as a table or a consumer group that a program created and nobody
+            // configured.
             if value.is_empty() && !kind.has_code && (note.is_none() || is_built_in || kind.is_extra) {
                 continue;
             }
@@ -127,9 +128,9 @@ fn is_unknown_endpoint(error: &wire::Error) -> bool {
 }
 
 /// Adds the keys that only the note has, and replaces the values that may be secret by placeholders. Returns the keys
-/// that got one.
+/// that got a placeholder.
 fn hide(kind: &Kind, path: &[String], value: &mut Object, live: &Live, note: Option<&Note>) -> Vec<String> {
-    // What a push has set came from a project file, so it may return to one.
+    // Values that a push has set came from a project file, so it is safe to write them to a project file again.
     let is_pushed = note.is_some_and(|note| note.seen == live.digest() && note.is_applied);
     let declared = note.map(|note| note.declared.clone()).unwrap_or_default();
     let mut hidden = vec![];

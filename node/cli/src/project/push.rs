@@ -24,7 +24,7 @@ pub struct Push {
     /// Check the project and show the differences, but change nothing
     #[arg(long)]
     dry_run: bool,
-    /// Push again whenever a file changes; new migrations wait for a push without this
+    /// Push again whenever a file changes; new migrations run only in a push without --watch
     #[arg(long, conflicts_with_all = ["prune", "rerun"])]
     watch: bool,
     /// Remove what this project has pushed before and no longer has; records, files and events stay
@@ -101,7 +101,8 @@ struct Pusher<'a> {
 }
 
 impl Pusher<'_> {
-    /// Plans and applies the project. Returns `false` if entries have waited for the address of a new app.
+    /// Plans and applies the project. Returns `false` if some entries need a second pass, because they use the address
+    /// of an app that did not exist yet.
     fn pass(&mut self, file: &File, asked: &Push, scopes: &[String]) -> Result<bool> {
         let (api, account, spinner) = (self.api, self.account, Spinner::start("checking"));
         let context = Context { api, account, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes };
@@ -128,9 +129,10 @@ impl Pusher<'_> {
             pending.inherited.iter().try_for_each(|note| note.save(api))?;
         }
         let is_final = self.is_dry || plan.steps.iter().all(|step| !step.is_provisional);
-        // A new app cannot wait for its own address, nor a database for an app that comes after its migrations.
+        // Steps that need the address of a new app wait for the second pass. New apps do not wait, since creating them
+        // yields the address. Neither do databases, which migrations need before any app is created.
         let waits = |step: &Step| match step.entry.kind.id {
-            // An entry that waits may still use what is about to be removed.
+            // Removals wait too, because a postponed entry may still use what they remove.
             _ if step.action == Action::Remove => true,
             "app" => step.is_provisional && step.entry.live.is_some(),
             "database" => false,
@@ -142,11 +144,12 @@ impl Pusher<'_> {
             plan.steps.into_iter().partition(|step| step.action == Action::Remove);
         let (mut code, data): (Vec<_>, Vec<_>) =
             steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
-        // A made-up address may fail an app's health check, which must not keep the other apps from being created.
+        // Apps that use a placeholder address go last. That address may fail an app's health check, which must not keep
+        // the other apps from being created.
         code.sort_by_key(|step| (ALL.iter().position(|kind| kind.id == step.entry.kind.id), step.is_provisional));
         data.into_iter().try_for_each(|step| self.take(step))?;
         for migration in pending.migrations {
-            // An editor saves a migration long before it is finished.
+            // With --watch, migrations do not run, because a file is saved many times before it is finished.
             match asked.watch {
                 true => self.remark(&format!("warning: {} waits for a push without --watch", migration.path)),
                 false => self.migrate(migration)?,

@@ -21,7 +21,7 @@ use std::sync::{Arc, LazyLock};
 use tokio::runtime::{Handle, Runtime};
 use wire::{Error, Reason};
 
-/// The services that others call while they are being set up.
+/// The services that other services call while a push configures them.
 const NEIGHBOURS: [&str; 2] = ["db", "event"];
 const OFFLINE: Reason = Reason::forbidden("offline");
 
@@ -67,7 +67,7 @@ pub fn invent_issuer(api: &Api, issuer: String) {
     sandboxes["user"].answer_fetches(answer);
 }
 
-/// Answers for the token that pushes.
+/// The rehearsal's gateway. It checks scopes against those of the token that pushes, and answers reads of secrets.
 struct Pusher {
     scopes: Vec<String>,
     secrets: Secrets,
@@ -86,7 +86,7 @@ impl Gateway for Pusher {
     }
 }
 
-/// Checks scripts with the real engine. It accepts WebAssembly, which can take minutes to compile.
+/// Checks scripts with the real engine. WebAssembly is accepted unchecked, because it can take minutes to compile.
 struct Checker {
     real: Option<engine::SharedEngine>,
     runtime: Handle,

@@ -11,7 +11,7 @@ use service_support_guest::settings::SECRET_PREFIX;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// A shorter secret would match ordinary words of a message.
+/// Shorter secrets are not redacted from messages, because they would match ordinary words.
 const HIDDEN_BYTES_MIN: usize = 4;
 /// A part of a URL's path that is this long may be a key, as in Slack's webhooks.
 const KEY_BYTES_MIN: usize = 20;

@@ -72,7 +72,8 @@ pub(super) async fn send(call: &Call, service: &str, endpoint: &str, request: Va
     match (service, endpoint) {
         ("account", "ListTokens") => Ok(json!({ "tokens": [{ "id": "test" }] })),
         ("account", "CreatePublishableToken") => Ok(json!({ "secret": "test", "token": { "id": "test" } })),
-        // The cluster's tasks run within this one, and must not share its budget of operations.
+        // The simulated cluster's tasks run inside this Tokio task, so they must not be limited by its cooperative
+        // scheduling budget.
         _ => tokio::task::unconstrained(async { call(format!("{service}.{endpoint}"), request) }).await,
     }
 }

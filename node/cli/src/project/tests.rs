@@ -8,7 +8,8 @@ use super::*;
 use serde_json::{Value, json};
 use std::path::Path;
 
-/// The writing endpoints, of the services that have set-up, that act on data or are one-off operations.
+/// The write endpoints that have no place in a project file, because they act on data or are one-off operations. Only
+/// the services that a project file configures are listed.
 const NOT_SET_UP: [(&str, &str); 12] = [
     ("actor", "Call Send Signal Delete ReplayDeadLetters DeleteDeadLetters Rollback Take Commit"),
     ("app", "Reserve Rollback"),
@@ -29,12 +30,13 @@ const NOT_SET_UP: [(&str, &str); 12] = [
     ),
     ("workflow", "Start Signal Cancel Retry Delete"),
 ];
-/// In any other service, an endpoint whose name starts like this is taken for set-up, unless it is one of `DATA`.
+/// In any other service, an endpoint whose name starts with one of these verbs counts as configuration, unless it is
+/// listed in `DATA`.
 const SET_UP_VERBS: [&str; 7] = ["Set", "Configure", "Deploy", "Define", "Enable", "Install", "Register"];
 const DATA: [&str; 3] = ["cache.Set", "cache.SetMany", "secret.Set"];
 
 #[test]
-fn every_kind_of_set_up_has_a_place_in_the_file() {
+fn the_project_file_covers_every_configuration_endpoint() {
     let covered: Vec<&str> = ALL.iter().flat_map(|kind| kind.endpoints).copied().collect();
     let mut placeless = std::collections::BTreeSet::new();
     for endpoint in SERVICES.iter().flat_map(|service| service.endpoints()).filter(|one| !one.internal && !one.reads) {
@@ -98,7 +100,7 @@ fn unknown_keys_and_repeated_names_are_mistakes() {
         ("\n[function.a]", "2: function: unknown key; did you mean \"functions\"?"),
         ("[functions.abc]\n\nscope = []", "3: functions.abc.scope: unknown key; did you mean \"scopes\"?"),
         ("[topics.a]\ngroups = 1", "2: topics.a.groups: must be a table, as in [topics.NAME.groups.NAME]"),
-        ("[tables.a-b]\n[tables.A_B]", "2: tables.A_B: another entry has this name, apart from its spelling"),
+        ("[tables.a-b]\n[tables.A_B]", "2: tables.A_B: another entry has the same name in a different spelling"),
         ("name = 1", "1: name: must be a text of at most 64 bytes"),
     ] {
         assert_eq!(Entries::of(&parse(text)).mistakes, [format!("commons.toml:{mistake}")]);

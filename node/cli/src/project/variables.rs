@@ -28,7 +28,7 @@ fn each_text(value: &mut Value, edit: &mut dyn FnMut(&mut String)) {
 }
 
 /// Replaces the variables of an entry. `apps` are the names of the project's apps. Returns `false` if an app does not
-/// exist yet, so that a made-up address stands for its own.
+/// exist yet, in which case a placeholder address is used for it.
 pub fn expand(api: &Api, entry: &mut Entry, apps: &[&String]) -> Result<bool> {
     let mut is_final = true;
     for (key, value) in &mut entry.value {
@@ -52,7 +52,7 @@ pub fn restore(entry: &mut Object, apps: &[Value]) {
     for app in apps {
         let (url, variable) = (url(app), variable(&text(app, "name")));
         let mut edit = |text: &mut String| {
-            // The address may be only the start of another one.
+            // Do not replace the address where it is only a prefix of a longer address.
             let is_whole = |rest: &str| !rest.starts_with(|next: char| next.is_alphanumeric() || "-.:_".contains(next));
             let mut parts = text.split(&url);
             let first = parts.next().unwrap_or_default().to_string();

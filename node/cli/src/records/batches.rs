@@ -41,7 +41,7 @@ impl Tally {
     }
 }
 
-/// Consecutive rows. The tally has those among them that could not be read.
+/// A batch of consecutive rows. Rows that could not be read are recorded in `tally`.
 #[derive(Default)]
 pub struct Batch {
     pub rows: Vec<Row>,
@@ -143,7 +143,7 @@ fn identify(file: &str, repeats: &mut Repeats, line: u64, mut record: Record) ->
         Some(id) => id.as_str().ok_or("id: must be text or a number")?.to_string(),
         None => {
             let mut bytes = (key ^ u128::from(earlier)).to_be_bytes();
-            // RFC 9562 has version 8 for UUIDs of a custom make.
+            // Mark the UUID as version 8, which RFC 9562 reserves for custom formats.
             (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x80, bytes[8] & 0x3f | 0x80);
             let id = [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| sdk::hex(&bytes[part])).join("-");
             record.insert("id".into(), id.as_str().into());

@@ -39,7 +39,8 @@ pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), F
     let replaced = path.filter(|path| path.symlink_metadata().ok().is_none_or(|held| held.is_file()));
     let folder = replaced.map(|path| path.parent().filter(|folder| *folder != "").unwrap_or(Path::new(".")));
     let partial = folder.map(tempfile::NamedTempFile::new_in).transpose().map_err(failed)?;
-    // The header of a CSV file names the fields of all records, so they wait in a file until the last is known.
+    // A CSV header lists the fields of all records, so records are spooled to a temporary file until all have been
+    // read.
     let spool = || folder.map_or_else(tempfile::tempfile, tempfile::tempfile_in).map(BufWriter::new);
     let mut spool = (kind == FileFormat::Csv).then(spool).transpose().map_err(failed)?;
 
@@ -123,7 +124,8 @@ fn cell(value: &Value) -> String {
     }
 }
 
-/// Every text is quoted, because spreadsheets differ in the characters at which they start a new, unguarded cell.
+/// Formats a text cell. It is always quoted, because spreadsheets split on different delimiters, and a split could
+/// start a new cell without the apostrophe that guards against formulas.
 fn text_cell(text: &str) -> String {
     format!("\"{}{}\"", if needs_guard(text) { "'" } else { "" }, text.replace('"', "\"\""))
 }

@@ -23,7 +23,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let backup = restorer.open(None).await?;
     let located = match step(&backup.client, account, "db.LocateDatabase", json!({ "database": source })).await {
         Err(client::Error::Answered(error)) if error.reason == "restoring" => {
-            let advice = "choose an earlier moment with --at; `commons doctor` names that of an unfinished restore";
+            let advice = "choose an earlier time with --at; `commons doctor` shows the time of an unfinished restore";
             return Err(Failure::Run(format!("database {source} was being restored at {}: {advice}", backup.point)));
         }
         located => found(located)?,
@@ -34,7 +34,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let warning = format!("database {name} may refuse all calls");
     let writing = restorer.begin(backup.record(account, format!("database {normal}")), warning).await?;
     let begun = match live("db.BeginDatabaseRestore", json!({ "database": name, "replace": replace })).await {
-        // It has been created since it was looked for.
+        // Someone has created the database since the check above.
         Err(client::Error::Answered(error)) if error.reason == "already_exists" => {
             writing.finish(false).await?;
             return Err(Failure::Run(error.detail));

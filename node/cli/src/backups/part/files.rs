@@ -18,7 +18,7 @@ enum Outcome {
 
 pub async fn restore(restorer: &Restorer<'_>, prefix: &str) -> Result<Report, Failure> {
     let (account, given) = (restorer.account, restorer.name(prefix));
-    // A folder is restored as a folder.
+    // If the original prefix is a folder (it ends in a slash), the new prefix must be a folder too.
     let slash = if prefix.ends_with('/') && !given.ends_with('/') { "/" } else { "" };
     let new_prefix: &str = &format!("{given}{slash}");
     restorer.need_account().await?;
@@ -63,7 +63,7 @@ pub async fn restore(restorer: &Restorer<'_>, prefix: &str) -> Result<Report, Fa
     writing.finish(false).await?;
     report.lines.push(format!("files copied: {}", report.copied));
     if report.skipped > 0 {
-        report.lines.push(format!("files that exist, and that only --replace overwrites: {}", report.skipped));
+        report.lines.push(format!("existing files skipped (--replace overwrites them): {}", report.skipped));
     }
     if expired > 0 {
         report.lines.push(format!("files that have expired since then, and are left out: {expired}"));
@@ -85,7 +85,7 @@ async fn write(restorer: &Restorer<'_>, backup: &Backup, source: &str, name: &st
     let Some(head) = read("space.Head", json!({ "name": source })).await? else { return Ok(Outcome::Expired) };
     let file = &head["object"];
     let size = file["size"].as_u64().or_else(|| text(&file["size"]).parse().ok());
-    let size = size.ok_or_else(|| client::Error::Unreadable(format!("the file has the size {}", file["size"])))?;
+    let size = size.ok_or_else(|| client::Error::Unreadable(format!("invalid file size {}", file["size"])))?;
     let terms = json!({
         "visibility": file["visibility"], "content_type": file["content_type"], "metadata": file["metadata"],
         "ttl": file["ttl"], "replaces": restorer.asked.replace,

@@ -52,7 +52,7 @@ pub struct Part {
     /// Overwrite what exists under that name
     #[arg(long, requires = "account", conflicts_with = "data")]
     replace: bool,
-    /// Where to keep the restored copy meanwhile; it needs room for the whole cluster [default: $TMPDIR or /tmp]
+    /// Where to put the temporary restored copy; it needs room for the whole cluster [default: $TMPDIR or /tmp]
     #[arg(long, value_name = "DIR", requires = "account", conflicts_with = "data")]
     scratch: Option<PathBuf>,
 }
@@ -71,14 +71,14 @@ struct Report {
     paused: u64,
     /// The number of files or shared items, such as short links, that were left out because their names are in use.
     skipped: u64,
-    /// The number of rows or files that have expired since the point, by service.
+    /// The number of rows or files that have expired since the restore point, by service.
     expired: BTreeMap<String, u64>,
-    /// What was done, and what is left to do, for people.
+    /// Human-readable lines that say what was done and what is left to do.
     #[serde(skip)]
     lines: Vec<String>,
 }
 
-/// What every kind of restore works with.
+/// The state that all kinds of restore share.
 struct Restorer<'a> {
     origin: &'a Origin,
     asked: &'a Part,
@@ -140,7 +140,7 @@ impl Restorer<'_> {
         let point_ns = self.origin.restore_into(&scratch.data()).await?.point_ns;
         let (mut expired, lapsed) = (BTreeMap::new(), point_ns + 1..=SystemEnv.wall_ns());
         if let Some(is_wanted) = expiring {
-            // The node deletes expired rows as soon as it runs.
+            // Count the expired rows before the scratch node starts, because it deletes them as soon as it runs.
             let (prefix, data) = (keys::rows_within(Some(self.account)), scratch.data());
             let count = |key: &[u8], stored| {
                 if key.starts_with(&prefix)
@@ -163,7 +163,8 @@ impl Restorer<'_> {
         Ok(backup)
     }
 
-    /// Records that writing begins. If it does not finish, `state` is printed with the advice to repeat it.
+    /// Records in the cluster that the restore has begun to write. If it does not finish, `state` is printed with
+    /// the advice to run the command again.
     async fn begin(&self, record: RecordRestoreRequest, state: String) -> Result<Writing, Failure> {
         self.live.call(record.clone()).await?;
         let warning = format!("{state}; run this command again with {}", record.flags_to_repeat());
@@ -172,8 +173,8 @@ impl Restorer<'_> {
 }
 
 impl Backup {
-    /// Fails if the point lies within a restore of the account, which may have erased it. If the operator had put the
-    /// account back into service by then, the point has real data, and this only warns.
+    /// Fails if the account was itself being restored at the restore point, because its data may have been erased then.
+    /// If the operator had already put the account back into service, the data is real, and this only warns.
     async fn check_complete(&self) -> Result<(), Failure> {
         let (name, unfinished) =
             (&self.account.account, self.client.call(RestoresRequest::default()).await?.unfinished);
@@ -197,7 +198,7 @@ impl Backup {
         RecordRestoreRequest::default().account(account.into()).part(part).point(self.point)
     }
 
-    /// Begins the report. `what` names the result for people.
+    /// Creates the initial report. `what` is a human-readable name for what was restored.
     fn report(&self, account: &str, name: &str, what: &str) -> Report {
         let (point, expired) = (point(self.point.0), self.expired.clone());
         let lines = vec![format!("restored {what} to its state at {point}")];

@@ -89,7 +89,8 @@ pub(super) async fn check_copy(restorer: &Restorer<'_>, backup: &Backup) -> Resu
     Ok(())
 }
 
-/// Waits for the account's messages, because the parts of a table agree with its head only once those have arrived.
+/// Exports a page once the account has no messages in flight, because the parts of a table are consistent with its head
+/// only after those messages have arrived.
 async fn export_page(backup: &Backup, request: &ExportRequest) -> Result<ExportResponse, Failure> {
     let began = Instant::now();
     loop {
@@ -126,7 +127,7 @@ pub(super) async fn copy_rows(
         timers.extend(rows.extract_if(.., |row| row.table == TIMERS));
         import(rows).await?;
         if page.cursor.is_empty() {
-            // Timers continue the builds of indexes, and need all records.
+            // Import the timers last, because they resume index builds, which need all records.
             return import(timers).await.map(|_| copied);
         }
         request.cursor = page.cursor;

@@ -114,7 +114,7 @@ fn public_nodes(app: &Value) -> Option<Value> {
     text(app, "backend").rsplit_once("/apps/").map(|(url, _)| json!([url]))
 }
 
-/// Adds the repository, which a rehearsal does not use.
+/// Adds the repository's keys to `canonical`. They are missing there because a rehearsal does not use the repository.
 fn complete(entry: &mut Entry) {
     if !entry.value.contains_key("repo") {
         return;
@@ -154,7 +154,7 @@ fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
             entry.note.save(api)?;
         }
         if nodes.is_none() {
-            // Only an app that exists shows the cluster's public URL.
+            // The cluster's public URL can be read only from an existing app, so a new app is deployed first.
             let app = entry.live.as_ref().map_or_else(|| deploy(archive.clone()), |live| Ok(live.reply.clone()))?;
             nodes = public_nodes(&app);
         }
@@ -222,7 +222,8 @@ pub static DOMAINS: Kind = Kind {
     ..BASE
 };
 
-/// A rehearsal cannot verify a domain, so it returns nothing, and the entry is compared as it is.
+/// Reads an app's domains. A rehearsal cannot verify a domain, so it gets `None`, and the entry is compared
+/// as it is written in the file.
 fn read_domains(api: &Api, name: &str) -> Result<Option<Live>> {
     let app = if api.is_rehearsal() { None } else { get(api, name)? };
     Ok(app.map(|app| Live::of(&json!({ "domains": app["custom_domains"] }), &(DOMAINS.keys)())))
@@ -258,7 +259,8 @@ fn apply_domains(api: &Api, entry: &mut Entry) -> Result<()> {
         api.call("app.RemoveDomain", request(domain))?;
     }
     for domain in new.iter().filter(|domain| !old.contains(domain)) {
-        // A domain belongs to one app at a time, and the step of the app that loses it may come later.
+        // A domain belongs to one app at a time. Remove it from its old app now, because the push may update that app
+        // only later.
         if let Some(app) = entry.released.get(domain) {
             api.call("app.RemoveDomain", json!({ "name": app, "domain": domain }))?;
         }

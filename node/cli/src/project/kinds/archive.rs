@@ -64,7 +64,8 @@ pub fn with_client(archive: &[u8], config: &str) -> Result<Vec<u8>> {
     pack(&files)
 }
 
-/// Addresses one private file of the copy, or with an empty `piece` all of them.
+/// Returns the project and path of the private file that stores one piece of the archive's copy. With an empty `piece`,
+/// the path covers all pieces.
 fn address(app: &str, piece: impl std::fmt::Display) -> Value {
     json!({ "project": PREFIX, "path": format!("/apps/{app}/{piece}") })
 }

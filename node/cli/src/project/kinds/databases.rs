@@ -93,7 +93,7 @@ pub fn keep_indexes(table: &mut Object, old: &Value) -> Vec<String> {
     let name = |index: &Value| strings(&index["fields"]).join(",");
     let is_same = |a: &Value, b: &Value| {
         let [a, b] = [a, b].map(|index| name(index).replace([' ', '`', '"'], ""));
-        // An index can be read in both directions.
+        // An index can be scanned in both directions, so an all-ascending index equals the all-descending one.
         a == b || [(&a, &b), (&b, &a)].iter().any(|(up, down)| format!("{}desc", up.replace(',', "desc,")) == **down)
     };
     let mut kept = vec![];
@@ -111,7 +111,7 @@ pub fn keep_indexes(table: &mut Object, old: &Value) -> Vec<String> {
 fn check_change(entry: &mut Entry, _: &Context) -> Result<()> {
     let old = entry.old("tables").as_object().cloned().unwrap_or_default();
     for name in old.keys().filter(|name| entry.canonical["tables"].get(name).is_none()) {
-        entry.warnings.push(format!("tables.{name} is closed, and keeps its records until you call db.DropTable"));
+        entry.warnings.push(format!("tables.{name} is read-only, and keeps its records until you call db.DropTable"));
     }
     Ok(())
 }

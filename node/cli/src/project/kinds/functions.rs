@@ -89,7 +89,7 @@ pub fn deployment(entry: &Entry, name_field: &str) -> Value {
         env.entry(name).or_insert("".into());
     }
     request["env_vars"] = env.into();
-    // Without scopes, code would get those of whoever happens to push.
+    // Ask for `none` explicitly, because code that is deployed without scopes gets those of the token that pushes it.
     if request["scopes"].is_null() || (request["scopes"].is_array() && strings(&request["scopes"]).is_empty()) {
         request["scopes"] = json!(["none"]);
     }

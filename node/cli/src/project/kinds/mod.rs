@@ -55,9 +55,9 @@ pub struct Kind {
     pub path: &'static [&'static str],
     /// The paths below an entry that a pull writes as sections.
     pub sections: &'static [&'static [&'static str]],
-    /// The writing endpoints that the kind stands for. All are of one service.
+    /// The write endpoints that entries of this kind are applied with. They all belong to one service.
     pub endpoints: &'static [&'static str],
-    /// Returns the keys that an entry may have. With none, it may have any.
+    /// Returns the keys that an entry may have. An empty list allows any key.
     pub keys: fn() -> Vec<String>,
     /// Returns a part of a name as the service stores it.
     pub normal: fn(&str) -> String,
@@ -65,7 +65,7 @@ pub struct Kind {
     pub unreadable: &'static [&'static str],
     /// The keys whose values may name a secret, and are never shown.
     pub private: &'static [&'static str],
-    /// Returns the values, other than zero, of the keys that are left out.
+    /// Returns the default values of omitted keys. Defaults that are zero or empty are not listed.
     pub defaults: fn() -> Value,
     /// Whether an entry deploys code, which is slow to rehearse.
     pub has_code: bool,
@@ -75,18 +75,18 @@ pub struct Kind {
     pub list: fn(&Api) -> Result<Vec<Name>>,
     /// Returns those of the named entries that the account has.
     pub read: fn(&Api, &[Name]) -> Result<Lives>,
-    /// Reads the entry's files, and adds what the account has and must keep.
+    /// Reads the entry's files, and adds to the entry any existing settings of the account that the push must keep.
     pub prepare: fn(&mut Entry, &Context) -> Result<()>,
-    /// Adds what the rehearsal could not find out to `canonical`.
+    /// Completes the entry's `canonical` form with the values that the rehearsal could not determine.
     pub complete: fn(&mut Entry),
     /// Refuses a change that would lose something, or adds a warning.
     pub check_change: fn(&mut Entry, &Context) -> Result<()>,
-    /// Sets the entry up. In a rehearsal, it has no `live` and no `canonical`.
+    /// Creates or updates the entry in the account. In a rehearsal, the entry has no `live` and no `canonical`.
     pub apply: fn(&Api, &mut Entry) -> Result<()>,
     /// Removes an entry. Without this, an entry is removed by applying an empty one.
     pub remove: Option<fn(&Api, &Entry) -> Result<()>>,
-    /// Turns what `read` returned into the form of the file, and adds its files. The entry has a note only if it is as
-    /// a push has left it.
+    /// Converts what `read` returned into the form of the project file, and adds the entry's files. The entry has a
+    /// note only if it is unchanged since the last push.
     pub pull: fn(&Api, &mut Entry, &mut Files) -> Result<()>,
 }
 
@@ -133,14 +133,14 @@ impl Kind {
     }
 }
 
-/// An entry as the account has it.
+/// The current state of an entry in the account.
 #[derive(Clone, Debug, Default)]
 pub struct Live {
     /// The keys that the service returns, including those that have their default.
     pub value: Object,
     /// The service's reply.
     pub reply: Value,
-    /// It changes with every deployment.
+    /// The entry's version, which changes with every deployment.
     pub version: Value,
     /// The unreadable keys that are known to be set.
     pub hidden: Vec<&'static str>,
@@ -157,14 +157,15 @@ impl Live {
         Live { value, reply: reply.clone(), ..Live::default() }
     }
 
-    /// The digest leaves out the environment, whose values could be guessed from it. The version covers them.
+    /// Hashes the entry without its environment variables, whose values could be guessed from a hash. A change to them
+    /// still changes the version, which is hashed.
     pub fn digest(&self) -> String {
         let value: BTreeMap<_, _> = self.value.iter().filter(|(key, _)| *key != "env").collect();
         digest(json!([value, self.version]).to_string())
     }
 }
 
-/// An entry of the file, on its way to the account.
+/// An entry of the project file, with the state that a push collects while it plans and applies the entry.
 #[derive(Clone)]
 pub struct Entry {
     pub kind: &'static Kind,
@@ -210,16 +211,16 @@ impl Entry {
         self.value.get(key).unwrap_or(&Value::Null)
     }
 
-    /// Returns a key of what the account has.
+    /// Returns the value that `key` currently has in the account.
     fn old(&self, key: &str) -> &Value {
         self.live.as_ref().and_then(|live| live.value.get(key)).unwrap_or(&Value::Null)
     }
 
-    /// Warns of the unreadable keys that a pull cannot know.
+    /// Warns that a pull omits the keys that the service does not return, unless a push has recorded them.
     fn warn_of_unreadable(&mut self) {
         if !self.note.is_applied {
             self.warnings
-                .push(format!("these cannot be read, so add any that it has: {}", self.kind.unreadable.join(", ")));
+                .push(format!("these keys cannot be read; add any that are set: {}", self.kind.unreadable.join(", ")));
         }
     }
 
@@ -230,7 +231,8 @@ impl Entry {
         request
     }
 
-    /// Works like [`Entry::request`] for an endpoint that keeps the fields that are left out, by adding their defaults.
+    /// Works like [`Entry::request`], but also sends the defaults of omitted fields. It is for endpoints that would
+    /// otherwise keep the old values of those fields.
     fn complete_request(&self, field: &str) -> Value {
         let mut request = self.request(field);
         self.canonical.iter().for_each(|(key, value)| request[key] = value.clone());
@@ -238,7 +240,7 @@ impl Entry {
     }
 }
 
-/// The circumstances of a push.
+/// The connection and the options of a push.
 pub struct Context<'a> {
     pub api: &'a Api,
     pub account: &'a str,

@@ -74,7 +74,7 @@ fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
         rule
     };
     let (endpoint, rules) = (entry.kind.endpoints[0], entry.value.iter().map(rule).collect::<Vec<_>>());
-    // A rule that is tried alone can be named in the mistake.
+    // In a rehearsal, try each rule on its own first, so that an error can name the invalid rule.
     for rule in rules.iter().filter(|_| api.is_rehearsal()) {
         let named = |why| super::mistake(format!("{}: {}", rule["prefix"], detail(&why)));
         api.call(endpoint, json!({ "rules": [rule] })).or_else(named)?;

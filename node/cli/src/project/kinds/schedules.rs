@@ -56,7 +56,7 @@ fn check_change(entry: &mut Entry, context: &Context) -> Result<()> {
     let key = if has_content || !entry.note.is_applied {
         "and changes its signing key"
     } else {
-        "and any rotation of its key"
+        "and undoes any rotation of its key"
     };
     entry.warnings.push(format!("the job is replaced, which clears its list of runs {key}"));
     Ok(())

@@ -80,7 +80,8 @@ pub fn check_keys(place: &str, value: &Value, keys: &[&str]) -> Result<()> {
 
 fn apply_table(api: &Api, entry: &mut Entry) -> Result<()> {
     let wanted = entry.complete_request("table");
-    // A service's error does not always name the key, and the key decides the line of the mistake.
+    // Add the key to each error, because the reported line number is found from it, and a service's error does not
+    // always name it.
     let call = |key: &str, endpoint: &str, fields: &Value| {
         let mut request = fields.as_object().cloned().unwrap_or_default();
         request.insert("table".into(), wanted["table"].clone());

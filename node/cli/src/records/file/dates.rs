@@ -17,7 +17,7 @@ const DAY_FIRST: [&str; 2] = ["%d/%m/%Y", "%d-%m-%Y"];
 const MONTH_FIRST: [&str; 2] = ["%m/%d/%Y", "%m-%d-%Y"];
 const TIMES: [&str; 4] = ["%H:%M:%S%.f", "%H:%M", "%I:%M:%S %p", "%I:%M %p"];
 
-/// Returns the order under which alone `text` is a date.
+/// Returns day-first or month-first if `text` is a valid date in only one of the two orders.
 pub fn evidence(text: &str) -> Option<Order> {
     let (day, _) = split(text);
     match (parse(day, &DAY_FIRST), parse(day, &MONTH_FIRST)) {
