@@ -52,7 +52,8 @@ pub trait Dispatch: Send + Sync + 'static {
         self.call(call)
     }
 
-    /// Runs a handler, each of whose commands, queries and gathers takes one of `turns`.
+    /// Runs a handler. Each command, query and gather that it calls takes a permit from `turns` (see
+    /// [`crate::fairness`]).
     fn call_in_turns(&self, call: Call, _turns: Arc<Turns>) -> Pending {
         self.call(call)
     }

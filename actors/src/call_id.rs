@@ -14,7 +14,7 @@
 //! | [`Origin::Job`] | ` job ID`, or a guest's key | 7 days |
 //!
 //! The id of a handler's inner call is the handler's id, a space and a number, so it has the same origin. A guest's key
-//! does not show that a session or a job started the guest. Since format 5, a tag before the key says so.
+//! does not show whether a session or a job started the guest (a function or an app). Since format 5, a tag does.
 
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;

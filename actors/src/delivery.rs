@@ -103,7 +103,7 @@ impl Delivery {
         self.enqueue(self.local_receiver(&batch)?, batch, Box::new(move |ack| drop(sender.send(ack))));
         match tokio::time::timeout_at(deadline.into(), receiver).await {
             Ok(Ok(Some(ack))) => Ok(ack),
-            _ => Err(reasons::LEADER_LOST.refuse("leadership was lost on the way").with_outcome(Outcome::Unknown)),
+            _ => Err(reasons::LEADER_LOST.refuse("leadership was lost during delivery").with_outcome(Outcome::Unknown)),
         }
     }
 

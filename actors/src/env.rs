@@ -24,8 +24,8 @@ pub trait Env: Send + Sync + 'static {
         None
     }
 
-    /// The most messages of one chain that a shard delivers to itself without a commit in between. Simulations lower
-    /// it, so that they see messages in flight with a single group too.
+    /// The most messages in a row that a shard delivers to itself without a commit in between. Simulations lower this
+    /// limit, so that messages pass through the outbox even in a cluster with a single group.
     fn local_messages_max(&self) -> usize {
         LOCAL_MESSAGES_MAX
     }

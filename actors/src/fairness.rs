@@ -1,11 +1,11 @@
-//! Shrinks a busy account's share of the node while the calls of a modest account are slow.
+//! Shrinks a busy account's share of the node while the calls of a lightly loaded account are slow.
 //!
-//! An account has [`TURNS`] *turns*, and each of its commands, queries and gathers takes one while it runs, including
-//! those that its handlers make. An account that has recently run out of turns is *busy*, and every other account is
-//! *modest*. A call that finds no turn runs without one, unless a modest account is *delayed*: it has called recently,
-//! and one of its recent calls was slow. The call then waits for a turn, which keeps the runtime's queues short for
-//! that account. Busy accounts do not wait for each other, because their equal windows already share the node equally,
-//! and long queues make large batches.
+//! An account has [`TURNS`] permits, called *turns*. Each of its commands, queries and gathers takes one while it runs,
+//! including those that its handlers make. An account that has recently run out of turns is *busy*, and every other
+//! account is *modest*. A call that finds no turn runs without one, unless a modest account is *delayed*: it has called
+//! recently, and one of its recent calls was slow. The call then waits for a turn, which keeps the runtime's queues
+//! short for that account. Busy accounts do not wait for each other, because their equal limits on concurrent calls
+//! already divide the node equally, and long queues make large batches.
 //!
 //! No call fails here, and none can deadlock: after [`WAIT_MAX`] a call runs without a turn. Handlers and streams take
 //! no turn themselves, because they may spend a long time waiting for a message, a provider or a function.
@@ -16,16 +16,19 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 use wire::Kind;
 
-/// A quarter of the default window. Fewer turns shorten a modest account's wait, but cost the busy account more throughput.
+/// The number of turns of an account, which is a quarter of its default limit on concurrent calls. Fewer turns shorten
+/// a modest account's wait, but cost the busy account more throughput.
 pub const TURNS: usize = 32;
-/// A call that holds its turn for this long is slow. The limit is fixed, because an account that calls only during a
-/// flood never shows how fast it could be. Where every write takes this long, busy accounts give way to every writer.
+/// A call that holds its turn for this long is slow. The threshold is fixed, because an account that calls only during
+/// overload has no normal latency to compare with. On a cluster where every write takes this long, busy accounts yield
+/// to every modest account that writes.
 pub const SLOW: Duration = Duration::from_millis(5);
 /// The longest wait for a turn. It limits what a busy account loses when calls are slow because of disks or networks.
 pub const WAIT_MAX: Duration = Duration::from_millis(20);
-/// How long an account counts as calling after a call, and as busy after it ran out of turns.
+/// How long an account counts as active after a call, and as busy after it ran out of turns.
 const RECENT: Duration = Duration::from_millis(250);
-/// How long one slow call protects the account's later calls, which are fast because of that protection.
+/// How long busy accounts keep yielding to an account after one slow call. Its later calls may be fast only because
+/// they yield.
 const PROTECTED: Duration = Duration::from_secs(1);
 
 /// The two delayed accounts that called this node most recently, the latest first. Two entries are enough for any

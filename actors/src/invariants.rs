@@ -11,7 +11,7 @@ const OF_ACCOUNTS: [u8; 3] = [1, 4, 11];
 
 /// A timer fires at or after its due time, by the group's clock (P13).
 pub fn never_early(due: Time, now: Time) -> Result<(), String> {
-    if due <= now { Ok(()) } else { Err(format!("a timer rings {} ns early", due.0.abs_diff(now.0))) }
+    if due <= now { Ok(()) } else { Err(format!("a timer fired {} ns early", due.0.abs_diff(now.0))) }
 }
 
 /// A command changes only its caller's rows and shared rows, never those of another account.

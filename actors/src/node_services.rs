@@ -134,9 +134,10 @@ impl NodeServices for LocalNodeServices {
     }
 
     fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp> {
-        // Stamps only increase, so a stamp from a clock that is a day ahead would block all later stamps for a day.
+        // Refuse until the peers have confirmed this node's clock. Timestamps only increase, so one from a clock that
+        // is a day ahead would block all later ones for a day.
         let unset =
-            || reasons::CLOCK_OFF.refuse("no other node has agreed with this one's clock yet").retry_after_ms(100);
+            || reasons::CLOCK_OFF.refuse("no other node has confirmed this node's clock yet").retry_after_ms(100);
         let now = self.clock.now_after(wire::Rfc3339(0)).ok_or_else(unset)?;
         self.stamps.next(counter, unit, per_unit, now, || lock(&self.random).random())
     }

@@ -249,5 +249,5 @@ pub(crate) struct AuditStep {
 
 /// Encodes a request or response. A failure is a bug in this binary, and is reported as `not_run`.
 pub(crate) fn encode<T: Serialize>(value: &T) -> Result<bytes::Bytes, Error> {
-    codec::encode(value).map(Into::into).map_err(|e| reasons::PANICKED.refuse(format!("a message to a node: {e}")))
+    codec::encode(value).map(Into::into).map_err(|e| reasons::PANICKED.refuse(format!("cannot encode a message: {e}")))
 }

@@ -77,8 +77,8 @@ impl Actor for ShardActor {
         config: ActorConfig,
     ) -> Result<State, ActorProcessingErr> {
         let ActorConfig { shard, mailbox, clock, env, format, idle_timeout } = config;
-        // No clean-up is needed after a previous actor: the new actor's opening entry fences off the previous actor's
-        // speculative state.
+        // No clean-up is needed after a previous actor. The new actor's first log entry starts a new epoch, which
+        // invalidates the previous actor's speculative state.
         let events = Arc::new(EventQueue::default());
         let on_event = Arc::new({
             let events = events.clone();

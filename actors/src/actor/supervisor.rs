@@ -212,7 +212,7 @@ mod tests {
         assert_eq!(
             failed.restart_delay(began + FAILURE_WINDOW),
             Some(Duration::from_millis(1)),
-            "one at a time from then on"
+            "each further failure delays the restart until the next oldest failure has left the window"
         );
         assert_eq!((failed.count, failed.why.as_str()), (21, "still"));
     }

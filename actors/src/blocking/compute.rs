@@ -1,8 +1,8 @@
 //! The CPU pool that runs `cx.compute`. Both its threads and its queues are bounded, and no account can take all of
 //! either.
 //!
-//! Each service has its own queue, and one thread besides those that all services share. Slow work of one service, such
-//! as resizing pictures, therefore never makes another service's work, such as checking a password, wait for it.
+//! Each service has its own queue and one dedicated thread, in addition to the shared threads. Slow work of one
+//! service, such as resizing pictures, therefore never blocks another service's work, such as checking a password.
 
 use sdk::Result;
 use sdk::runtime::Work;
@@ -77,12 +77,12 @@ impl ComputePool {
         let new = || Queue { own_thread: Arc::new(Semaphore::new(1)), shares: BTreeMap::new() };
         let Queue { own_thread, shares } = queues.entry(service).or_insert_with(new);
         if shares.values().map(|share| share.tasks).sum::<usize>() >= TASKS_MAX {
-            return Err(full(format!("{TASKS_MAX} computations wait on this node")));
+            return Err(full(format!("{TASKS_MAX} computations are pending on this node")));
         }
         let new = || Share { tasks: 0, threads: Arc::new(Semaphore::new(self.threads_per_account)) };
         let share = shares.entry(account.clone()).or_insert_with(new);
         if share.tasks >= TASKS_PER_ACCOUNT {
-            return Err(full(format!("{TASKS_PER_ACCOUNT} computations of this account wait")));
+            return Err(full(format!("{TASKS_PER_ACCOUNT} computations of this account are pending")));
         }
         share.tasks += 1;
         Ok(Permit {

@@ -23,7 +23,7 @@ use wire::error::reasons;
 const SLOW: Duration = Duration::from_micros(500);
 /// How many runs after a slow one are expected to be slow too.
 const RUNS_AFTER_SLOW: u32 = 8;
-/// How many slow batches of shards may run at the same time. Each takes a thread, and a node has hundreds of shards.
+/// How many shards may run a slow batch at the same time. Each takes a thread, and a node has hundreds of shards.
 const SHARD_THREADS: usize = 32;
 
 /// Predicts from the recent runs of one kind of work whether the next will be slow.
@@ -76,8 +76,8 @@ pub(crate) fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     }
 }
 
-/// Like [`block_in_place`], but waits until fewer than [`SHARD_THREADS`] others run. The waiting takes no thread.
-/// `work` must not wait for another shard.
+/// Like [`block_in_place`], but first waits until fewer than [`SHARD_THREADS`] such calls are running. It occupies no
+/// thread while it waits. `work` must not wait for another shard.
 pub(crate) async fn block_for_shard<T>(work: impl FnOnce() -> T) -> T {
     static THREADS: Semaphore = Semaphore::const_new(SHARD_THREADS);
     let _permit = THREADS.acquire().await.expect("the semaphore is never closed");
@@ -119,7 +119,8 @@ mod tests {
         for _ in 0..SHARD_THREADS {
             starts.recv().await.unwrap();
         }
-        // This task is queued behind all shards, so each of them has started or waits when it has run.
+        // This empty task is queued behind the shards' tasks. Once it has run, every shard is running or waiting for a
+        // permit.
         tokio::spawn(async {}).await.unwrap();
         assert!(starts.try_recv().is_err());
         drop(releases);

@@ -18,8 +18,8 @@ use wire::error::reasons;
 pub(crate) const BUDGET_ROWS: usize = 64;
 /// A large row counts against the budget as several rows of this size.
 const BYTES_AS_A_ROW: usize = 4096;
-/// No row counts as more bytes than this, so that a read of two large rows and a few small ones stays within the budget.
-/// They would otherwise be read twice.
+/// No row counts as more bytes than this, so that a read of two large rows and a few small ones stays within the
+/// budget. Such a read would otherwise be discarded and repeated in the pool.
 const ROW_BYTES_MAX: usize = 26 * BYTES_AS_A_ROW;
 /// How many short reads may wait for the disk at the same time.
 const DISK_THREADS: usize = 32;

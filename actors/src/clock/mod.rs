@@ -118,7 +118,7 @@ impl Clock {
         Clock { started: monotonic_now(), state: Mutex::new(state), recorded: Mutex::new(recorded), env, peers }
     }
 
-    /// Raises the clock to the latest time that any replica on this node has recorded. It reads rows.
+    /// Raises the clock to the latest time that any replica on this node has recorded. This reads from storage.
     pub(crate) fn follow_replicas(&self) -> Result<(), storage::replica::Error> {
         let mut recorded = lock(&self.recorded);
         let (heartbeat_ns, result) = (recorded.heartbeat_ns, recorded.update());

@@ -116,12 +116,12 @@ impl ShardDriver {
         self
     }
 
-    /// Sets the cluster's active format for all commands that run from now on. Until then they see format 3.
+    /// Sets the cluster's active format for all commands that run from now on. The initial format is 3.
     pub fn set_format(&mut self, format: Format) {
         self.shard.set_format(format);
     }
 
-    /// Runs the waiting work, or opens the speculative state that it needs.
+    /// Runs the waiting work. If the shard is closed, this starts opening it instead.
     pub fn advance(&mut self, now: Now) {
         if self.config.inbox.is_empty() {
             return;
@@ -200,7 +200,7 @@ impl ShardDriver {
         let shard = &mut self.shard;
         let result = match &store {
             Some(store) => store.view(|rows| Ok(shard.settled(epoch, n, how, Some(&Committed(rows))))),
-            // If the replica was removed during an opening, there are no rows and the shard stays closed.
+            // If the replica was removed while the shard was opening, there are no rows and the shard stays closed.
             None => Ok(shard.settled(epoch, n, how, None)),
         };
         if let Err(error) = result.unwrap_or_else(|error| Err(engine_error(error))) {

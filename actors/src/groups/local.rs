@@ -88,7 +88,7 @@ impl LocalGroups {
             Pushed::Queued => {}
             Pushed::NeedsActor => service.start_actor(group, mailbox),
             Pushed::Full => {
-                let full = reasons::OVERLOADED.refuse("too many commands wait for this part of the service");
+                let full = reasons::OVERLOADED.refuse("too many commands are queued for this shard of the service");
                 span.end(Some(&full));
                 return Err(full.retry_after_ms(100));
             }
@@ -195,7 +195,8 @@ impl LocalGroups {
         let read = |store, now| std::future::ready(block_in_place(|| read_snapshot(&store, call, now, &reader)));
         let result = self.confirm(group, call, until, read).await;
         if self.pool.is_some() {
-            // Return to a worker thread. The runtime may have stopped meanwhile, and its timers would then panic.
+            // Yield, so that the task continues on a worker thread. The runtime may have stopped during the blocking
+            // read, and using its timers from this thread would then panic.
             tokio::task::yield_now().await;
         }
         result

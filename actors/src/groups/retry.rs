@@ -53,11 +53,11 @@ impl Failure {
         let unknown = |why: String| reasons::LEADER_LOST.refuse(why).with_outcome(Outcome::Unknown).retry_after_ms(200);
         let (error, retryable, free) = match error {
             PeerError::NotSent(why) => {
-                let error = reasons::NO_LEADER.refuse(format!("node {node} leads and cannot be reached: {why}"));
+                let error = reasons::NO_LEADER.refuse(format!("the leader, node {node}, cannot be reached: {why}"));
                 (error.retry_after_ms(200), true, true)
             }
             PeerError::Lost(why) => {
-                (unknown(format!("node {node} had the call, and the link to it broke: {why}")), true, false)
+                (unknown(format!("the connection to node {node} broke after the call was sent: {why}")), true, false)
             }
             PeerError::TimedOut if has_time_left => {
                 (unknown(format!("node {node} received the call and has stopped responding")), true, false)
@@ -188,7 +188,7 @@ impl<'a> Retries<'a> {
             None => return Ok(()),
             // Clients switch away from a node that answers `no_quorum`, but this node can still serve the other groups.
             Some(CutOff::Group) => reasons::NO_LEADER.refuse(format!(
-                "this node hears from no majority of the voters of group {}; other groups keep working. Run commons doctor",
+                "this node cannot reach a quorum of group {}; other groups keep working. Run commons doctor",
                 group.0
             )),
             Some(CutOff::Node) => reasons::NO_QUORUM

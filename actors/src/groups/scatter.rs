@@ -259,8 +259,8 @@ pub(crate) async fn run_concurrently<'a>(
     stream::iter(runs).buffer_unordered(CONCURRENCY).collect().await
 }
 
-/// Drops the result lines that cannot be on the page, so that they are not sent. A page holds at most `limit` lines
-/// from all groups together.
+/// Drops the list items ("lines") that cannot be on the page, so that they are not sent. A page holds at most `limit`
+/// items from all groups together.
 pub(crate) fn trim_lines(attempts: &mut [(GroupId, Attempt)], limit: usize, order: Order) {
     fn part((_, attempt): &mut (GroupId, Attempt)) -> Option<&mut sdk::runtime::Part> {
         match attempt {

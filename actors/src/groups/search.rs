@@ -71,7 +71,7 @@ impl NodeSearch {
         }
     }
 
-    /// Whether `node` is the leader and has not worked on the call yet, so that sending it there is not a retry.
+    /// Whether `node` is the leader and has not worked on the call yet, so that sending the call there is not a retry.
     ///
     /// Searching during an election empties the retry budget. If this attempt were charged too, the waiting calls would
     /// reach the new leader at only twenty a second.

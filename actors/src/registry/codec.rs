@@ -102,8 +102,8 @@ impl ServiceEntry {
     }
 }
 
-/// This is the JSON form that ingress uses. It tolerates differences in fields, because missing ones get their
-/// defaults.
+/// Converts a value to the JSON form that ingress uses. That form tolerates differences in fields, because missing ones
+/// get their defaults.
 fn to_json(schema: fn() -> Value, strict: Value) -> Body {
     Body::Json(wire::Bytes(wire::exact::print(Coercer::of(&schema()).render(strict).to_string()).into_bytes()))
 }

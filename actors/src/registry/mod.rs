@@ -23,7 +23,8 @@ pub(crate) struct ServiceEntry {
     pub supervisor: ActorRef<SupervisorMessage>,
     /// One mailbox for each data group.
     pub mailboxes: BTreeMap<GroupId, Arc<Mailbox>>,
-    /// The endpoints of `definition` by name. Its own lookup compares every name, and a service may have a hundred.
+    /// The endpoints of `definition` by name. A lookup in `definition` is a linear search, and a service may have a
+    /// hundred endpoints.
     endpoints: BTreeMap<&'static str, (Endpoint, Run)>,
     /// The schema hash of each endpoint, computed on first use.
     schema_hashes: BTreeMap<&'static str, OnceLock<u64>>,
@@ -69,8 +70,8 @@ impl ServiceRegistry {
         endpoint.map(|endpoint| endpoint.checked_key(&call.body)).transpose()
     }
 
-    /// Whether a public route leads to `endpoint`. These are the only internal endpoints that ingress may call, and it
-    /// finds them by route, never by name.
+    /// Whether a public route leads to `endpoint`. Ingress may call an internal endpoint only through such a route, and
+    /// never by name.
     pub(crate) fn has_public_route(&self, endpoint: &Endpoint) -> bool {
         self.get(endpoint.service)
             .is_some_and(|service| service.definition.routes().iter().any(|route| route.endpoint.name == endpoint.name))

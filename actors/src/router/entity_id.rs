@@ -15,8 +15,8 @@ use wire::rpc::RequestId;
 /// The longest entity id, in bytes.
 const ENTITY_BYTES_MAX: usize = 1024;
 
-/// The entity's id. A generated id is the same on every retry under one request id (P12). Without a `key`, it
-/// decodes the body to find it.
+/// Returns the entity's id. A generated id is the same on every retry under one request id (P12). If `key` is `None`,
+/// the key is decoded from the body.
 pub(super) fn of(call: &Call, key: Option<Key>, cluster_key: &[u8; 32], env: &dyn Env) -> Result<Arc<str>, Error> {
     match key.map_or_else(|| (call.endpoint.key_of)(&call.body), Ok)? {
         Key::Entity(key) if key.len() > ENTITY_BYTES_MAX => {

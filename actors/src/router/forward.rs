@@ -90,7 +90,8 @@ impl Forwarder {
                 continue;
             };
             let until = match kind {
-                // An internal stream answers a visitor, and is live only once its response is ready.
+                // An internal stream carries the response to an HTTP request for a public URL. It starts only once that
+                // response is ready, so it gets the call's whole time.
                 Kind::Stream if call.endpoint.name.starts_with('~') => call.deadline,
                 Kind::Local | Kind::Stream => retries.attempt_deadline(READ_ATTEMPT),
                 _ => call.deadline,

@@ -83,8 +83,8 @@ impl Gather<'_> {
         })
     }
 
-    /// The number of lines that the page needs, and their order. It is `None` for a page with an offset, which must not
-    /// end early.
+    /// The number of items that the page needs, and their order. Returns `None` if the request has an offset, because
+    /// such a page must not be cut short.
     fn lines_needed(&self, call: &Call) -> Option<(usize, Order)> {
         let (_, Run::Gather { wanted, order, .. }) = self.service.endpoint(call.endpoint.name).ok()? else {
             return None;
@@ -93,16 +93,16 @@ impl Gather<'_> {
     }
 }
 
-/// How many lines to read from each of `groups` at first. Entities are hashed to groups, so a group rarely has more than
-/// its mean share plus four standard deviations.
+/// How many items to read from each of `groups` at first. Entities are hashed to groups, so a group rarely has more
+/// than its mean share of the page plus four standard deviations.
 fn first_share(needed: usize, groups: usize) -> usize {
     let mean = needed.div_ceil(groups.max(1));
     mean + 4 * mean.isqrt() + 4
 }
 
-/// Marks the parts that were cut off at `share` lines as incomplete, and returns the groups that may have more lines
-/// for the page. The mark keeps the merge from skipping an unread line, even if a second read of other groups returns
-/// fewer lines.
+/// Marks each group's result as incomplete if it was truncated at `share` items, and returns the groups that may have
+/// more items for the page. The mark keeps the merge from skipping an unread item, even if a second read of other
+/// groups returns fewer items.
 fn mark_incomplete(results: &mut GroupResults, share: usize, needed: usize, order: Order) -> Vec<GroupId> {
     let mut parts: Vec<(GroupId, &mut Part)> = Vec::new();
     for (group, result) in results {
@@ -129,7 +129,8 @@ impl GroupOperation for Gather<'_> {
         self.read_part(group, call, until, usize::MAX)
     }
 
-    /// Reads a share of the page from each group, and then a whole page from those whose share was too small.
+    /// Reads a fraction of the page from each group, and then a whole page from the groups that may have more items for
+    /// it.
     fn run_each<'a>(&'a self, groups: Vec<GroupId>, call: &'a Call, until: Instant) -> BoxFuture<'a, GroupResults> {
         let read =
             move |groups, limit| run_concurrently(groups, move |group| self.read_part(group, call, until, limit));
@@ -162,7 +163,7 @@ impl GroupOperation for Gather<'_> {
 }
 
 fn not_a_gather() -> Error {
-    reasons::NO_SUCH_ENDPOINT.refuse("the endpoint is not a gather")
+    reasons::NO_SUCH_ENDPOINT.refuse("the endpoint does not list items from all groups")
 }
 
 #[cfg(test)]
@@ -202,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_page_reads_less_than_twice_its_lines() {
+    fn the_first_read_for_a_large_page_fetches_less_than_twice_the_page_size() {
         assert!((1001..2000).contains(&(16 * first_share(1001, 16))));
     }
 }

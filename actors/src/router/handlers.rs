@@ -45,7 +45,8 @@ pub(super) struct Handlers {
 }
 
 impl Handlers {
-    /// Runs the endpoint on this node. The calls that it makes go through `router`, and those of a handler take `turns`.
+    /// Runs the endpoint on this node. The calls that it makes go through `router`. If it is a handler, each call takes
+    /// a permit from `turns`.
     pub(super) async fn run(
         &self,
         router: &Router,

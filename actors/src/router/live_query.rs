@@ -98,7 +98,7 @@ impl LiveQueries {
         let (run, prefixes) = recording_prefixes(run.clone());
         let until = monotonic_now() + *timeout;
         loop {
-            // The watch keeps a change that happens from now on, so none is missed during the read.
+            // The watch records every change from now on, so none is missed during the read.
             watch.clear();
             let replica = entry.rows.get().ok_or_else(no_leader)?.replica();
             let is_trusted = trusted.contains(group, replica);
@@ -121,7 +121,8 @@ impl LiveQueries {
     }
 }
 
-/// Returns a query that does what `run` does, and the place where each run leaves the key prefixes that it read.
+/// Wraps `run` so that each run records the key prefixes that it read. Returns the wrapper and the cell that holds the
+/// prefixes.
 fn recording_prefixes(run: RunQuery) -> (RunQuery, Arc<Mutex<Option<Prefixes>>>) {
     let prefixes = Arc::new(Mutex::new(None));
     let recorded = prefixes.clone();

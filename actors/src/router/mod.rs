@@ -148,8 +148,8 @@ impl Router {
         WeakRouter(Arc::downgrade(&self.parts))
     }
 
-    /// Like [`Dispatch::call`], but internal endpoints are reachable too. Calls between services start here. The calls
-    /// that a handler makes take `turns`.
+    /// Like [`Dispatch::call`], but internal endpoints are reachable too. Calls between services start here. Each call
+    /// that a handler makes takes a permit from `turns`.
     async fn dispatch(&self, call: Call, key: Option<Key>, turns: Option<Arc<Turns>>) -> Result<Answer, Error> {
         let Parts { services, local, scatter, admission, entities, handlers, forwarder, system, .. } = &*self.parts;
         if call.endpoint.service == system::SERVICE {

@@ -36,7 +36,7 @@ enum EntityKind {
     Follow(Body, Duration),
 }
 
-/// The part of a `settles` call's time that is reserved for sending the response back.
+/// The time that is reserved for sending the response back, if the command waits for its saga (a `settles` command).
 const RESPONSE_RESERVE: Duration = Duration::from_millis(50);
 
 impl Router {
@@ -120,7 +120,7 @@ impl Router {
                 RunEntity::Follow(Follow { run, seen, timeout, trusted: TrustedReplicas::default() })
             }
             _ => {
-                let detail = format!("{} is of another kind on this node", endpoint.id());
+                let detail = format!("{} is a different kind of endpoint on this node", endpoint.id());
                 return Err(reasons::NO_SUCH_ENDPOINT.refuse(detail));
             }
         };

@@ -70,7 +70,7 @@ fn sweep_group(Parts { cluster, services, local, .. }: &Parts, group: GroupId, c
 }
 
 /// Caches when each service of one group next has work. Computing that takes four scans, and the result is valid until
-/// the service's high-water mark moves.
+/// the service's next log entry is applied.
 #[derive(Default)]
 struct WorkCache(BTreeMap<&'static str, NextWork>);
 

@@ -53,13 +53,13 @@ impl Watch<'_> {
         self.changed.notified().now_or_never();
     }
 
-    /// Returns once a followed row has changed since [`Watch::clear`].
+    /// Returns once a watched row has changed since [`Watch::clear`].
     pub(super) async fn changed(&self) {
         self.changed.notified().await;
     }
 
-    /// Follows the rows that the last read depended on, or the whole entity for `None`. If some of them were not
-    /// followed during that read, they may have changed unnoticed, which counts as a change.
+    /// Watches the rows that the last read depended on, or the whole entity for `None`. If some of them were not
+    /// watched during that read, they may have changed unnoticed, so a change is signalled.
     pub(super) fn follow(&mut self, prefixes: Option<Prefixes>) {
         let prefixes = prefixes.unwrap_or_else(|| vec![vec![]]);
         if prefixes == self.prefixes {

@@ -33,7 +33,8 @@ impl Batch {
         self.effects.stage(self.n, op);
     }
 
-    /// Takes the entry's operations: first the range deletions, and then the single keys that are newer than those.
+    /// Takes the entry's operations: first the range deletions, and then the operations on single keys that no later
+    /// range deletion covers.
     pub(super) fn take_ops(&mut self) -> Vec<storage::state::Op> {
         std::mem::take(&mut self.effects).into_ops().into_iter().map(stored).collect()
     }
@@ -79,7 +80,7 @@ mod tests {
     use rand::{Rng, SeedableRng};
 
     #[test]
-    fn the_last_operation_on_each_key_has_the_effect_of_them_all() {
+    fn keeping_only_the_last_operation_on_each_key_gives_the_same_rows() {
         for seed in 0..500 {
             let mut random = SmallRng::seed_from_u64(seed);
             let mut key = || Bytes::from(vec![random.random_range(0..8_u8)]);

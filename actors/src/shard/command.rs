@@ -69,7 +69,8 @@ impl Shard {
             key,
             place,
         });
-        // A session's new call has no record. Its slot may still hold that of a released call.
+        // Skip the lookup for a session's new call. It has no record, but its key may still hold the record of an
+        // earlier call that the client no longer waits for.
         if let Some(IdempotencyKey { key, hash, .. }) = once.as_ref().filter(|_| place.is_none_or(|at| at.is_taken)) {
             match self.find_record(&command, key, rows, now) {
                 Ok(None) => {}
@@ -130,7 +131,7 @@ impl Shard {
             match self.sessions.verdict(&command.account, client, n) {
                 SessionVerdict::Accept => {}
                 SessionVerdict::Answered => {
-                    let error = reasons::ID_REUSED.refuse("a late copy of a call that was answered");
+                    let error = reasons::ID_REUSED.refuse("this is a late duplicate of an already answered call");
                     // The record is gone, so it is unknown whether the call ran.
                     return Err(error.with_outcome(Outcome::Unknown));
                 }
@@ -187,7 +188,7 @@ impl Shard {
                     }
                     bytes => {
                         let id = command.endpoint.id();
-                        let detail = format!("{id} would change {bytes} bytes at once, of {EFFECTS_BYTES_MAX}");
+                        let detail = format!("{id} would change {bytes} bytes; the limit is {EFFECTS_BYTES_MAX}");
                         Err(reasons::TOO_LARGE.refuse(detail).at(&id))
                     }
                 }

@@ -1,8 +1,9 @@
 //! Finds the messages that were lost when a group lost its last writes (P31).
 //!
-//! Both ends of a channel skip numbers after a rebuild: the sender to a range that it has never used, and the receiver
-//! over messages that no longer exist. That would erase the difference between them, so each end stores a *skip row*
-//! with the numbers that it skipped from and to. An audit compares the two ends, with their skips, at any later time.
+//! Both ends of a channel skip message numbers after a rebuild: the sender to a range that it has never used, and the
+//! receiver over messages that no longer exist. Skipping would hide the mismatch between the two ends, so each end
+//! stores a *skip row* with the range that it skipped. An audit can compare the two ends, with their skips, at any
+//! later time.
 
 use super::batch::Batch;
 use super::outbox::{channel_prefix, encode, messages_between};
@@ -61,7 +62,8 @@ impl ChannelEnds {
     /// Returns the gaps of a channel. Its ends are not read at one instant, so this takes two readings, and compares
     /// each end only with a later reading of the other.
     pub(super) fn gaps(&self, earlier: &ChannelEnds, from: &ShardAddress, to: &ShardAddress) -> Vec<Gap> {
-        // A channel that has been idle since the loss has not skipped yet.
+        // A channel that has been idle since the loss has not skipped any numbers yet, so compute the range that it
+        // will skip.
         let current = if self.mark < earlier.deleted { self.mark..earlier.deleted } else { earlier.mark..earlier.mark };
         let is_recorded = self.receiver_skips.iter().any(|skip| skip.start == current.start);
         let skips = self.receiver_skips.iter().cloned().chain((!is_recorded).then_some(current));

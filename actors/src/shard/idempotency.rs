@@ -33,10 +33,11 @@ pub(crate) type CommandResult = Result<Bytes, Error>;
 pub(crate) struct IdempotencyRecord {
     /// A hash of the endpoint, entity and payload. A different call under the same id is rejected.
     pub(super) hash: [u8; 16],
-    /// The session's lowest outstanding number when this was written; 0 for a caller's id.
+    /// The lowest call number that the session still waited for when this was written; 0 for a caller's id.
     pub(super) low: u64,
     reply: StoredReply,
-    /// The number of a session's call, if its record has overwritten another and so has that one's key.
+    /// The number of a session's call. It is set only if the record has reused the key of an earlier call, because the
+    /// key then ends in a different number.
     #[serde(skip)]
     pub(super) call: Option<u64>,
 }
@@ -89,7 +90,7 @@ impl IdempotencyRecord {
         IdempotencyRecord { hash, low: 0, reply, call: None }
     }
 
-    /// Adds what the record of a session's call needs.
+    /// Adds the call numbers from `place`, if the call belongs to a session.
     pub(super) fn at(self, place: Option<Place>) -> IdempotencyRecord {
         let Some(Place { n, slot, low, .. }) = place else { return self };
         IdempotencyRecord { low, call: (n != slot).then_some(n), ..self }
@@ -184,7 +185,7 @@ pub(super) fn hash(command: &Command, cipher: &ReplyCipher, format: Format) -> [
     *whole.first_chunk().expect("SHA-256 has 32 bytes")
 }
 
-/// The key of this command's record, if it has a request id. A session's call has a `place`.
+/// The key of this command's record, if it has a request id. `place` is set if the call belongs to a session.
 pub(super) fn key(command: &Command, place: Option<Place>) -> Option<Bytes> {
     let (service, account) = (command.endpoint.service, command.account.as_ref());
     match place {
@@ -263,7 +264,7 @@ pub(crate) fn store(
         Some(call) => (WITH_CALL, codec::encode(&(call, record))),
         None => (1, codec::encode(record)),
     };
-    let payload = payload.map_err(|e| reasons::STORAGE.refuse(format!("a reply does not encode: {e}")))?;
+    let payload = payload.map_err(|e| reasons::STORAGE.refuse(format!("cannot encode a reply: {e}")))?;
     let due_ns = due.map_or(0, |due| due.0);
     let mut ops = Vec::with_capacity(2);
     if due_ns != 0 {

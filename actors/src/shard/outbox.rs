@@ -30,7 +30,7 @@ const ACKS_MAX: u64 = 2_000;
 const MESSAGES_MAX: usize = 256;
 const BATCH_BYTES_MAX: usize = 256 << 10;
 
-/// After its nth rebuild, a group numbers new messages starting from n times this value.
+/// After its nth rebuild from a lost quorum, a group numbers new messages starting from n times this value.
 const NUMBERS_PER_REBUILD: u64 = 1 << 40;
 
 /// All outgoing channels of a shard, in its speculative state.
@@ -133,7 +133,7 @@ impl Outbox {
         for end in to {
             if self.channels.get(&end).is_some_and(|channel| channel.backlog() >= BACKLOG_MAX) {
                 let detail =
-                    format!("{BACKLOG_MAX} messages wait for {} in group {} already", end.service, end.group.0);
+                    format!("{BACKLOG_MAX} messages are already queued for {} in group {}", end.service, end.group.0);
                 return Err(reasons::BACKLOG.refuse(detail).retry_after_ms(1000));
             }
         }
@@ -290,12 +290,12 @@ pub(super) fn end_of(rest: &[u8]) -> Result<ShardAddress, Error> {
 
 pub(super) fn encode<T: Serialize>(what: &T) -> Result<Bytes, Error> {
     let encoded =
-        codec::encode(what).map_err(|e| reasons::STORAGE.refuse(format!("a message does not encode: {e}")))?;
+        codec::encode(what).map_err(|e| reasons::STORAGE.refuse(format!("cannot encode a message: {e}")))?;
     Ok(encoded.into())
 }
 
 pub(super) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    let broken = |e| reasons::STORAGE.refuse(format!("a message's row does not decode: {e}"));
+    let broken = |e| reasons::STORAGE.refuse(format!("cannot decode a message's row: {e}"));
     codec::decode(bytes).map_err(broken).map_err(|error| error.with_outcome(Outcome::NotRun))
 }
 

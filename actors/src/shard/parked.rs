@@ -45,7 +45,7 @@ impl Parked {
     }
 }
 
-/// The id of a parked message, from which its row's key follows. Its text looks like
+/// The id of a parked message, from which its row's key is derived. Its text looks like
 /// `wallet.3.local.1764087565000000000.wallet.5.17`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct ParkedId {
@@ -227,7 +227,7 @@ pub(crate) fn unpark(id: &ParkedId, action: Unpark, service: Arc<Service>) -> Ru
 
 /// Rebuilds the parked command. Fails if this binary lacks its endpoint.
 fn message_to_resend(parked: &Parked, service: &Service) -> Result<runtime::Envelope, Error> {
-    let (letter, _) = parked.invocation().ok_or_else(|| reasons::STORAGE.refuse("a report was parked"))?;
+    let (letter, _) = parked.invocation().ok_or_else(|| reasons::STORAGE.refuse("a saga report cannot be resent"))?;
     let Some((endpoint, Run::Command(_))) = service.run(&letter.endpoint) else {
         let id = format!("{}.{}", service.name(), letter.endpoint);
         return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's binary has no command {id}")));

@@ -17,7 +17,7 @@ use wire::ids::GroupId;
 /// An upper bound for scans. The services and groups of a cluster cannot produce this many rows of one kind.
 const ROWS_MAX: usize = 1 << 20;
 
-/// The changes to make to each group's rows, and what remains lost.
+/// The changes to make to each group's rows, and the number of messages that cannot be recovered.
 #[derive(Default)]
 pub struct Reconciled {
     pub ops: BTreeMap<GroupId, Vec<Op>>,
@@ -25,7 +25,7 @@ pub struct Reconciled {
     pub lost: u64,
 }
 
-/// The channels between some groups.
+/// The state of both ends of each channel, as read from the groups' rows.
 #[derive(Default)]
 pub struct Channels(BTreeMap<(ShardAddress, ShardAddress), ChannelEnds>);
 
@@ -72,7 +72,8 @@ impl Channels {
         within.all(|(ends, before)| self.0.get(ends).is_none_or(|channel| channel.deleted >= before.last))
     }
 
-    /// Returns the gaps of all channels. `earlier` is a reading that ended before this one began.
+    /// Returns the gaps (lost messages) of all channels. `earlier` must have been read completely before `self` was
+    /// read.
     pub(crate) fn gaps(&self, earlier: &Channels) -> Vec<Gap> {
         let unused = ChannelEnds::default();
         let gaps = self.0.iter().map(|(ends, now)| now.gaps(earlier.0.get(ends).unwrap_or(&unused), &ends.0, &ends.1));

@@ -1,12 +1,13 @@
 //! Sessions of Rust clients: which idempotency records each has in this shard, and when they can be deleted.
 //!
-//! A client numbers its calls 1, 2, 3 and so on, and sends with each the lowest number that it still waits for. That
-//! *releases* the records below it. A session that is idle for ten minutes is deleted entirely. The state in memory is
-//! only an index of the rows, and is loaded whenever the shard opens.
+//! A client numbers its calls 1, 2, 3 and so on, and sends with each the lowest number that it still waits for, `low`.
+//! That *releases* the records of the calls below `low`. A session that is idle for ten minutes is deleted entirely.
+//! The state in memory is only an index of the rows, and is loaded whenever the shard opens.
 //!
-//! The key of a record ends with a number, its *slot*. A new slot is the number of its call. Since format 5 a later call
-//! overwrites a released record, which saves deleting it, and a sweep deletes those that no call has overwritten. Such a
-//! record also stores a lowest number above its slot, so the call of that number can never claim the slot again.
+//! The key of a record ends with a number, its *slot*. A record in a new slot uses the number of its call. Since format
+//! 5 a later call overwrites a released record, which saves deleting it, and a sweep deletes the released records that
+//! no call has overwritten. A record in a reused slot stores a `low` that is above the slot's number, so the slot's
+//! original call can never claim it again.
 
 use super::idempotency;
 use sdk::runtime::{Op, Order, Rows, keys, value::Value};
@@ -38,8 +39,8 @@ struct Session {
 #[derive(Clone, Copy)]
 struct Slot {
     number: u64,
-    /// A slot that was loaded is never reused. Splitting a group copies its sessions, and merging the groups again
-    /// would lose one of two different records in the same slot.
+    /// A slot that was loaded from stored rows is never reused. Splitting a group copies its sessions, and merging the
+    /// groups again would lose one of two different records in the same slot.
     is_reusable: bool,
 }
 
@@ -49,7 +50,7 @@ pub(super) struct Place {
     pub(super) client: u128,
     pub(super) n: u64,
     pub(super) slot: u64,
-    /// The lowest number that the client waits for, including what this call says.
+    /// The lowest call number that the client still waits for, updated with the value that this call carries.
     pub(super) low: u64,
     /// Whether the call has a record, staged or committed. This is exact, because the index starts with all rows and
     /// sees every change.
@@ -97,7 +98,7 @@ impl Sessions {
         }
     }
 
-    /// Returns the place of call `n`, with which the client says that it waits for nothing below `low`.
+    /// Returns where the record of call `n` is stored. `low` is the lowest call number that the client still waits for.
     pub(super) fn place(&self, account: &Arc<str>, client: u128, n: u64, low: u64) -> Place {
         let Some(session) = self.sessions.get(&(account.clone(), client)) else {
             return Place { client, n, slot: n, low, is_taken: false };
@@ -144,7 +145,7 @@ impl Sessions {
 }
 
 impl Session {
-    /// Forgets the calls below the lowest number, and returns those of their slots that cannot be reused.
+    /// Forgets the calls that the client no longer waits for, and returns those of their slots that cannot be reused.
     fn release(&mut self) -> Vec<u64> {
         let mut obsolete = Vec::new();
         while let Some(first) = self.rows.first_entry().filter(|first| *first.key() < self.low) {

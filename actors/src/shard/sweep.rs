@@ -57,8 +57,8 @@ impl Shard {
         self.sweeps.backlog.is_some_and(|backlog| backlog.after <= applied || backlog.written >= ROWS_MAX)
     }
 
-    /// Deletes expired rows, idle sessions and acknowledged messages. Returns `None` if there are none, or if a backlog
-    /// waits for an earlier sweep.
+    /// Deletes expired rows, idle sessions and acknowledged messages. Returns `None` if there are none, or if there is
+    /// a backlog and the previous sweep must be applied first.
     pub fn sweep(&mut self, rows: &dyn Rows, now: Now) -> Result<Option<Step>, Error> {
         let SpeculativeState::Open { term, epoch, proposed, .. } = self.view else { return Ok(None) };
         if self.sweeps.has_backlog() && !self.is_sweep_due() {

@@ -262,7 +262,7 @@ impl Shard {
                 Err(error) => Err(error),
             };
         }
-        unreachable!("the last try returns")
+        unreachable!("the loop returns on the last attempt")
     }
 }
 

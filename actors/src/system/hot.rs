@@ -135,7 +135,7 @@ mod tests {
         assert_eq!(
             (busiest.per_second, busiest.entity.as_str()),
             (10, "…"),
-            "and whose endpoints are sensitive has no name"
+            "the entity of a sensitive endpoint must be reported without its name"
         );
     }
 }

@@ -40,14 +40,14 @@ pub struct OutcomeRequest {
     pub id: String,
     /// forbid the id for all calls that have not run yet, so that the answer is final
     pub fence: bool,
-    /// only what this service did under it; empty = all services
+    /// only the calls that this service ran under the id; empty = all services
     pub service: String,
 }
 
 /// What happened to the calls.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct OutcomeResponse {
-    /// done: here are the replies; running: ask again; not_seen: none that this cluster knows of
+    /// done: the replies are in `calls`; running: ask again; not_seen: the cluster knows of no call with this id
     pub state: String,
     /// whether the answer is final: what is done stays done, and what was not seen will never run
     pub definite: bool,
@@ -109,7 +109,8 @@ async fn is_in_flight(system: &System, call: &Call, id: &str) -> bool {
 
 fn describe(system: &System, (service, endpoint, entity, result): RecordedCall) -> Result<CallOutcome, Error> {
     let known = system.services.endpoint(&service, &endpoint);
-    // An extension has its own records, and is reported under the name by which clients call it.
+    // A later version of an endpoint (an extension) has its own records, but is reported under the name by which
+    // clients call it.
     let endpoint = known.map_or(endpoint, |known| known.public_name().into());
     let (reply, error) = match (result, known) {
         (Ok(bytes), Some(known)) if !(known.internal && known.sensitive) => {

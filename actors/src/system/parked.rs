@@ -68,13 +68,13 @@ pub struct ParkedMessage {
     pub at: Rfc3339,
     /// when it was sent
     pub sent: Rfc3339,
-    /// the service that sent it; of one that was sent again, the receiver itself
+    /// the service that sent it; for a resent message, the receiving service
     pub from: String,
     /// the endpoint that refused it: `wallet.Finish`
     pub to: String,
     /// the entity it is for
     pub entity: String,
-    /// whose it is
+    /// the account that it belongs to
     pub account: String,
     /// whether it is an undo, which compensates for another message that was rejected
     pub undo: bool,
@@ -169,7 +169,7 @@ impl GroupOperation for ListParked<'_> {
     }
 }
 
-/// Has the leaders of their groups resend or drop the named messages.
+/// Resends or drops the listed messages, each on the leader of its group.
 pub(super) async fn unpark(system: &System, call: Call, action: Unpark) -> Result<Vec<u8>, Error> {
     let names = match action {
         Unpark::Retry => decode::<RetryParkedRequest>(&call.body)?.ids,
@@ -248,7 +248,7 @@ impl GroupOperation for UnparkMessages<'_> {
 
 fn describe(system: &System, ParkedRow { id, row }: ParkedRow) -> Result<ParkedMessage, Error> {
     let parked = read_parked(&row.0)?;
-    let (command, undo) = parked.invocation().ok_or_else(|| reasons::STORAGE.refuse(format!("{id} is a report")))?;
+    let (command, undo) = parked.invocation().ok_or_else(|| reasons::STORAGE.refuse(format!("{id} is a saga report")))?;
     let endpoint = system.services.endpoint(&id.service, &command.endpoint);
     Ok(ParkedMessage {
         at: Rfc3339(parked.at_ns),
@@ -277,8 +277,8 @@ fn parse_cursor(cursor: &str) -> Result<Option<ParkedId>, Error> {
     }
 }
 
-/// The last id of the page: all parts are complete up to it, and the messages up to it fit. `None` means that the page
-/// holds all remaining messages.
+/// The last id of the page. Every group has returned all of its messages up to this id, and they fit on the page.
+/// `None` means that the page holds all remaining messages.
 fn page_end(parts: &[&ParkedPart], limit: usize) -> Option<ParkedId> {
     let complete_to = parts.iter().filter_map(|part| part.complete_to.as_ref()).min();
     let rows = parts.iter().flat_map(|part| &part.rows);

@@ -22,8 +22,8 @@ pub const ENTITY_MAX: usize = COMMANDS_MAX / 2;
 pub const BYTES_MAX: usize = 16 << 20;
 /// One entity may have this many bytes waiting. A single larger command is accepted if the entity has no other.
 const ENTITY_BYTES_MAX: usize = BYTES_MAX / 2;
-/// The shard takes this much from one entity in one round, but at least one command. A command of another entity waits
-/// for that share, and not for the whole backlog.
+/// The limit on the commands that the shard takes from one entity in one round. It always takes at least one. A command
+/// of another entity then waits only for these, and not for the whole backlog.
 const ROUND_MAX: Load = Load { commands: 256, bytes: 256 << 10 };
 /// Once this many bytes of commands are waiting, a larger batch would be no more efficient.
 const BATCH_BYTES: usize = 64 << 10;
@@ -39,7 +39,7 @@ pub struct Mailbox {
 struct Inner {
     commands: VecDeque<Command>,
     bytes: usize,
-    /// What waits for each entity, by hash. Entities whose hashes collide share one limit.
+    /// The number and size of the waiting commands, by entity hash. Entities whose hashes collide share one limit.
     entities: BTreeMap<u64, Load>,
     /// Whether the last round left commands behind.
     has_backlog: bool,
@@ -58,7 +58,7 @@ struct Load {
 }
 
 impl Load {
-    /// Counts `command` if it is the first or stays within `limit`, and returns whether it did.
+    /// Adds `command` to the load if it is the first or the load stays within `limit`. Returns whether it was added.
     fn try_add(&mut self, command: &Command, limit: Load) -> bool {
         let more = Load { commands: self.commands + 1, bytes: self.bytes + command.size_bytes() };
         let fits = self.commands == 0 || more.is_within(limit);
@@ -178,7 +178,7 @@ impl Inbox for Mailbox {
     fn drain(&self) -> VecDeque<Command> {
         let mut inner = self.lock();
         let round = inner.take_round();
-        // A round without effects leads to no event, so nothing else would make the actor return for the rest.
+        // Wake the actor for the remaining commands. A round that writes nothing causes no event that would wake it.
         if inner.has_backlog && !inner.woken {
             inner.woken = inner.wake();
         }

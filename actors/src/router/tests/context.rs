@@ -46,7 +46,7 @@ macro_rules! release {
 release!(earlier,);
 release!(later, added);
 
-/// The first node has the later types, and only the third runs the service.
+/// Starts a cluster in which the first node has the later release's types, and only the third node runs the service.
 async fn mixed(format: Format) -> Cluster {
     let cluster = Cluster::of(|_, _| true, |node| if node == 1 { later::service() } else { earlier::service() }).await;
     cluster.meta.send_modify(|meta| {

@@ -149,8 +149,8 @@ async fn commands_with_large_effects_neither_stop_the_node_nor_block_each_other(
     // node.
     let error = test_node.call(big(300)).await.unwrap_err();
     assert!(error.is(&reasons::TOO_LARGE) && error.outcome == Outcome::NotRun, "{error:?}");
-    // These commands would not fit together either, if they were written in one loop iteration: 24 entities in four
-    // groups, 72 MB.
+    // Together these commands would not fit into a log batch either, if the log writer took them all at once: 24
+    // entities in four groups, 72 MB.
     test_node.syncs.slow_ms.store(20, Ordering::SeqCst);
     let calls = (0..24).map(|n| test_node.call(BigRequest { entity: format!("e{n}"), rows: 50, bytes: 60_000 }));
     for done in futures::future::join_all(calls).await {
@@ -206,7 +206,7 @@ async fn call_latencies(test_node: &TestNode, calls: usize) -> Vec<Duration> {
 }
 
 /// Entities whose commands panic a thousand times a second are quarantined, and other accounts are not affected. To
-/// measure what it costs them, run `PANICKING_CALLS=20000 cargo test --release --workspace --lib a_thousand_panics --
+/// measure their latency, run `PANICKING_CALLS=20000 cargo test --release --workspace --lib a_thousand_panics --
 /// --nocapture`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p2_a_thousand_panics_a_second_affect_only_their_own_account() {

@@ -1,4 +1,5 @@
-//! Tests that every kind of endpoint sees the cluster's active format, and that `_.Outcome` covers extensions.
+//! Tests that every kind of endpoint sees the cluster's active format, and that `_.Outcome` covers extensions, which
+//! are later versions of a released endpoint.
 
 use super::cluster::Cluster;
 use crate::system::outcome::OutcomeRequest;
@@ -82,7 +83,7 @@ async fn every_kind_of_endpoint_sees_a_new_format_without_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p6_an_outcome_reports_an_extension_under_its_public_name_and_a_fence_stops_it() {
+async fn p6_a_later_version_of_an_endpoint_is_reported_under_its_public_name_and_can_be_fenced() {
     let cluster = start().await;
     let write = |entity: &str| WriteV2Request { entity: entity.into(), note: "new".into() };
     cluster.once_at(2, write("e"), "k").await.unwrap();

@@ -5,7 +5,8 @@ use super::fixture::bump;
 use crate::test_service::*;
 use wire::ids::GroupId;
 
-/// Of groups 1 to 4: 1 and 2 on the first node, 3 on the second, 4 on the third.
+/// Whether `node` has a replica of `group`. The first node has groups 1 and 2, the second group 3, and the third group
+/// 4.
 fn apart(node: u64, group: GroupId) -> bool {
     node == group.0.saturating_sub(1).max(1)
 }
@@ -85,7 +86,7 @@ mod later {
         Gather   All(AllRequest)     -> AllResponse, page(names: Json, 10..100);
     }
 
-    /// For tests.
+    /// A request to add to a count, with the new field `times`.
     #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
     #[serde(default)]
     pub struct BumpRequest {
@@ -93,20 +94,20 @@ mod later {
         pub by: i64,
         pub times: Option<u8>,
     }
-    /// For tests.
+    /// A request to read a count.
     #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
     #[serde(default)]
     pub struct CountRequest {
         pub entity: String,
     }
-    /// For tests.
+    /// A count, with the new field `parity`.
     #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
     #[serde(default)]
     pub struct Counted {
         pub parity: u8,
         pub count: i64,
     }
-    /// For tests.
+    /// A request for a page of entity names.
     #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
     #[serde(default)]
     pub struct AllRequest {
@@ -114,11 +115,11 @@ mod later {
         pub cursor: String,
         pub order: String,
     }
-    /// For tests.
+    /// A page of entity names.
     #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
     #[serde(default)]
     pub struct AllResponse {
-        /// The same JSON, and other bytes.
+        /// This type has the same JSON form as in the earlier version, but a different binary encoding.
         pub names: Vec<Json>,
         pub cursor: String,
     }

@@ -15,7 +15,7 @@ mod api {
         Query Read(ReadRequest) -> ReadResponse, key entity;
     }
 
-    /// For tests.
+    /// A request to read one row `rows` times.
     #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
     #[serde(default)]
     pub struct ReadRequest {
@@ -23,7 +23,7 @@ mod api {
         pub rows: u32,
     }
 
-    /// For tests.
+    /// How many reads failed, and whether the test had allowed the scan to finish.
     #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
     #[serde(default)]
     pub struct ReadResponse {

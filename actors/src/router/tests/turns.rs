@@ -1,4 +1,4 @@
-//! Tests that the calls which a handler makes take their account's turns.
+//! Tests that the calls which a handler makes take their account's permits ("turns") for concurrent calls.
 
 use super::fixture::TestNode;
 use crate::call::Dispatch;
@@ -12,7 +12,7 @@ use wire::Kind;
 use wire::rpc::RequestId;
 
 #[tokio::test]
-async fn a_flood_of_handlers_makes_its_account_give_way() {
+async fn the_calls_of_a_busy_accounts_handlers_are_throttled_while_another_account_is_delayed() {
     let test_node = TestNode::start().await;
     tokio::time::pause();
     let delayed = Arc::new(DelayedAccounts::default());

@@ -202,7 +202,7 @@ fn p5_an_id_is_kept_until_the_end_of_its_origins_retention() {
 }
 
 #[test]
-fn p5_a_triggers_call_finds_the_record_that_it_stored_before_format_5() {
+fn p5_a_call_from_a_function_run_by_a_job_finds_the_record_stored_before_format_5() {
     let mut fixture = TestShard::new();
     fixture.call(&bump("e", 1), caller(" guest ab")).unwrap();
     assert_eq!(repeat(&mut fixture, &bump("e", 1), CallId::guest("ab", Origin::Job).into()).unwrap().count, 1);

@@ -53,7 +53,7 @@ fn rows_of_round_trip(seed: u64, is_local: bool) -> Vec<usize> {
 }
 
 #[test]
-fn a_local_chain_is_one_entry_without_rows_for_its_messages() {
+fn locally_delivered_messages_share_one_log_entry_and_are_not_stored() {
     // The entry holds the count, the idempotency record and the deletion of the saga.
     assert_eq!(rows_of_round_trip(ON, true), [3]);
     assert_eq!(rows_of_round_trip(ONE_MESSAGE, true), [5, 4]);
@@ -61,7 +61,7 @@ fn a_local_chain_is_one_entry_without_rows_for_its_messages() {
 }
 
 #[test]
-fn a_message_with_one_successor_sends_no_report() {
+fn a_message_that_sends_exactly_one_further_message_sends_no_saga_report() {
     // The second entry holds one message, its channel's row and the high-water mark. The third also deletes the first
     // message.
     assert_eq!(rows_of_round_trip(ON, false), [5, 3, 6]);

@@ -22,7 +22,7 @@ fn sweep(fixture: &mut TestShard) {
     }
 }
 
-/// Makes calls that are released eight at a time, and returns the number of row operations.
+/// Makes calls whose records the client releases eight at a time, and returns the number of row operations.
 fn operations(fixture: &mut TestShard, calls: std::ops::Range<u64>) -> usize {
     let call = |n| {
         let (proposed, _) = fixture.propose(&bump("e", 1), session(n, n / 8 * 8));
@@ -65,7 +65,7 @@ fn a_record_that_was_loaded_is_never_overwritten() {
     assert_eq!(fixture.rows.0.keys().filter(|key| before.contains_key(*key)).count(), 1, "only the count");
 }
 
-/// All calls have the same payload, so a call that got the record of another would get its count.
+/// All calls have the same payload, so a call that matched another call's record would return that call's count.
 #[test]
 fn p5_random_calls_retries_and_changes_of_leader_run_each_call_once() {
     for seed in 0..30 {
@@ -73,7 +73,7 @@ fn p5_random_calls_retries_and_changes_of_leader_run_each_call_once() {
         let (mut counts, mut low, mut told) = (BTreeMap::new(), 1, 1);
         for _ in 0..150 {
             low += random.random_range(0..4) / 3 * random.random_range(0..5);
-            // The call may be a late copy, which has an old number and an old lowest number.
+            // The call may be a late duplicate, in which both its own number and the lowest awaited number are old.
             let n = (low + random.random_range(0..12_u64)).saturating_sub(3).max(1);
             let said = low.min(n).saturating_sub(random.random_range(0..3));
             let id = session(n, said);

@@ -45,11 +45,11 @@ pub struct StoredResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "StoredBy")]
 pub struct ServiceUsage {
-    /// its name
+    /// the service's name
     pub service: String,
-    /// rows, those of indexes among them
+    /// the number of rows, including index rows
     pub rows: u64,
-    /// their keys and values
+    /// the total size of the rows' keys and values
     pub bytes: u64,
 }
 
@@ -63,7 +63,7 @@ pub struct EraseRequest {
     pub account: String,
 }
 
-/// Nothing is left.
+/// The result of an erase. The account has no data left.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct EraseResponse {
     /// rows that this call deleted
@@ -87,19 +87,19 @@ pub struct ExportRequest {
 /// A page of rows, from one snapshot of one group.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ExportResponse {
-    /// may be empty even though more pages follow
+    /// the exported rows; may be empty even though more pages follow
     pub rows: Vec<Portable>,
     /// pass it to get the next page; empty = this was the last page
     pub cursor: String,
     /// the secret key that decrypts the encrypted values in the rows
     pub key: Bytes,
-    /// rows that had expired by then are left out
+    /// when the page was read; rows that had expired by then are not exported
     pub now: Rfc3339,
-    /// on the first page: the account had undelivered messages from or to the service, which the rows do not show
+    /// set on the first page if the account had undelivered messages from or to the service, which are not exported
     pub under_way: bool,
 }
 
-/// Write rows of an export. `commons import` does it in the right order: keys, rows, timers.
+/// Write rows of an export. `commons import` calls this in the right order: keys, rows, timers.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ImportRequest {
@@ -109,16 +109,16 @@ pub struct ImportRequest {
     /// which service
     #[schemars(transform = NAME.on())]
     pub service: String,
-    /// the export's key: in a call without rows, while the account has none in this service
+    /// the export's encryption key; send it in a call without rows, before the account has any rows in this service
     pub key: Bytes,
-    /// as they were exported
+    /// the rows, as they were exported
     #[schemars(transform = ROWS.on())]
     pub rows: Vec<Portable>,
-    /// only check them, and write nothing
+    /// only check the rows, and write nothing
     pub dry_run: bool,
 }
 
-/// The rows are on a quorum's disks.
+/// The result of an import. The rows are on the disks of a quorum.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ImportResponse {
     /// shared entities that were skipped because another account owns their ids in this cluster

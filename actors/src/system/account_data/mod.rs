@@ -85,7 +85,8 @@ pub(super) async fn import(system: &System, call: Call) -> Result<Vec<u8>, Error
     encode(&AccountTasks::new(system, call, &request.account)?.import(request, Task::Import).await?)
 }
 
-/// Checks the limits even for a call that bypassed ingress, because the empty account name means all shared entities.
+/// Decodes the request, and checks its limits even if the call bypassed ingress, because an empty account name would
+/// select all shared entities.
 fn checked_request<R: DeserializeOwned>(call: &Call) -> Result<R, Error> {
     call.endpoint.check(&call.body)?;
     decode(&call.body)
@@ -101,7 +102,7 @@ struct AccountTasks<'a> {
 impl<'a> AccountTasks<'a> {
     fn new(system: &'a System, call: Call, account: &str) -> Result<AccountTasks<'a>, Error> {
         if account == SERVICE {
-            return Err(reasons::BAD_BODY.refuse("account: this name is the cluster's own"));
+            return Err(reasons::BAD_BODY.refuse("account: this name is reserved for the cluster"));
         }
         Ok(AccountTasks { system, call: Call { account: account.into(), stale_ok: false, ..call } })
     }
@@ -191,7 +192,7 @@ impl<'a> AccountTasks<'a> {
     async fn check_key(&self, request: &ImportRequest) -> Result<(), Error> {
         let ImportRequest { account, service, key, rows, dry_run } = request;
         if decode::<AccountKey>(&key.0).is_err() || !rows.is_empty() {
-            return Err(reasons::BAD_BODY.refuse("key: must be that of an export, in a call without rows"));
+            return Err(reasons::BAD_BODY.refuse("key: must be an export's key, sent in a call without rows"));
         }
         if !dry_run && self.run_everywhere(Task::CountRows).await?.counted.contains_key(service) {
             return Err(NOT_EMPTY.refuse(format!("account {account:?} has rows in {service} already")));
@@ -244,8 +245,8 @@ impl<'a> AccountTasks<'a> {
     }
 }
 
-/// Returns the group's position and the key in an export's cursor. Since format 5 it also holds the number of groups,
-/// because a restore can change that number.
+/// Returns the group's position and the key in an export's cursor. Since format 5 the cursor also holds the number of
+/// groups, because a restore can change that number.
 fn read_cursor(given: &str, groups: usize) -> Result<(usize, Bytes), Error> {
     let bytes = cursor::read(given)?;
     match decode::<(usize, Bytes, usize)>(&bytes) {
@@ -314,7 +315,7 @@ impl GroupOperation for RunStep<'_> {
 /// The service with this name, if its rows may be exported and imported.
 fn portable_service<'a>(system: &'a System, name: &str) -> Result<&'a ServiceEntry, Error> {
     if name == ACCOUNT_SERVICE {
-        return Err(reasons::BAD_BODY.refuse(format!("service: the rows of {ACCOUNT_SERVICE} stay in their cluster")));
+        return Err(reasons::BAD_BODY.refuse(format!("service: {ACCOUNT_SERVICE} cannot be exported or imported")));
     }
     system.services.matching(name)?.pop().ok_or_else(no_leader)
 }

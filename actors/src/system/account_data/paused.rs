@@ -52,7 +52,7 @@ api_types! {
         pub account: String,
     }
 
-    /// No timer of the account is paused.
+    /// The result of resuming. The account has no paused timers left.
     pub struct ResumeTimersResponse {
         /// The number of timers that were paused.
         pub timers: u64,

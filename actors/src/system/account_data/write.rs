@@ -53,8 +53,8 @@ pub(super) async fn erase(
     Ok(step)
 }
 
-/// Rows are deleted one by one and not as a range, because only a row reveals its index entries, whose keys also hold
-/// names.
+/// Finds the keys to delete. Rows are deleted one by one and not as a range, because a row's index entries can be found
+/// only from the row. Their keys contain the account's data too, such as names.
 fn find_deletions(
     system: &System,
     rows: &dyn Rows,
@@ -106,7 +106,8 @@ pub(super) async fn import(
     let run: RunCommand = Arc::new(move |tx, _| {
         if let Some(key) = &key {
             key.install(tx)?;
-            // Callers may hold versions that are newer than the export.
+            // Callers may have seen version numbers that are newer than the export. Starting a new history keeps those
+            // numbers from being used again.
             if tx.is_active(sdk::Format::V5) {
                 sdk::runtime::history::begin(tx);
             }

@@ -133,7 +133,7 @@ async fn audit_service(
         });
         let losses = match audited.await {
             Ok(Answer::Reply(reply)) => findings(handler, &account, &reply),
-            Ok(_) => Err(reasons::PANICKED.refuse(format!("{} gave no plain reply", handler.id()))),
+            Ok(_) => Err(reasons::PANICKED.refuse(format!("{} returned a stream or a stale reply", handler.id()))),
             Err(error) => Err(error),
         };
         match losses {

@@ -1,6 +1,6 @@
 //! `_.Losses` and `_.AcknowledgeLosses`: what was lost between groups when some of them lost their last writes (P31).
 //!
-//! A forced removal or a recovery takes each affected group back to a moment of its own. The leader of the first data
+//! A forced node removal or a recovery rolls each affected group back to a different time. The leader of the first data
 //! group then *audits* the cluster. It stores its findings in that group, where they stay until an operator
 //! acknowledges them.
 //!
@@ -39,7 +39,8 @@ api_types! {
     pub struct LossesRequest {
         /// The cursor of the previous page.
         pub cursor: String,
-        /// Whether to start an audit if the cluster has never had one. A recovery with release 0.1.1 or older needs it.
+        /// Whether to start an audit if the cluster has never had one. Set it after a recovery that was made with
+        /// release 0.1.1 or older.
         pub start: bool,
     }
 
@@ -59,10 +60,10 @@ api_types! {
     pub struct Loss {
         /// Its id, for `AcknowledgeLosses`.
         pub id: String,
-        /// `unrepaired` if an operator must correct the data, `repaired` if the audit has done so, or `messages` for a
-        /// gap between two groups.
+        /// `unrepaired` if an operator must correct the data, `repaired` if the audit has done so, or `messages` if
+        /// messages between two groups were lost.
         pub kind: String,
-        /// The account, or empty for a gap.
+        /// The account, or empty if the kind is `messages`.
         pub account: String,
         /// What happened.
         pub what: String,

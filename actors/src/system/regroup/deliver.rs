@@ -20,7 +20,7 @@ use storage::replica::{Applied, ReplicaStore, Round};
 use wire::Format;
 use wire::ids::{Index, Term};
 
-/// The longest chain of messages that is followed. It ends a service that sends itself messages for ever.
+/// The longest chain of messages that is followed, in case a service keeps sending messages to itself.
 const ROUNDS_MAX: usize = 100_000;
 
 struct Delivery<'a> {
@@ -36,7 +36,7 @@ struct Delivery<'a> {
 pub(super) fn all(groups: &Groups, services: &Services, key: [u8; 32], format: Format) -> Result<()> {
     let (mut senders, mut latest_ns) = (vec![], 0);
     for (group, store) in groups {
-        // Every shard that has written has a mark.
+        // Every shard that has ever written has a mark, which is the record of its last applied log entry.
         for (service, mark) in store.view(marks_in).map_err(engine_error)? {
             latest_ns = mark.now_ns.max(latest_ns);
             if read(store, |rows| has_pending_messages(rows, &service))? {
@@ -98,7 +98,7 @@ impl Delivery<'_> {
     }
 }
 
-/// Does for a shard what its Raft group would: applies the step's entry, and reports that.
+/// Stands in for the shard's Raft group: applies the step's entry, and reports the outcome to the shard.
 fn commit(shard: &mut Shard, store: &ReplicaStore, step: Step) -> Result<(), Error> {
     let (entry, replies) = match step {
         Step::Propose { entry, replies, .. } => (entry, replies),

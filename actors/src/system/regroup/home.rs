@@ -15,7 +15,7 @@ use wire::slot::{SLOTS, owner};
 pub(super) enum Home {
     Nowhere,
     In(GroupId),
-    /// The row names no entity, so every successor of its group needs it.
+    /// The row belongs to no entity, so it goes to every new group that takes over a part of its old group.
     Successors,
     /// The row may get another number at the end of its key, because several groups can have the same key.
     Renumbered(GroupId),
@@ -36,7 +36,7 @@ impl Layout<'_> {
         (1 + first * new / slots..=1 + last * new / slots).map(GroupId)
     }
 
-    /// Returns the home of a row of the old `group`. `docs/internals/storage.md` lists the tags of the keys.
+    /// Returns where a row of the old `group` goes. `docs/internals/storage.md` lists the tags of the keys.
     pub(super) fn home(&self, group: GroupId, key: &[u8]) -> Result<Home> {
         let service = || keys::service_of(key).ok_or_else(malformed);
         match key.first().ok_or_else(malformed)? {

@@ -26,7 +26,8 @@ use storage::state::{Batch, Op};
 use wire::error::reasons;
 use wire::ids::GroupId;
 
-/// The writer whose mark holds a group's history number as its epoch.
+/// The writer name under which a group stores its history number (see [`sdk::Read::history`]), in the epoch field of
+/// that writer's mark.
 const HISTORY: &str = "~history";
 
 /// The replica of each data group.
@@ -68,7 +69,7 @@ fn unsettled(why: &str) -> Error {
 }
 
 fn copy_group(group: GroupId, store: &ReplicaStore, new: &Groups, layout: &Layout<'_>) -> Result<()> {
-    // Marks have the tag 0.
+    // Skip tag 0. Its rows are the writers' marks, which `copy_marks` copies.
     let tags: Vec<_> = (1..u8::MAX).map(|tag| vec![tag]).collect();
     let mut from = Some(wire::Bytes::default());
     while let Some(at) = from {
@@ -103,8 +104,8 @@ fn unused_key(store: &ReplicaStore, key: &[u8]) -> Result<Bytes> {
     }
 }
 
-/// Gives each new group the latest time of each writer in its predecessors, so that no clock goes back (P13), and their
-/// highest history number.
+/// Copies the writers' marks. Each new group gets each writer's latest time among the old groups that it takes over
+/// from, so that no clock goes back (P13). It also gets the highest history number of those groups.
 fn copy_marks(old: &Groups, new: &Groups, layout: &Layout<'_>) -> Result<()> {
     let mut latest = BTreeMap::<(GroupId, String), (u64, i64)>::new();
     for (group, store) in old {

@@ -165,7 +165,7 @@ fn dead_letters_with_the_same_key_in_two_groups_both_survive_a_merge() {
 }
 
 #[test]
-fn messages_of_a_service_that_the_binary_lacks_stop_the_move() {
+fn regrouping_fails_on_messages_of_a_service_that_the_binary_lacks() {
     let mut source = Source::new();
     entities().for_each(|entity| source.run(PassRequest { entity, to: "end".into(), by: 1 }, RequestId::None));
     let refused = moved(&source.stored(), 3, &[]).unwrap_err();

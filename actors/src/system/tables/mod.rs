@@ -68,7 +68,7 @@ pub struct JobInfo {
     pub group: u64,
     /// the service that started it
     pub service: String,
-    /// whose it is
+    /// the account that it belongs to
     pub account: String,
     /// the entity it belongs to
     pub entity: String,
@@ -115,7 +115,7 @@ pub struct TimerInfo {
     pub group: u64,
     /// the service that set it
     pub service: String,
-    /// whose it is
+    /// the account that it belongs to
     pub account: String,
     /// the entity it belongs to
     pub entity: String,
@@ -127,11 +127,11 @@ pub struct TimerInfo {
     pub due: Rfc3339,
 }
 
-/// List the lanes on which messages wait, by sending service and group.
+/// List the lanes (message channels between two shards) on which messages wait, by sending service and group.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OutboxRequest {
-    /// only those that this service sends on; empty = all
+    /// only the lanes on which this service sends; empty = all
     pub service: String,
     /// most to return; 0 = 100
     #[schemars(transform = LIMIT.on())]
@@ -203,7 +203,7 @@ async fn read_page<T: DeserializeOwned>(
     // Reject a bad cursor before any group is asked.
     select.wanted().after()?;
     let _permit = system.table_permits.try_acquire().map_err(|_| {
-        let detail = format!("this node reads {CONCURRENT_PAGES} pages of system tables already");
+        let detail = format!("this node is already reading {CONCURRENT_PAGES} pages of system tables");
         reasons::OVERLOADED.refuse(detail).retry_after_ms(200)
     })?;
     let call = Call { body: encode(&select)?.into(), stale_ok: false, ..call };
