@@ -1,5 +1,6 @@
-//! Trains `spam`, and scores it and `sentiment` on texts they have not seen. `cargo xtask data spam sentiment` fetches the
-//! corpora and runs this; its figures go into the docs of `Classify` and `Analyze`.
+//! Trains the `spam` model, and measures the accuracy of `spam` and `sentiment` on texts that they were not trained on.
+//! `cargo xtask data spam sentiment` fetches the corpora and runs this program. Its figures go into the docs of
+//! `Classify` and `Analyze`.
 
 use sdk::Sandbox;
 use services::{sentiment, spam};
@@ -8,7 +9,8 @@ use std::path::Path;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
-/// The folders of the SpamAssassin public corpus. "Hard" wanted mail is mostly commercial newsletters.
+/// The folders of the SpamAssassin public corpus. "Ham" is legitimate mail, and "hard ham" is mostly commercial
+/// newsletters.
 const FOLDERS: [&str; 5] = ["spam-1", "spam-2", "easy-ham-1", "easy-ham-2", "hard-ham-1"];
 
 fn main() -> Result<()> {
@@ -21,7 +23,7 @@ fn main() -> Result<()> {
     }
 }
 
-/// Those to train on, and every fifth, which is held out.
+/// Returns a folder's mails as a training set and a test set. Every fifth mail goes into the test set.
 fn mails(folder: &Path) -> Result<[Vec<String>; 2]> {
     let mut files = fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
     files.retain(|file| file.extension().is_some_and(|ending| ending == "txt"));

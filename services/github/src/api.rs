@@ -32,7 +32,7 @@ pub const BAD_AUTHORIZATION: Reason = Reason::bad_request("bad_authorization");
 pub const BAD_REPO: Reason = Reason::bad_request("bad_repo");
 /// GitHub rejected the code or the token, or its user cannot access the installation.
 pub const NOT_ACCESSIBLE: Reason = Reason::forbidden("not_accessible");
-/// The account has no link, or none that reaches the repository.
+/// The account has no link to GitHub, or none with access to the repository.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 /// The account already has 20 links.
 pub const TOO_MANY_LINKS: Reason = Reason::conflict("too_many_links");
@@ -57,7 +57,7 @@ api_types! {
     /// The link is stored.
     pub struct AuthorizeResponse {}
 
-    /// Lists the repositories that your links reach.
+    /// Lists the repositories that your links to GitHub give access to.
     pub struct ListReposRequest {}
 
     /// The repositories, at most 1,000 for each link.
@@ -135,7 +135,7 @@ api_types! {
         /// The personal access token, if this is not an installation.
         #[schemars(transform = TEXT.on())]
         pub token: String,
-        /// Whether only `repos` may be read, because the installation belongs to somebody else than the linking user.
+        /// Whether only `repos` may be read, because the user who made the link does not own the installation.
         pub is_restricted: bool,
         /// The repositories that the user could read when the link was made.
         #[schemars(transform = REPOS.on())]

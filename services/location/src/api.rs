@@ -36,7 +36,7 @@ pub const HINTS: &[(Reason, &str)] =
 const ID: Bound = Bound::bytes(1, 256).missing(MISSING_ID, "Require Id");
 const WORD: Bound = Bound::bytes(0, 64);
 const TOPIC: Bound = Bound::bytes(0, 256);
-/// This limit refuses a timestamp given in milliseconds by mistake, which would make every later report count as late.
+/// This limit refuses a timestamp given in milliseconds by mistake, which would make every later report look outdated.
 const SECONDS: Bound = Bound::range(0, 9_999_999_999);
 const TTL: Bound = Bound::range(0, service_support_common::lifetime::SECS_MAX);
 const METADATA: Bound = Bound::entries(0, 8).names(&Bound::chars(1, 32)).each(&WORD);

@@ -1,4 +1,5 @@
-//! The released internal requests, with which a stream reads a topic and a consumer takes part in its group.
+//! The internal requests that predate format 4. A stream uses them to read a topic, and a consumer to take part in its
+//! group.
 
 use super::{ConsumeResponse, ID, NAME, OFFSET, SEQ, SEQS, TOPIC};
 use schemars::JsonSchema;
@@ -57,7 +58,7 @@ pub struct StateRequest {
     /// The name of the group.
     #[schemars(transform = NAME.on())]
     pub group: String,
-    /// Whether the consumer is full, so that new events do not concern it.
+    /// Whether the consumer already holds the most events that are allowed, so that it does not wait for new ones.
     pub full: bool,
 }
 

@@ -207,8 +207,8 @@ pub struct ConsumeRequest {
     pub reset: bool,
     /// Whether a group's event is finished only by `Ack`, instead of when it is taken.
     pub manual_ack: bool,
-    /// With `manual_ack`, how many seconds a consumer has for an event before it goes to another. The time starts when
-    /// the consumer finishes the previous event. The default is 30.
+    /// With `manual_ack`, how many seconds a consumer has to acknowledge an event before it goes to another consumer.
+    /// The time starts when the consumer finishes the previous event. The default is 30.
     #[schemars(transform = WAIT.on())]
     pub ack_wait: i64,
 }

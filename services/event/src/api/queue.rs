@@ -40,7 +40,7 @@ wire::api_types! {
 
     /// Gives a consumer more time for events that it is still working on.
     ///
-    /// The deadline is never brought forward. The consumer's other events stay with it for that long too.
+    /// The deadline never moves to an earlier time. The consumer also keeps its other events until the new deadline.
     pub struct ExtendRequest {
         /// The topic of the events.
         #[schemars(transform = TOPIC.on())]
@@ -51,10 +51,10 @@ wire::api_types! {
         /// The ids of the events.
         #[schemars(transform = IDS.on())]
         pub ids: Vec<String>,
-        /// The seconds from now until the attempt fails. The default is the time that the event was last given.
+        /// The seconds from now until the attempt fails. The default is the event's current `ack_wait`.
         #[schemars(transform = Bound::range(0, 43_200).on())]
         pub ack_wait: i64,
-        /// The running attempt. If it is set, an event that has moved on to another attempt is left alone.
+        /// The number of the attempt to extend. If it is set, an event that is in a different attempt is not extended.
         #[schemars(transform = OFFSET.on())]
         pub attempt: i32,
     }
@@ -183,7 +183,8 @@ wire::api_types! {
         #[schemars(transform = Bound::range(0, WEBHOOK_CONCURRENCY_MAX as i64).on())]
         pub concurrency: i32,
         /// The signing secret: `whsec_` and the base64 of 24 to 64 bytes. If it is left out, a new webhook gets a
-        /// random one and an existing webhook keeps its own. A replaced secret also signs for another 24 hours.
+        /// random one and an existing webhook keeps its own. For 24 hours after a secret is replaced, requests are
+        /// signed with both the old and the new secret.
         #[schemars(transform = Bound::bytes(0, 128).on())]
         pub secret: String,
         /// Whether to replace the secret with a random one.

@@ -2,7 +2,7 @@
 
 use super::{NAME, SEQ, TOPIC};
 
-/// What a workflow puts before its name when it watches a topic. The name of a function has no colon.
+/// The prefix that marks a topic's watcher as a workflow. It is unambiguous, because function names have no colon.
 pub const WORKFLOW_WATCHER: &str = "workflow:";
 
 wire::api_types! {

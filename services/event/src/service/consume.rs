@@ -168,7 +168,7 @@ impl Member {
                 next: state.next,
                 freed: state.freed,
             };
-            // The clock may have been set back.
+            // Cap the wait, because the clock may have been set back.
             let time = node.now().until(call_at).min(LEASE / 3);
             let Ok(reply) = out.unless_closed(self.cx.follow_for(request, &nothing, time)).await else {
                 return Ok(Err(Closed));
@@ -188,7 +188,8 @@ impl Member {
         Ok(Ok(()))
     }
 
-    /// Returns the limit that applies now. A node of release 0.1.1 knows none, and may lead the topic until format 5.
+    /// Returns the prefetch limit, or 0 until format 5 is active. Before then, the topic's leader may be a node of
+    /// release 0.1.1, which does not support the limit.
     fn prefetch(&self) -> i32 {
         if self.cx.is_active(Format::V5) { self.prefetch } else { 0 }
     }

@@ -36,7 +36,7 @@ impl GroupTx<'_, '_> {
     pub fn give_up(&mut self, member: &str, open: Open, failure: &Failure) -> Result<()> {
         self.release(member, &open)?;
         let Some(event) = read_event(self.tx, &self.group, open.seq)? else {
-            // The topic's retention ended during the event's only attempt.
+            // The event expired from the topic during its only attempt, so no copy of it exists.
             self.progress.gap = true;
             return Ok(());
         };

@@ -11,7 +11,7 @@ const TIMER: &str = "delayed";
 /// The most events that one command appends. The timer fires again at once if more are due.
 const APPENDED_MAX: usize = 256;
 
-/// The row exists while the topic has delayed events.
+/// The counters of the topic's delayed events. The row exists only while there are such events.
 pub static DELAYS: Row<Delays> = Row::new("delays");
 /// The id and content of the delayed events, by due time in nanoseconds and then in the order of their publishing.
 pub static DELAYED: Table<(i64, u64), (u128, News)> = Table::new("delayed").large();

@@ -117,8 +117,8 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         self.stored.is_some()
     }
 
-    /// Like `on`, but also opens a group that does not exist. Deleting a topic deletes its groups, whose consumers
-    /// continue with the first event of the new topic.
+    /// Like [`Self::on`], but also opens a group that does not exist. Deleting a topic deletes its groups, and their
+    /// connected consumers then continue with the first event of the recreated topic.
     pub fn on_any(tx: &'t mut Tx<'a>, topic: &str, group: &str) -> Result<Self> {
         let (log, group) = (tx.get_or_default(&TOPIC)?, group.to_string());
         let stored = tx.get_at(&GROUPS, &group)?;
@@ -195,7 +195,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
             let stored = self.tx.get_at(&HELD, &(self.group.clone(), member.to_string()))?.unwrap_or_default();
             self.held.insert(member.to_string(), (stored.clone(), stored));
         }
-        Ok(&mut self.held.get_mut(member).expect("it was just looked for").1)
+        Ok(&mut self.held.get_mut(member).expect("the entry was inserted above").1)
     }
 
     /// Returns the free events, oldest first.
@@ -207,8 +207,8 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         Ok(found.into_iter().map(|(_, open)| open).collect())
     }
 
-    /// Returns the event if `member` holds it. With an empty `member`, returns it if it is free, and with
-    /// [`NOBODY`] if it is waiting.
+    /// Returns the event `seq` if `member` holds it. An empty `member` searches the free events instead, and [`NOBODY`]
+    /// searches the waiting events.
     pub fn find(&mut self, member: &str, seq: u64) -> Result<Option<Open>> {
         match member {
             "" if self.progress.free == 0 => Ok(None),
@@ -235,8 +235,8 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         self.tx.set_timer(&name, now.plus(LEASE), LeaveRequest { topic, group, member, done: vec![] })
     }
 
-    /// Removes an event from its consumer, and releases its key if it was the last with that key. With an empty
-    /// `member`, removes it from the free events, and with [`NOBODY`] from the waiting ones.
+    /// Removes an event from its consumer, and releases the event's key if the consumer holds no other event with that
+    /// key. An empty `member` removes a free event instead, and [`NOBODY`] removes a waiting event.
     pub fn release(&mut self, member: &str, open: &Open) -> Result<()> {
         if open.ack_wait > 0 {
             self.tx.delete_at(&AWAITED, &(self.group.clone(), open.id))?;

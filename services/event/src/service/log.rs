@@ -26,8 +26,8 @@ const TRIM: &str = "trim";
 
 pub static TOPIC: Row<Log> = Row::new("topic");
 pub static EVENTS: Table<u64, Event> = Table::new("events").large();
-/// The sequence numbers of the events that were delayed, by id. Their ids are older than their positions in the log
-/// would suggest.
+/// The sequence numbers of the events that were delayed, by id. A search by the time in the id would miss these events,
+/// because they were appended after that time.
 pub static PLACES: Table<u128, u64> = Table::new("places").expiring();
 
 /// The extent of a topic: the events `first..next` are stored.

@@ -92,7 +92,7 @@ pub fn service() -> Service {
     )
 }
 
-/// Returns the service with only its rows.
+/// Returns the service with its rows registered, but without endpoints.
 pub fn without_endpoints() -> Service {
     Service::new("event", "Publish events to topics, consume live or replay")
         .category("messaging")

@@ -1,11 +1,13 @@
-//! Offers, which save the commit in which an idle consumer would ask for a new event.
+//! Offers: a new event is assigned to an idle consumer when it is published, which saves the commit in which the
+//! consumer would ask for it.
 //!
 //! A consumer with manual acknowledgement registers as a *recipient*. If a recipient holds nothing and its group has
 //! nothing else to deliver, the command that publishes an event also gives the event to that recipient. That is an
 //! *offer*, and the consumer reads it with a query. An offered event is held like any other.
 //!
-//! The recipient may have been lost before the offer. The offer is therefore *unconfirmed* until the consumer's next
-//! call, and an unconfirmed offer that passes its deadline is freed without counting as a failed attempt.
+//! The recipient may have died or disconnected before the offer. The offer is therefore *unconfirmed* until the
+//! consumer's next call, and an unconfirmed offer that passes its deadline is freed without counting as a failed
+//! attempt.
 
 use super::groups::{GROUPS, GroupTx, HELD, Open};
 use super::log::{EVENTS, TOPIC, to_response};
@@ -57,7 +59,7 @@ pub fn unregister(tx: &mut Tx, group: &str, member: &str) -> Result<Option<u64>>
     Ok(unconfirmed)
 }
 
-/// Offers the topic's newest event to one idle recipient of each group that would deliver it next.
+/// Offers the topic's newest event to one idle recipient in each group that has no earlier event to deliver.
 pub fn offer(tx: &mut Tx, newest: &Open) -> Result<()> {
     let Some(mut recipients) = tx.get(&RECIPIENTS)? else { return Ok(()) };
     let (topic, mut is_offered) = (tx.key().to_string(), false);

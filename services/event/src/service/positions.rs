@@ -1,13 +1,14 @@
 //! The *positions* by which triggers and streams remember how far they have read a topic.
 //!
-//! A position is normally an event's sequence number. A topic that has lost writes gives the lost numbers to new events,
-//! which a trigger in another group would then skip. So the positions of those events jump to the
-//! [history number](Read::history), while their sequence numbers stay consecutive.
+//! A position is normally an event's sequence number. If a topic loses writes, as in a restore, it reuses the lost
+//! sequence numbers for new events. A trigger whose position is stored in another Raft group would skip those events.
+//! Their positions therefore jump ahead to the [history number](Read::history), which is the time of the restore, while
+//! their sequence numbers stay consecutive.
 
 use sdk::Format;
 use sdk::prelude::*;
 
-/// The row exists only after a restore, a recovery or an import.
+/// The jumps in the topic's positions. The row exists only after a restore, a recovery or an import.
 pub static JUMPS: Row<Jumps> = Row::new("position_jumps");
 
 /// The sequence number and the position of the first event after each jump, oldest first.

@@ -19,7 +19,7 @@ use std::time::Duration;
 pub const NOBODY: &str = "~waiting";
 
 const DAY_SECS: u64 = 86_400;
-/// After a failure, the copy must last for as long as a dead letter and then for a week after its replay.
+/// How long the copy of a failed event is needed: the retention of a dead letter, plus a week after its replay.
 const COPY_NEEDED: Duration = Duration::from_secs(dead::KEPT_FOR.as_secs() + 7 * DAY_SECS);
 /// A copy lasts a little longer than needed, so that further failures rarely have to write it again.
 const COPY_KEPT: Duration = Duration::from_secs(COPY_NEEDED.as_secs() + DAY_SECS);
@@ -155,7 +155,7 @@ impl GroupTx<'_, '_> {
     }
 }
 
-/// Returns an event of the topic, or the group's copy if the topic has lost it.
+/// Returns an event of the topic, or the group's copy if the topic no longer has the event.
 pub fn read_event(rows: &impl Read, group: &str, seq: u64) -> Result<Option<Event>> {
     match rows.get_at(&EVENTS, &seq)? {
         None => rows.get_at(&COPIES, &(group.to_string(), seq)),

@@ -70,7 +70,8 @@ pub fn next_v2(tx: &mut Tx, req: NextV2Request) -> Result<NextV2Response> {
     let (more, full) = (given.is_full() && given.events.len() < want, waiting + given.events.len() >= capacity);
     let state = work.end()?;
     if full && req.prefetch > 0 {
-        // The consumer now waits until it holds fewer events. It would miss that if an offer filled the place at once.
+        // The consumer now waits until it holds fewer events. Stop its offers, because it would not notice the free
+        // capacity if an offer used it up at once.
         offers::unregister(tx, &group, &member)?;
     }
     let next = NextResponse { events: given.events, seqs: given.seqs, state, more, full };
@@ -272,7 +273,7 @@ pub fn extend(tx: &mut Tx, req: ExtendRequest) -> Result<ExtendResponse> {
         let until = work.tx.now().plus(Duration::from_secs(seconds.into()));
         let held = work.held(member)?;
         held.late = held.late.max(Some(until));
-        // The deadline starts anew when an older event is finished, and must then be as long.
+        // The deadline is recomputed from `ack_wait` when an older event is finished, so raise `ack_wait` too.
         for own in held.open.iter_mut().filter(|own| own.seq == open.seq) {
             own.ack_wait = own.ack_wait.max(seconds);
         }

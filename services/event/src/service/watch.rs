@@ -6,10 +6,11 @@ use crate::api::*;
 use sdk::Format;
 use sdk::prelude::*;
 
-/// The functions that wait for the topic's next event. Each is woken once, and watches again when it has caught up.
+/// The functions that wait for the topic's next event. Each is woken once, and registers again when it has caught up.
 pub static WATCHERS: Row<Vec<String>> = Row::new("watchers").large();
 
-/// The `function` service depends on this one, so its request is declared here again. Messages are JSON.
+/// A copy of the `function` service's `Wake` request, which cannot be imported because that service depends on this
+/// one. Messages are JSON, so the copy is compatible.
 mod function {
     wire::endpoints! { function:
         internal Command Wake(WakeRequest) -> super::LeaveResponse, key name;
@@ -25,7 +26,7 @@ mod function {
     const _: fn() -> Vec<wire::Endpoint> = endpoints;
 }
 
-/// The same holds for the `workflow` service.
+/// A copy of the `workflow` service's `Wake` request, which cannot be imported for the same reason.
 mod workflow {
     wire::endpoints! { workflow:
         internal Command Wake(WakeRequest) -> super::LeaveResponse, key name;
@@ -52,7 +53,7 @@ pub fn watch(tx: &mut Tx, req: WatchRequest) -> Result<LeaveResponse> {
     Ok(LeaveResponse {})
 }
 
-/// Wakes and forgets the functions that watch this topic.
+/// Wakes the functions that watch this topic, and clears the list of watchers.
 pub fn wake_all(tx: &mut Tx) -> Result<()> {
     let watchers = if tx.is_active(Format::V4) { tx.get(&WATCHERS)? } else { None };
     let Some(watchers) = watchers else { return Ok(()) };

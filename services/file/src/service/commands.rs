@@ -100,7 +100,7 @@ fn check_version(tx: &Tx, path: &String, version: i64) -> Result<()> {
     }
 }
 
-/// Replaces the file's content, and also its description if `given` is set.
+/// Replaces the file's content, and also its creation time and metadata if `given` is set.
 fn keep(tx: &mut Tx, path: String, blob: Blob, given: Option<(Time, BTreeMap<String, String>)>) -> Result<i64> {
     let (old, now) = (tx.get_at(&FILES, &path)?, tx.now());
     if let Some(old) = &old {

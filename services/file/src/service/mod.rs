@@ -74,7 +74,7 @@ fn examples(service: Service) -> Service {
             UploadResponse { received: 3, digest, version: 1 },
         )
         .stream_example(
-            "Download them but for the first",
+            "Download a file from its second byte",
             DownloadRequest { project: project(), path: bin(), from: 1, ..Default::default() },
             vec![DownloadResponse { size: 3, version: 1, content: Bytes(vec![2, 3]) }],
         )

@@ -33,7 +33,7 @@ pub fn service() -> Service {
             json!({"symbol": "GBPUSD", "price": 1.333333333, "effective_date": "2026-03-16", "source": "frankfurter"}),
         )
         .json_example::<HistoryRequest>(
-            "Compare Monday with Friday",
+            "Get the change from Friday's rate to Monday's",
             json!({"symbol": "EURUSD"}),
             json!({"symbol": "EURUSD", "open": 1.161, "close": 1.152, "high": 1.161, "low": 1.152,
                 "date": "2026-03-16", "indicative": true, "source": "frankfurter"}),

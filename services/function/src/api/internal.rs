@@ -79,7 +79,7 @@ api_types! {
         pub region: String,
     }
 
-    /// What calls a function, apart from `Call`.
+    /// The ways in which a function is invoked, apart from `Call`.
     pub struct Triggers {
         /// The schedule, if any.
         #[schemars(transform = TEXT.on())]
@@ -87,7 +87,7 @@ api_types! {
         /// The topic, if any.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
-        /// The position at which a new topic starts.
+        /// The position in the topic after which delivery starts, if the topic has changed.
         #[schemars(transform = NUMBER.on())]
         pub after: u64,
         /// Whether the public URL is off.
@@ -177,12 +177,12 @@ api_types! {
         pub name: String,
     }
 
-    /// Starts to deliver the topic's events. The `event` service sends this when there are some.
+    /// Starts to deliver the topic's events. The `event` service sends this when the topic has new events.
     pub struct WakeRequest {
         /// The function's name.
         #[schemars(transform = ID.on())]
         pub name: String,
-        /// The error of a delivery that broke off, after which the next one waits.
+        /// The error of the previous delivery job, if it failed. The next delivery is then delayed.
         #[schemars(transform = WHY.on())]
         pub why: String,
     }
@@ -224,7 +224,7 @@ api_types! {
         pub account: String,
     }
 
-    /// Keeps or frees a public id.
+    /// Marks a public id as in use, or releases it.
     pub struct BindRequest {
         /// The id.
         #[schemars(transform = ID.on())]

@@ -74,7 +74,7 @@ const NAME: Bound = Bound::bytes(1, 72).missing(MISSING_NAME, "Missing name");
 const PUBLIC_ID: Bound = Bound::bytes(1, 72).missing(MISSING_NAME, "missing id");
 const SOURCE: Bound = Bound::bytes(0, SOURCE_BYTES_MAX);
 const TEXT: Bound = Bound::bytes(0, 1024);
-/// It leaves room for the suffix of the dead-letter topic.
+/// This limit leaves room for the suffix `.dead` of the dead-letter topic.
 const TOPIC: Bound = Bound::bytes(0, 250);
 const VERSION: Bound = Bound::range(0, i32::MAX as i64);
 const REQUEST: Bound = Bound::bytes(0, BODY_BYTES_MAX);
@@ -270,7 +270,8 @@ api_types! {
         #[schemars(skip)]
         pub context: Context,
         /// Whether the reply gets the field `status` beside `response`, even if that status is 400 or more. By default
-        /// such a status is the error `function_failed`. For an end user, one of 500 or more remains that error.
+        /// such a status causes the error `function_failed`. An end user still gets that error for a status of 500 or
+        /// more.
         pub any_status: bool,
     }
 
@@ -279,8 +280,8 @@ api_types! {
         /// The JSON object that it responded with. Any other value or text is under `result`.
         pub response: JsonObject,
         /// The status that it responded with. It is present only with `any_status`.
-        // A field of the schema would be added to every reply. An extension would rename the internal endpoint for end
-        // users, which nodes of two releases must agree on.
+        // The field is not in the schema, because every reply would then include it. Adding it with `extends` would
+        // rename the internal endpoint for end users, and nodes of two releases must agree on that name.
         #[serde(skip_serializing_if = "Option::is_none")]
         #[schemars(skip)]
         pub status: Option<i32>,

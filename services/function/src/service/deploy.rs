@@ -86,7 +86,8 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     apply(&cx, &req.context, change, &req.source, Some(&old)).await.map(|()| UpdateResponse {})
 }
 
-/// Checks and stores a version. Its code is `source`, the upload or repository that `change` names, or else that of `old`.
+/// Checks and stores a version. The code comes from `source`, or from the upload or repository that `change` names. If
+/// there is none, the version keeps the code of `old`.
 async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str, old: Option<&Loaded>) -> Result<()> {
     let language = language(&change.settings.runtime).ok_or_else(|| unsupported(&change.settings.runtime))?;
     if !source.is_empty() && !change.upload.is_empty() {

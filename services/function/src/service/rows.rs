@@ -27,7 +27,7 @@ pub struct Record {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct StoredVersion {
-    /// The code, which stays under [`UPLOADS`]. Versions that differ only in their settings share it.
+    /// The code, which remains stored in [`UPLOADS`]. Versions that differ only in their settings share it.
     pub code: Blob,
     /// The sealed settings, whose environment may hold secrets.
     pub settings: Bytes,

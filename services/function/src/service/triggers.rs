@@ -1,8 +1,9 @@
 //! Calls a function on a schedule, and for the events of a topic.
 //!
-//! A function keeps its own position in the topic. While it has handled every event, it only *watches* the topic, which
-//! is cheap: the `event` service sends `Wake` with the next event. `Wake` starts the job `Consume`, which passes
-//! events to the function in order and ends with `Advance`. That command watches again, or sets a timer for a retry.
+//! A function keeps its own position in the topic. Once it has handled every event, it only *watches* the topic, which
+//! is cheap: the `event` service sends `Wake` when the next event arrives. `Wake` starts the job `Consume`, which
+//! passes events to the function in order and ends with `Advance`. That command renews the watch, or sets a timer for a
+//! retry.
 
 use super::invoke;
 use super::rows::{FUNCTION, Record};
@@ -24,7 +25,8 @@ use wire::Outcome;
 const SCHEDULE: &str = "schedule";
 /// The name of the topic's timer and job.
 const EVENTS: &str = "events";
-/// The timer that watches the topic again. An import or a lost group can leave the topic without its watcher.
+/// The name of the timer that periodically renews the function's watch on its topic. The topic can lose its list of
+/// watchers in an import, or when its Raft group is lost.
 const REWATCH: &str = "rewatch";
 const REWATCH_AFTER: Duration = Duration::from_secs(3600);
 /// The most events that one job delivers.
@@ -32,7 +34,8 @@ const BATCH_MAX: usize = 32;
 /// The delay before the next try if the function could not be started.
 const BLOCKED_WAIT: Duration = Duration::from_secs(3);
 const SUSPENDED: &str = "account_suspended";
-/// The delay in a suspended account. It is long, because an export needs the account's timers to stand still.
+/// The delay before the next try if the account is suspended. It is long, because an export of the account has to read
+/// this service's rows again whenever a timer fires meanwhile.
 const SUSPENDED_WAIT: Duration = Duration::from_secs(300);
 
 /// Makes `new` the function's triggers. An unchanged schedule keeps its timing, and an unchanged topic keeps its
@@ -50,7 +53,7 @@ pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
         tx.cancel_timer(EVENTS)?;
         return watch(tx, record);
     }
-    // A function that an earlier release deployed lacks this timer.
+    // Set the `REWATCH` timer here too, because a function that an earlier release deployed does not have it.
     rewatch_later(tx, record)
 }
 
@@ -127,14 +130,14 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
     job.call(progress).await.map(drop)
 }
 
-/// Fails if the account is suspended, in which case every call of the function would fail and use up the event.
+/// Fails if the account is suspended. Every call of the function would then fail, and use up the event's attempts.
 async fn check_not_suspended(cx: &Cx, name: &str) -> Result<()> {
     let Some(gateway) = cx.node_context().resource::<SharedGateway>() else { return Ok(()) };
     let (account, guest) = (cx.account().to_string(), invoke::label(name));
     let (service, endpoint) = ("function".into(), "Call".into());
     let call = GuestCall { account, guest, service, endpoint, depth: 1, time: BLOCKED_WAIT, ..GuestCall::default() };
     match gateway.0.admit(call).await {
-        // The detail reaches `wake` as its `why`.
+        // `wake` receives this detail in `WakeRequest::why`, and uses it to choose the longer delay.
         Err(error) if error.reason == SUSPENDED => Err(Error { detail: SUSPENDED.into(), ..error }),
         _ => Ok(()),
     }

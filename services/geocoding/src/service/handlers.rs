@@ -22,7 +22,8 @@ pub async fn lookup(cx: Cx, request: LookupRequest) -> Result<LookupResponse> {
     let known = built_in(&request);
     let response =
         respond(nominatim::find(&cx, &text).await, || known.as_ref().map(|known| (known.place, known.kind)))?;
-    // Nominatim can tell namesakes apart by their streets and postcodes, which the built-in data cannot.
+    // Drop an approximate built-in match if Nominatim answered. Unlike the built-in data, Nominatim can use the street
+    // and postcode to tell apart places with the same name.
     let known = known.filter(|known| !known.is_approximate || response.source == BUILT_IN);
     let chosen = LatLng(response.location.latitude, response.location.longitude);
     Ok(response.alternatives(known.map(|known| alternatives(&known, chosen)).unwrap_or_default()))

@@ -19,7 +19,7 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
-fn errors_keep_their_original_ids() {
+fn errors_have_the_ids_that_m3o_clients_expect() {
     let sandbox = recorded();
     let rows = [
         (sandbox.call(LookupRequest::default().city(" ".into())), 400, "MISSING_ADDRESS"),

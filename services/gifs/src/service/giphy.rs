@@ -35,7 +35,7 @@ struct Item {
     source: Option<String>,
     rating: Option<String>,
     title: Option<String>,
-    /// The renditions by name. Their numbers are usually strings.
+    /// The renditions by name. Giphy usually sends their dimensions and sizes as strings.
     #[serde(default)]
     images: Value,
 }

@@ -38,7 +38,7 @@ pub async fn all<P: DeserializeOwned, T>(
 ) -> Result<Vec<T>> {
     let mut all = vec![];
     for page in 1..=LISTED_MAX / PAGE_SIZE {
-        // The URL in `Link` is not followed, so the token goes only to the configured server.
+        // The URL in the `Link` header is not followed, so the token goes only to the configured server.
         let response = send(cx, request.clone().query("per_page", PAGE_SIZE).query("page", page), token).await?;
         all.extend(items(from_json(GITHUB.name(), &response.body)?));
         if !response.header("link").is_some_and(|link| link.contains("rel=\"next\"")) {
@@ -61,7 +61,7 @@ async fn send(cx: &Cx, request: ProviderRequest, token: &str) -> Result<Fetched>
     // These statuses concern one account's token, so they must not open the circuit breaker that all accounts share.
     let request = request.accept(&[401, 403, 404, 422, 429]);
     let response = request.decode(cx, |response| Ok(response.clone())).await?.value;
-    // A secondary rate limit may show only in the message.
+    // GitHub may report a secondary rate limit only in the response body.
     let is_limited = || {
         response.header("x-ratelimit-remaining") == Some("0")
             || response.header("retry-after").is_some()

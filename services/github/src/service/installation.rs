@@ -9,7 +9,7 @@ use sdk::provider::{PROVIDER_UNAUTHORIZED, Provider};
 use sdk::settings::Setting;
 use serde_json::{Value, json};
 
-static WEB: Setting = Setting::url("github.url", "The base URL of GitHub's website, which exchanges codes.")
+static WEB: Setting = Setting::url("github.url", "The base URL of GitHub's website, for OAuth requests.")
     .default("https://github.com");
 pub static LOGIN: Provider = Provider::new("github", &WEB);
 pub static APP_ID: Setting = Setting::number("github.app_id", "The id of the cluster's GitHub App.");

@@ -48,7 +48,7 @@ pub fn service() -> Service {
             ListReposResponse { repos: vec!["example/blog".into(), "example/shop".into()] },
         )
         .example(
-            "List the branches of one",
+            "List the branches of a repository",
             ListBranchesRequest { repo: "example/blog".into() },
             ListBranchesResponse { branches: vec!["draft".into(), "main".into()] },
         )

@@ -14,7 +14,7 @@ pub const NATIONWIDE: &str = "";
 pub static COUNTRIES: LazyLock<Vec<CountryTable>> = LazyLock::new(|| {
     let mut rest: &[u8] = include_bytes!("../../data/holidays.zst");
     let mut frame = || {
-        let bytes = zstd::zstd_safe::find_frame_compressed_size(rest).expect("a frame for each country");
+        let bytes = zstd::zstd_safe::find_frame_compressed_size(rest).expect("one zstd frame per country");
         rest.split_off(..bytes).expect("a whole frame")
     };
     let countries: Vec<Country> = serde_json::from_slice(&embedded::unpack(frame())).expect("countries come first");
@@ -54,7 +54,7 @@ pub struct RecurringHoliday {
 pub struct Week {
     /// The weekdays that are off, with the date from which each rule applies.
     weekends: Vec<(Day, Vec<u8>)>,
-    /// The weekend days that are worked in exchange for a bridge day, sorted.
+    /// The weekend days that are working days, to make up for an extra day off next to a holiday. They are sorted.
     worked: Vec<Day>,
 }
 

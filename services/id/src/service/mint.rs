@@ -51,8 +51,8 @@ fn make(here: &NodeContext, kind: Kind, nanoid: &NanoidOptions) -> Result<Option
         Kind::UuidV1 => {
             let worker = here.worker()?;
             let stamp = here.stamp("id.uuidv1", TICK, 1)?;
-            // The clock sequence guards against a clock that is set back, as after a restart. Each start of a node gets
-            // a new lease.
+            // The UUID's clock sequence guards against a clock that is set back, as after a restart. The worker number
+            // serves as that sequence, because a node gets a new lease each time it starts.
             uuid::v1(stamp.at, worker, here.node())
         }
         Kind::Xid => {

@@ -65,11 +65,11 @@ pub const NAME_BYTES_MAX: usize = 255;
 /// The longest side that a picture can be resized to, in pixels.
 pub const SIDE_MAX: u32 = 10_000;
 
-/// The largest request, which must stay below the 16 MiB that the codec decodes.
+/// The largest request, which must stay below the codec's limit of 16 MiB.
 const BODY_BYTES_MAX: usize = BYTES_MAX + (512 << 10);
 
 const FILE: Bound = Bound::bytes(0, BYTES_MAX).refused(TOO_LARGE, "image over 15 MB");
-/// This holds a file of 11 MiB, with line breaks.
+/// This limit is enough for a file of 11 MiB as base64 with line breaks.
 const BASE64: Bound = Bound::bytes(0, BYTES_MAX + (256 << 10))
     .refused(TOO_LARGE, "image over 11 MB as base64: give up to 15 MB as file or url");
 const URL: Bound = Bound::bytes(0, 2048);

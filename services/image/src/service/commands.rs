@@ -15,7 +15,7 @@ pub static KEPT: Row<Kept> = Row::new("kept").expiring();
 pub static BLOB: Row<Blob> = Row::new("blob");
 pub static CONTENT: Blobs<u8> = Blobs::new("pieces", "uploads");
 
-/// The key of an entity's only content.
+/// The key in [`CONTENT`]. It is constant, because an entity holds only one picture.
 const ONLY: &u8 = &0;
 /// An unfinished upload is kept as long as a request id, so that a retried call can continue it.
 const UPLOAD_RETENTION: Duration = Duration::from_hours(25);

@@ -151,8 +151,8 @@ fn target_size(source: (u32, u32), wanted: (u32, u32), fit: Fit) -> Result<(u32,
 /// Returns the factor by which a large picture is reduced by averaging before it is resized, which saves most of the
 /// time and memory. At least 1.5 times the target size is left for the Lanczos filter.
 ///
-/// The first release accepted 50 megapixels and did not reduce them. A stored result of such a source keeps the bytes
-/// that it had then, because a call that is retried across an upgrade must repeat the same writes.
+/// The first release accepted sources of up to 50 megapixels and did not reduce them. Such a source is still not
+/// reduced if the result is stored, because a call that is retried across an upgrade must write the same bytes.
 pub fn reduction(source: (u32, u32), target: (u32, u32), is_stored: bool) -> u32 {
     let unreduced_max = if is_stored { 50_000_000 } else { 4_000_000 };
     if u64::from(source.0) * u64::from(source.1) <= unreduced_max {

@@ -1,5 +1,5 @@
-//! The rules, and the endpoints as end users call them. Each checks the rules before it looks at any picture, so a
-//! refusal does not tell whether the picture exists.
+//! The access rules, and the endpoints as end users call them. Each endpoint checks the rules before it looks at any
+//! picture, so a refusal does not reveal whether the picture exists.
 
 use super::{handlers, public};
 use crate::api::*;

@@ -18,7 +18,7 @@ static V4: LazyLock<Vec<u8>> = LazyLock::new(|| unpack(include_bytes!("../../dat
 static V6: LazyLock<Vec<u8>> = LazyLock::new(|| unpack(include_bytes!("../../data/ipv6.zst")));
 
 fn unpack(packed: &[u8]) -> Vec<u8> {
-    zstd::decode_all(packed).expect("the table is zstd")
+    zstd::decode_all(packed).expect("the embedded table is valid zstd data")
 }
 
 fn line<const N: usize>(table: &[u8], address: [u8; N]) -> Option<usize> {
@@ -44,7 +44,7 @@ pub fn by_code(code: &str) -> Option<LookupResponse> {
 
 fn country(line: &str) -> LookupResponse {
     let mut cells = line.split('\t').map(String::from);
-    let mut next = || cells.next().expect("a country has six cells");
+    let mut next = || cells.next().expect("each line of countries.tsv has six columns");
     LookupResponse {
         country_code: next(),
         country: next(),

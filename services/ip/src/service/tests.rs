@@ -27,7 +27,7 @@ fn addresses_are_accepted_as_servers_log_them() {
 }
 
 #[test]
-fn reserved_addresses_are_named_and_have_no_location() {
+fn reserved_addresses_report_their_kind_and_have_no_location() {
     for (ip, kind) in
         [("10.1.2.3", "private"), ("100.64.0.1", "private"), ("::1", "loopback"), ("2001:db8::1", "documentation")]
     {

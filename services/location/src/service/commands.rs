@@ -64,7 +64,7 @@ pub async fn save_batch(cx: Cx, req: SaveBatchRequest) -> Result<SaveResponse> {
         let mut ids = BTreeSet::new();
         let together = rest.iter().take(CONCURRENT_SAVES).take_while(|save| ids.insert(&save.entity.id)).count();
         for saved in cx.call_all(&rest[..together]).await {
-            // Other reports of the batch may have been saved.
+            // The outcome is unknown, because other reports of the batch may have been saved.
             saved.map_err(|error| Error { id: String::new(), outcome: Outcome::Unknown, ..error })?;
         }
         rest = &rest[together..];

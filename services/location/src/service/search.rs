@@ -41,7 +41,7 @@ fn line(id: &str, position: Position, req: &SearchRequest) -> Option<Entity> {
     is_inside.then(|| Entity { distance, ..position.of(id) })
 }
 
-/// Returns whether the search reaches an area at this distance in metres.
+/// Returns whether `area`, which is `metres` away from the center, may contain results of the search.
 fn reaches(req: &SearchRequest, area: &Bounds, metres: f64) -> bool {
     (req.radius == 0.0 || metres <= req.radius) && boxes(req).all(|bounds| bounds.meets(area))
 }

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 static PER_MINUTE: Setting = Setting::number(
     "minecraft.calls_per_minute",
-    "The most servers that one account may ask in a minute. Cached answers do not count.",
+    "The most status requests that one account may send in a minute. Cached answers do not count.",
 )
 .default("30");
 pub static CALLS: Allowance = Allowance::per(Duration::from_secs(60), "minecraft", &PER_MINUTE);

@@ -37,7 +37,7 @@ fn var_int(mut value: u32) -> Vec<u8> {
     bytes
 }
 
-/// Returns the bytes that follow a length, or `None` if they have not all arrived.
+/// Returns the bytes that follow a length prefix, or `None` if they have not all arrived.
 pub fn unsized_bytes(bytes: &[u8]) -> Result<Option<&[u8]>> {
     let mut length = 0_u64;
     for (at, byte) in bytes.iter().enumerate() {

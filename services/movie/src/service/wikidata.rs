@@ -132,7 +132,7 @@ fn film(facts: &[&Fact], req: &SearchRequest) -> Option<MovieInfo> {
     if is_other_year || ADULT_GENRES.iter().any(|genre| has_genre(genre)) {
         return None;
     }
-    // A date of which only the year is known is given as 1 January.
+    // Wikidata gives 1 January if only the year is known, so use only the dates that are precise to the day.
     let days = all("date").filter(|fact| fact.precision.as_ref().is_some_and(|term| term.value == DAY_PRECISION));
     let first_day = days.filter_map(|fact| fact.value.value.get(..10)).min();
     let release_date = first_day.filter(|day| first_year.is_some_and(|year| day.starts_with(&year.to_string())));

@@ -40,7 +40,8 @@ fn counted() -> Service {
         .query(|view, req: OfferRequest| query(offers::read(view, req)))
 }
 
-/// Relays events one at a time with a pause before each, and returns the numbers of commands and queries.
+/// Publishes, consumes and acknowledges events one at a time, with a pause before each. Returns the numbers of commands
+/// and queries.
 fn cost(format: Format, pause: Duration) -> (u32, u32) {
     let events = Sandbox::new(counted());
     events.set_format(format);

@@ -58,7 +58,7 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
-fn a_reader_whose_position_was_lost_gets_every_new_event_once() {
+fn a_reader_that_is_ahead_of_a_restored_topic_gets_every_new_event_once() {
     let events = events();
     let after = |after| events.call(AfterRequest { topic: topic(), after }).unwrap();
     let end = || events.call(PlaceRequest { topic: topic(), ..Default::default() }).unwrap().after;
@@ -73,7 +73,7 @@ fn a_reader_whose_position_was_lost_gets_every_new_event_once() {
         publish(&events, "c");
         let new = after(lost);
         assert_eq!((values(&new.events), new.last, new.events[0].gap), ("bc".into(), end(), false));
-        // A trigger counts back from the last position of a batch.
+        // A trigger computes each event's position by counting back from the last position of the batch.
         assert_eq!([2, 1, 0].map(|back| values(&after(new.last - back).events)), ["bc", "c", ""]);
         let earlier = after(old);
         assert_eq!((values(&earlier.events), after(earlier.last)), (kept.into(), new));

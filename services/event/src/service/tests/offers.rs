@@ -236,7 +236,7 @@ fn a_consumer_gets_offers_only_in_format_4_and_with_manual_acknowledgement() {
 
 /// Consumers act only when their offer query returns work, so a missed wake-up would leave an event undelivered.
 #[test]
-fn consumers_that_wait_for_their_query_finish_every_event_in_the_order_of_its_key() {
+fn consumers_that_wait_for_offers_finish_every_event_in_order_for_each_key() {
     for seed in 0..100 {
         let (random, events) = (&mut SmallRng::seed_from_u64(seed), queue(1000));
         let mut consumers = ["a", "b", "c"].map(|member| Consumer::idle(&events, member));

@@ -73,7 +73,7 @@ fn comes_after(events: &Sandbox, ms: u32, expected: &str) {
 }
 
 #[test]
-fn the_released_nack_backs_off_and_the_fifth_failure_makes_a_dead_letter() {
+fn a_nack_without_options_backs_off_and_the_fifth_failure_makes_a_dead_letter() {
     let events = events();
     let id = publish(&events, "a");
     let nack = || events.call(NackRequest { topic: topic(), group: group(), ids: vec![id.clone()] }).unwrap().events;

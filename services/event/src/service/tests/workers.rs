@@ -37,7 +37,7 @@ fn a_worker_holds_no_more_jobs_than_it_prefetches() {
 }
 
 #[test]
-fn a_full_worker_gets_the_next_job_as_soon_as_it_has_settled_one() {
+fn a_worker_at_its_prefetch_limit_gets_the_next_job_right_after_an_ack_or_nack() {
     let (events, ids) = queue(&["a", "b", "c", "d"]);
     let (first, second) = (ids[0].clone(), ids[1].clone());
     events.meanwhile(move |events| ack(events, &first));
@@ -49,7 +49,7 @@ fn a_full_worker_gets_the_next_job_as_soon_as_it_has_settled_one() {
 }
 
 #[test]
-fn a_full_worker_is_not_offered_an_event_that_it_would_not_notice() {
+fn a_worker_at_its_prefetch_limit_receives_an_event_published_right_after_its_ack() {
     let (events, ids) = queue(&["a"]);
     events.meanwhile(move |events| {
         ack(events, &ids[0]);
@@ -59,7 +59,7 @@ fn a_full_worker_is_not_offered_an_event_that_it_would_not_notice() {
 }
 
 #[test]
-fn prefetch_waits_for_the_upgrade() {
+fn prefetch_is_ignored_before_format_5() {
     let (events, _) = queue(&["a", "b"]);
     events.set_format(Format::V4);
     assert_eq!(received(&events, worker(1)), "ab");
@@ -83,7 +83,7 @@ fn an_extended_job_returns_only_after_its_new_deadline() {
 }
 
 #[test]
-fn an_extension_outlasts_the_other_jobs_of_its_worker() {
+fn an_extended_deadline_still_applies_after_the_workers_other_jobs_finish() {
     let (events, ids) = queue(&["a", "b"]);
     let (first, second) = (ids[0].clone(), ids[1].clone());
     events.meanwhile(move |events| {

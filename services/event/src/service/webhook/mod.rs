@@ -20,7 +20,7 @@ use std::time::Duration;
 
 const WEBHOOKS_MAX: usize = 16;
 const CONCURRENCY_DEFAULT: u32 = 4;
-/// The seconds for one attempt, which include the restarts of its job on other nodes.
+/// The time limit of one attempt in seconds, including any restarts of its job on other nodes.
 const ACK_WAIT: u32 = 300;
 /// The waits before retrying a job that failed within the cluster. A failed HTTP request is a normal result, which
 /// [`posted`] handles.

@@ -186,7 +186,7 @@ fn variables_are_merged_sealed_and_resolved() {
 fn five_versions_are_kept_and_deleting_leaves_nothing() {
     let (sandbox, _) = sandbox();
     sandbox.call(script("v1")).unwrap();
-    // The third version shares the code of the second, which is then dropped.
+    // The third version shares its code with the second. That code must survive when the second version is dropped.
     for source in ["v2", "", "v4", "v5", "v6", "v7"] {
         sandbox.call(change(source)).unwrap();
     }
@@ -268,7 +268,7 @@ fn the_log_keeps_its_newest_lines_and_can_be_followed() {
 }
 
 #[test]
-fn after_a_restore_a_reader_at_a_lost_line_misses_no_new_line() {
+fn a_reader_that_is_ahead_of_a_restored_log_misses_no_new_line() {
     let (sandbox, _) = sandbox();
     sandbox.call(script("a")).unwrap();
     let append = || sandbox.call(AppendRequest { name: "hello".into(), lines: vec![LogLine::default(); 200] }).unwrap();
@@ -282,7 +282,7 @@ fn after_a_restore_a_reader_at_a_lost_line_misses_no_new_line() {
 }
 
 #[test]
-fn respond_early_needs_format_5_and_belongs_to_the_version() {
+fn respond_early_needs_format_5_and_is_stored_per_version() {
     let (sandbox, _) = sandbox();
     sandbox.set_format(wire::Format::V4);
     assert_eq!(sandbox.call(script("one").respond_early(true)).unwrap_err().reason, "upgrade_pending");

@@ -62,7 +62,7 @@ fn nothing_is_stored_while_older_nodes_run() {
     assert_eq!(sandbox.row_count(), rows);
 }
 
-/// Refuses every `Debit` after the first, as a shard does if the body has changed.
+/// Refuses every `Debit` after the first, as a shard does if a request id is reused with a different body.
 #[derive(Default)]
 struct ChangedDebits(AtomicU32);
 
@@ -95,7 +95,7 @@ fn a_failed_invocation_runs_again_and_a_changed_write_gets_an_explanatory_error(
     assert!(log(&sandbox).contains(explanation));
 }
 
-/// Refuses every call, as a shard does if an earlier attempt has sent another body.
+/// Refuses every call, as a shard does if an earlier attempt used the same request id with a different body.
 struct ChangedBodies;
 
 impl Gateway for ChangedBodies {

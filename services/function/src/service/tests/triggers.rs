@@ -152,7 +152,8 @@ fn an_event_is_retried_with_the_same_request_ids_after_its_node_dies() {
     let mut both = Both { functions: functions.beside(&events), events, delivered: (0, 0) };
     both.functions.call(script("a").topic("orders".into())).unwrap();
     both.publish(json!({"calls": ["Debit"]}));
-    // The job begins, and reads the events, the stored response, the function and its code.
+    // The node dies after five calls: the job starts, and reads the events, the stored response, the function and its
+    // code.
     both.functions.lose_node_after(5);
     both.run(0);
     both.run(60);

@@ -168,7 +168,7 @@ fn a_time_that_the_type_cannot_represent_is_an_error() {
     }
 }
 
-/// The clock stands still: 50 ms may be taken ahead, then it is an error and no endless wait.
+/// With a stopped clock, ids may use times up to 50 ms ahead. After that, the call fails instead of waiting forever.
 #[test]
 fn a_stopped_clock_eventually_makes_snowflake_generation_fail() {
     let node = node();
@@ -179,7 +179,7 @@ fn a_stopped_clock_eventually_makes_snowflake_generation_fail() {
             Err(error) => break error,
         }
     };
-    // The ids that the failing call generated before it ran out are lost.
+    // The count is not exact, because the failing call discards the ids that it has already generated.
     assert!((50 * 4096..=51 * 4096).contains(&made), "{made}");
     assert_eq!((error.code, error.detail.as_str()), (503, "failed to mint snowflake id"));
     assert!(error.retry_after_ms > 0, "{error:?}");
@@ -196,7 +196,7 @@ fn each_sequence_counts_independently_from_one() {
     assert_eq!((next(&stranger, "a"), next(&node, "a")), (1, 4));
 }
 
-/// A way to put a sequence where calls would take too long to get.
+/// A test endpoint that sets a sequence to a value that would take too many calls to reach.
 mod set {
     use crate::service::commands::{LAST, sequence};
     use sdk::prelude::*;
@@ -209,7 +209,7 @@ mod set {
         pub name: String,
         pub last: i64,
     }
-    /// It is set.
+    /// The empty reply of `Set`.
     #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
     pub struct SetResponse {}
 

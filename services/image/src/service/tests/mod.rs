@@ -299,7 +299,7 @@ fn the_photos_of_50_and_64_megapixel_phones_are_resized() {
 }
 
 #[test]
-fn a_stored_result_that_the_first_release_accepted_is_not_reduced() {
+fn a_source_of_up_to_50_megapixels_is_not_reduced_if_the_result_is_stored() {
     let factor = |source, is_stored| edit::reduction(source, (400, 300), is_stored);
     assert_eq!([factor((8000, 6000), true), factor((8000, 6000), false), factor((8160, 6144), true)], [1, 13, 13]);
 }
