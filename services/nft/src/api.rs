@@ -59,7 +59,7 @@ api_types! {
         pub assets: Vec<Asset>,
         /// The cursor of the next page, or empty on the last one.
         pub next: String,
-        /// Always empty, because no source has it.
+        /// Always empty, because no data source provides it.
         pub previous: String,
         /// The provider or data set that answered.
         pub source: String,
@@ -142,7 +142,7 @@ api_types! {
 
     /// Get a collection.
     pub struct CollectionRequest {
-        /// Its name in OpenSea's addresses, such as `doodles-official`.
+        /// The collection's name in OpenSea's URLs, such as `doodles-official`.
         #[schemars(transform = SLUG.on())]
         pub slug: String,
     }
@@ -159,9 +159,9 @@ api_types! {
         pub stale: bool,
     }
 
-    /// An NFT. What its source does not know is empty.
+    /// An NFT. Fields that the data source does not provide are empty.
     pub struct Asset {
-        /// Always 0, because no source has it.
+        /// Always 0, because no data source provides it.
         pub id: i32,
         /// Its id in the contract.
         pub token_id: String,
@@ -169,7 +169,7 @@ api_types! {
         pub name: String,
         /// Its description.
         pub description: String,
-        /// The address of its picture.
+        /// The URL of its picture.
         pub image_url: String,
         /// The number of its sales, counted up to 50.
         pub sales: i32,
@@ -187,11 +187,11 @@ api_types! {
         pub presale: bool,
         /// Its latest sale.
         pub last_sale: Sale,
-        /// Always empty, because no source has it.
+        /// Always empty, because no data source provides it.
         pub listing_date: String,
         /// Its traits, each with `trait_type` and `value`.
         pub traits: Vec<JsonObject>,
-        /// The address of its metadata, unless the contract holds that itself.
+        /// The URL of its metadata. It is empty if the contract itself holds the metadata.
         pub metadata_url: String,
     }
 
@@ -203,7 +203,7 @@ api_types! {
         pub address: String,
         /// `non-fungible` or `semi-fungible`.
         pub r#type: String,
-        /// Always empty, because no source has it.
+        /// Always empty, because no data source provides it.
         pub created_at: String,
         /// The address of its collection's owner.
         pub owner: String,
@@ -225,9 +225,9 @@ api_types! {
         pub name: String,
         /// Its description.
         pub description: String,
-        /// Its name in OpenSea's addresses.
+        /// Its name in OpenSea's URLs.
         pub slug: String,
-        /// The address of its picture.
+        /// The URL of its picture.
         pub image_url: String,
         /// The day on which it was created.
         pub created_at: String,
@@ -235,7 +235,7 @@ api_types! {
         pub payout_address: String,
         /// Its website.
         pub external_link: String,
-        /// The address of its banner.
+        /// The URL of its banner.
         pub banner_image_url: String,
         /// The creator's fee, in hundredths of a percent.
         pub seller_fees: String,
@@ -255,9 +255,9 @@ api_types! {
 
     /// A wallet.
     pub struct User {
-        /// Always empty, because no source has it.
+        /// Always empty, because no data source provides it.
         pub username: String,
-        /// Always empty, because no source has it.
+        /// Always empty, because no data source provides it.
         pub profile_url: String,
         /// Its address.
         pub address: String,
@@ -287,13 +287,13 @@ api_types! {
 
     /// The transaction of a sale. `ethereum.Transaction` has the details.
     pub struct Transaction {
-        /// Always 0, because no source has it.
+        /// Always 0, because no data source provides it.
         pub id: i32,
         /// When it happened, in RFC 3339.
         pub timestamp: String,
-        /// Always empty, because no source has it.
+        /// Always empty, because no data source provides it.
         pub block_hash: String,
-        /// Always empty, because no source has it.
+        /// Always empty, because no data source provides it.
         pub block_number: String,
         /// The seller.
         pub from_account: User,
@@ -301,13 +301,13 @@ api_types! {
         pub to_account: User,
         /// Its hash.
         pub transaction_hash: String,
-        /// Always empty, because no source has it.
+        /// Always empty, because no data source provides it.
         pub transaction_index: String,
     }
 
     /// A currency on Ethereum.
     pub struct Token {
-        /// Always 0, because no source has it.
+        /// Always 0, because no data source provides it.
         pub id: i32,
         /// Its name.
         pub name: String,

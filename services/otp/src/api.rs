@@ -232,9 +232,9 @@ pub(super) mod internal {
     use super::*;
 
     api_types! {
-        /// Draw a code without making it valid.
+        /// Generate a code without making it valid.
         pub struct DrawRequest {
-            /// What kind of code to draw.
+            /// What kind of code to generate.
             pub options: GenerateRequest,
         }
 

@@ -41,8 +41,8 @@ api_types! {
         pub name: String,
         /// Whether to return only places that are known to be open.
         pub open_now: bool,
-        /// A type of place, such as `restaurant`, `pharmacy` or `store`. Without it, `keyword` and `name`, the reply has
-        /// sights, restaurants and supermarkets.
+        /// A type of place, such as `restaurant`, `pharmacy` or `store`. If this, `keyword` and `name` are all empty,
+        /// the reply has sights, restaurants and supermarkets.
         #[schemars(transform = WORD.on())]
         pub r#type: String,
     }
@@ -95,9 +95,9 @@ api_types! {
         pub vicinity: String,
         /// Whether its regular hours say that it is open. It is false if they are unknown.
         pub open_now: bool,
-        /// The rules in OpenStreetMap's notation, such as `Mo-Fr 09:00-18:00`.
+        /// The opening hours in OpenStreetMap's notation, such as `Mo-Fr 09:00-18:00`.
         pub opening_hours: Vec<String>,
-        /// The types that it has, or else the value of its main OpenStreetMap tag.
+        /// The types of the place or, if no known type applies, the value of its main OpenStreetMap tag.
         pub types: Vec<String>,
     }
 }

@@ -65,8 +65,8 @@ api_types! {
         pub timezone: String,
         /// The place that was chosen for `location`, with its region and country.
         pub place: String,
-        /// Other places that the location may mean, and the other time zones of a country or a region. It is empty if
-        /// the location is not ambiguous.
+        /// Other places that match `location`, and the other time zones of a country or a region. It is empty if the
+        /// location is not ambiguous.
         pub alternatives: Vec<String>,
     }
 

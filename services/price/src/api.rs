@@ -35,7 +35,7 @@ pub const INVALID_SYMBOL: Reason = Reason::bad_request("invalid_symbol");
 pub const INVALID_CURRENCY: Reason = Reason::bad_request("invalid_currency");
 /// The price is not a decimal number of 0 or more.
 pub const INVALID_PRICE: Reason = Reason::bad_request("invalid_price");
-/// The symbol is that of a reference price.
+/// The symbol is reserved for a reference price, which is the price of a currency, coin or metal from a provider.
 pub const ALREADY_INDEXED: Reason = Reason::bad_request("already_indexed");
 /// The account has [`PRICES_MAX`] prices.
 pub const TOO_MANY_PRICES: Reason = Reason::conflict("too_many_prices");
@@ -232,7 +232,7 @@ api_types! {
         pub timestamp: Time,
     }
 
-    /// Read the account's own prices. Empty fields select all.
+    /// Read the account's own prices. An empty field matches every price.
     pub struct OwnRequest {
         /// The currency, in upper case.
         #[schemars(transform = CURRENCY.on())]

@@ -3,7 +3,7 @@
 //! The inverted index consists of ordinary rows, which are written in the same commit as their record. A search
 //! therefore sees every write that was acknowledged before it, on any replica. The `analyzer` turns text into
 //! `terms`; `query` compiles a query to tests on terms, `matcher` runs them, and `page` builds the response. `reindex`
-//! brings existing records up to a new analyzer in the background. `rules` decides which records an end user
+//! applies a new analyzer to existing records in the background. `rules` decides which records an end user
 //! finds.
 //!
 //! Not supported: indexes of more than 100,000 records or 256 MiB, and synonyms.

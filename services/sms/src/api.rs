@@ -18,7 +18,7 @@ pub const BAD_NUMBER: Reason = Reason::bad_request("bad_number");
 pub const BAD_SENDER: Reason = Reason::bad_request("bad_sender");
 /// The sender's name or the message has a word that the operator blocks.
 pub const BLOCKED: Reason = Reason::bad_request("blocked");
-/// The text has more than 1,600 characters with the sender's name.
+/// The message and the sender's name together have more than 1,600 characters.
 pub const TOO_LONG: Reason = Reason::bad_request("too_long");
 /// The account has sent too many messages to this number. The error says when to try again.
 pub const TOO_MANY: Reason = Reason::too_many("too_many_messages");
@@ -42,11 +42,11 @@ api_types! {
     /// Send a text message.
     ///
     /// It is sent at most once for each request id. The recipient sees the message, two spaces, `Sent from` and the
-    /// sender's name, which may have 1,600 characters together. A last line for autofill, such as `@example.com #123456`,
-    /// stays last. A text of more than 160 characters of the GSM alphabet, or of more than 70 if it has any other, is sent
-    /// in segments.
+    /// sender's name. Together these may have 1,600 characters. If the last line is for autofill, such as
+    /// `@example.com #123456`, the sender's name goes before it. A text is sent in segments if it has more than 160
+    /// characters, or more than 70 if any character is outside the GSM alphabet.
     pub struct SendRequest {
-        /// The sender's name. The sender's number is the operator's.
+        /// The sender's name. The sending phone number is configured by the operator.
         #[schemars(transform = Bound::chars(1, 32).missing(MISSING_FIELD, "require from field").on())]
         pub from: String,
         /// The recipient's number with `+` or `00` and the country code, such as `+44 7700 900123`.

@@ -3,7 +3,7 @@
 //! `service-support-delivery` makes sure that a message is sent at most once. Its text is deleted when the provider has
 //! answered, and only the last four digits of its number are kept.
 //!
-//! Messages of several segments, delivery receipts and incoming messages are not supported.
+//! Delivery receipts and incoming messages are not supported.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -22,7 +22,7 @@ fn only<R>(_: &R) -> String {
     "filter".into()
 }
 
-/// None of the three bodies was given.
+/// None of `email_body`, `text_body` and `html_body` was given.
 pub const MISSING_BODY: Reason = Reason::bad_request("missing_body");
 /// A raw message does not begin with a header.
 pub const INVALID_MESSAGE: Reason = Reason::bad_request("invalid_message");
@@ -35,7 +35,7 @@ pub(super) const MESSAGE_BYTES_MAX: usize = 1 << 20;
 pub(super) const OVER_THE_LIMIT: &str = "message over 1048576 bytes";
 /// The most distinct words that are used, counted from the start of a message.
 pub(super) const WORDS_MAX: usize = 500;
-/// This leaves room for JSON escapes.
+/// The limit on a request body. It is larger than the limit on a message, to leave room for JSON escapes.
 const BODY_BYTES_MAX: usize = 4 << 20;
 
 const MESSAGE: Bound = Bound::bytes(0, MESSAGE_BYTES_MAX).refused(TOO_LARGE, OVER_THE_LIMIT);

@@ -26,7 +26,7 @@ api_types! {
         pub symbol: String,
     }
 
-    /// A quote with the last price on both sides, because the provider has no order book.
+    /// A quote. The bid and the ask are both the last price, because the provider has no order book.
     pub struct QuoteResponse {
         /// The symbol, in upper case.
         pub symbol: String,

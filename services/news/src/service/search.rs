@@ -15,7 +15,7 @@ pub static PROVIDER: Setting = Setting::choice(
 )
 .default("auto");
 
-/// The categories in the order of the headlines.
+/// The categories, in the order in which `Headlines` returns them.
 pub const CATEGORIES: &[&str] =
     &["general", "business", "sports", "tech", "science", "health", "entertainment", "politics", "food", "travel"];
 const TOP_STORIES_MAX: usize = 25;

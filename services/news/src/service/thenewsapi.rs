@@ -71,7 +71,7 @@ fn request(path: &'static str, filter: &Filter) -> ProviderRequest {
     let fresh = if filter.is_today { Duration::from_secs(600) } else { DAY };
     let request = THE_NEWS_API.get(path).query("locale", filter.locales.join(","));
     let request = request.query("language", filter.languages.join(",")).query("published_on", filter.day);
-    // An invalid token gets 401.
+    // An invalid token gets 401, so 403 means that the plan does not include this endpoint.
     let explain = move |error: Error, response: &sdk::Fetched| match response.status {
         403 => Error { detail: format!("the operator's plan at thenewsapi does not include {path}"), ..error },
         _ => error,

@@ -24,7 +24,7 @@ fn page_size(limit: i32) -> usize {
 fn uses_opensea(cx: &Cx) -> Result<bool> {
     match (OPENSEA.is_configured(cx)?, NODE.is_configured(cx)?) {
         (false, false) => Err(NOT_CONFIGURED
-            .refuse("there is no source: an operator can add nft.key or ethereum.rpc_url with `commons config set`")),
+            .refuse("no data source: an operator can add nft.key or ethereum.rpc_url with `commons config set`")),
         (has_key, _) => Ok(has_key),
     }
 }

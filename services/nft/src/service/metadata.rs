@@ -1,5 +1,5 @@
-//! The metadata of a token. The token's contract chooses the URL, so requests to that URL go through the guard against
-//! forbidden addresses.
+//! The metadata of a token. The token's contract chooses the URL, so requests to that URL are checked for forbidden
+//! network addresses.
 
 use crate::api::Asset;
 use base64::Engine;

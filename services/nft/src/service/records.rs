@@ -57,7 +57,7 @@ impl From<Nft> for Asset {
     }
 }
 
-/// A collection. Listings leave out the fields from `created_date` on.
+/// A collection. In a list of collections, OpenSea omits `created_date` and the fields after it.
 #[derive(Deserialize)]
 pub struct Described {
     collection: String,

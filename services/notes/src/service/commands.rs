@@ -92,7 +92,7 @@ pub fn update(tx: &mut Tx, UpdateRequest { note: new, fields, version }: UpdateR
     save(tx, Event::Update, row)
 }
 
-/// Deletes the revision that the one with version `newest` has pushed out.
+/// Deletes the revision that no longer fits in the history once the revision `newest` is added.
 fn drop_old_revision(tx: &mut Tx, newest: i64) -> Result<()> {
     let (history, mut old) = (tx.history()?, newest - REVISIONS_KEPT);
     // Versions are consecutive, except where a restore has made them jump.

@@ -133,12 +133,12 @@ fn editors_with_stale_copies_lose_no_update_and_the_feed_has_every_update() {
 }
 
 #[test]
-fn versions_and_positions_that_a_restore_lost_are_refused() {
+fn versions_and_feed_positions_lost_in_a_restore_are_refused() {
     let on = Sandbox::new(service());
     let note = create(&on, "a", "b").unwrap();
     let edit = |version| update(&on, note.clone(), &[], version).map(|note| note.version);
     (1..8).for_each(|version| _ = edit(version).unwrap());
-    // The backup has version 8 and position 8. The original went on to 9 and 10.
+    // Simulate a restore from a backup at version 8 and position 8. The original cluster had gone on to 9 and 10.
     let restored = 1_800_000_000_000_000;
     on.set_history(restored);
     refused(events(&on, "", "9"), BAD_POSITION);

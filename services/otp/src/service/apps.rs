@@ -7,7 +7,7 @@ use sdk::prelude::*;
 use std::time::Duration;
 use subtle::{Choice, ConstantTimeEq};
 
-/// How long Enroll waits for the first code.
+/// How long an enrolment stays pending until its first code is verified.
 const PENDING: Duration = Duration::from_secs(3600);
 const RECOVERY_CODES: usize = 10;
 /// A recovery code has 50 random bits, so attempts to guess it need no rate limit.
@@ -102,7 +102,8 @@ pub fn unenroll(tx: &mut Tx, _: UnenrollRequest) -> Result<UnenrollResponse> {
     Ok(UnenrollResponse {})
 }
 
-/// Makes the app current, marks its step as used and clears the wrong codes. Returns the number of recovery codes left.
+/// Stores the app as the one in use, marks the time step as used and resets the count of wrong codes. Returns the
+/// number of recovery codes left.
 fn use_step(tx: &mut Tx, mut app: App, step: Option<u64>) -> Result<i32> {
     app.used = step.unwrap_or(app.used);
     tx.put(&APP, &app)?;
@@ -110,8 +111,8 @@ fn use_step(tx: &mut Tx, mut app: App, step: Option<u64>) -> Result<i32> {
     Ok(app.recovery.len() as i32)
 }
 
-/// Counts a wrong code. If there is no app, it deletes a row that does not exist, so that both cases write one log
-/// entry.
+/// Counts a wrong code. If there is no app, it deletes a row that does not exist, so that a failure writes one log
+/// entry whether or not the id has an app.
 fn fail(tx: &mut Tx, known: bool, mut wrong: Wrong, locked: bool) -> Result<()> {
     if !known || locked {
         let due = tx.due(&WRONG)?;

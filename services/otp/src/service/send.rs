@@ -1,6 +1,7 @@
 //! `Send`, which delivers a new code through the `email` or `sms` service.
 //!
-//! The code is stored only after it has been handed over, so a message that is refused leaves the previous code valid.
+//! The code is stored only after the message has been passed to that service, so a refused message leaves the previous
+//! code valid.
 
 use super::codes;
 use crate::api::{internal::*, *};

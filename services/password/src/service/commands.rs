@@ -70,7 +70,7 @@ fn classes(req: &GenerateRequest) -> Result<(Classes, usize)> {
         return Err(NOTHING_LEFT.because("only one character is left to choose from"));
     }
     let length = usize::try_from(req.length).ok().filter(|length| *length > 0).unwrap_or(LENGTH_DEFAULT);
-    // If no class was requested explicitly, a password shorter than four characters has fewer classes.
+    // If no class was requested explicitly, a password shorter than four characters need not contain every class.
     let each = !all || length >= classes.len();
     if each && length < classes.len() {
         return Err(TOO_SHORT.because("too short for the requested classes"));

@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 /// The EFF's long list: 7,776 words, none of them the beginning of another. CC BY 3.0, see `NOTICE`.
 pub static WORDS: LazyLock<Vec<&str>> = LazyLock::new(|| include_str!("../../data/words.txt").lines().collect());
 
-/// After this many failed rounds, [`Classes::draw`] places one character of each class directly. It normally needs far
-/// fewer.
+/// After this many random passwords that lack a class, [`Classes::draw`] inserts one character of each class directly.
+/// It normally needs far fewer attempts.
 const ROUNDS_MAX: usize = 1000;
 
 /// Disjoint sets of characters.
@@ -22,8 +22,8 @@ impl Classes {
         Classes { union: classes.concat(), classes, each }
     }
 
-    /// Picks all characters from the union, and starts again until each class is present. That makes all valid
-    /// passwords equally likely, which placing one character of each class would not.
+    /// Picks each character from the union of the classes, and starts again until every class is present. That makes
+    /// all valid passwords equally likely, which inserting one character of each class would not.
     pub fn draw(&self, length: usize, mut below: impl FnMut(u64) -> u64) -> String {
         for _ in 0..ROUNDS_MAX {
             let drawn: Vec<char> = (0..length).map(|_| pick(&self.union, &mut below)).collect();
@@ -45,8 +45,8 @@ impl Classes {
         drawn.into_iter().collect()
     }
 
-    /// Returns log2 of the number of possible passwords. That is the number over the union of the classes, minus those
-    /// that lack a class (by inclusion and exclusion).
+    /// Returns log2 of the number of possible passwords. That is the number of strings made from the characters of all
+    /// classes, minus the strings that lack a class (by the inclusion-exclusion principle).
     pub fn entropy_bits(&self, length: usize) -> f64 {
         let all = self.union.len() as f64;
         let mut share = 0.0;

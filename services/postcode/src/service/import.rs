@@ -106,7 +106,7 @@ fn read_postcodes(path: &str, mut rows: Rows, names: &BTreeMap<String, String>, 
     Ok(())
 }
 
-/// Resolves an area's code, such as `E09000033`. Other text is a name already.
+/// Returns the name for an area code such as `E09000033`. Text that is not a code is returned unchanged.
 fn name(cell: &str, names: &BTreeMap<String, String>) -> Result<String, String> {
     let digits = cell.get(1..).filter(|digits| digits.len() == 8 && digits.bytes().all(|c| c.is_ascii_digit()));
     match (digits, names.get(cell)) {
@@ -114,7 +114,7 @@ fn name(cell: &str, names: &BTreeMap<String, String>) -> Result<String, String> 
         // This code stands for "does not apply", such as the region of a place in Wales.
         (Some("99999999"), _) => Ok(String::new()),
         (_, Some(name)) => Ok(name.clone()),
-        (_, None) if names.is_empty() => Err(format!("no file names the area {cell}: add the whole archive")),
+        (_, None) if names.is_empty() => Err(format!("no file has a name for area {cell}: add the whole archive")),
         (_, None) => Ok(cell.into()),
     }
 }

@@ -46,7 +46,7 @@ fn response(Found { value, source, updated }: Found<Place>, stale: bool) -> Look
     LookupResponse { postcode, country, region, district, ward, latitude, longitude, source, updated, stale }
 }
 
-/// Returns the place of a postcode in its standard form, and whether the answer is stale.
+/// Looks up a postcode that is in its standard form. Returns its place and whether the answer is stale.
 async fn find(cx: &Cx, postcode: &str) -> Result<(Found<Option<Place>>, bool)> {
     if let Some(found) = DATA.get(cx, postcode).await? {
         return Ok((found, false));

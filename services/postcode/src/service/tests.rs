@@ -104,7 +104,7 @@ fn random_draws_from_the_whole_data_set() {
 }
 
 #[test]
-fn the_summary_reports_what_was_left_out_or_replaced() {
+fn the_import_summary_reports_skipped_and_replaced_data() {
     let rows = b"postcode,ward,terminated,Easting\nM1 1AE,53,,1\nm11ae,54,,1\nM1 1AF,53,2001,1";
     let pack = (DATA.import)(&mut service_support_data::MemoryFiles(&[("a.csv", rows), ("b.csv", b"code\nM1 1AG")]));
     assert_eq!(

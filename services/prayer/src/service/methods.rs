@@ -91,8 +91,8 @@ impl Method {
             }
             _ => {}
         }
-        // A time is at most a share of the night from sunrise or sunset. If the share applied only on the days on which
-        // the sun does not reach the angle, the time would jump by an hour when those days begin and end.
+        // Twilight is limited to a fraction of the night on every day. If the limit applied only on the days on which
+        // the sun does not reach the angle, the prayer time would jump by an hour when those days begin and end.
         let mut note = "";
         let mut limit = |time: Option<f64>, edge: f64, angle: f64| {
             let share = night * angle / 60.0;

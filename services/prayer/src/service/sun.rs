@@ -63,8 +63,8 @@ impl SolarDay {
         self.crossing(altitude, 1.0)
     }
 
-    /// Returns when the shadow of a pole exceeds its shortest length by `lengths` of the pole. The shortest length is
-    /// computed from the declination at `reference`.
+    /// Returns the instant at which a pole's shadow is longer than its shortest shadow by `lengths` times the pole's
+    /// height. The shortest shadow is computed from the sun's declination at `reference`.
     pub fn shadow(&self, lengths: f64, reference: f64) -> Option<f64> {
         let zenith_angle =
             Some((position(reference).declination - self.latitude).abs()).filter(|angle| *angle < 90.0)?;
@@ -72,7 +72,7 @@ impl SolarDay {
     }
 
     fn crossing(&self, altitude: f64, side: f64) -> Option<f64> {
-        // Each round uses the sun's position at the previous round's result.
+        // Each iteration refines the time, using the sun's position at the time that the previous iteration found.
         (0..4).try_fold(self.noon, |instant, _| {
             let Position { declination, equation_of_time } = position(instant);
             let cosine =

@@ -80,7 +80,7 @@ impl RenderOptions {
         let is_dark =
             |x: u32, y: u32| modules.is_dark(x.saturating_sub(border) / scale, y.saturating_sub(border) / scale);
         if self.logo.is_empty() {
-            return Ok(self.one_bit_png(&is_dark).expect("whole rows, into memory"));
+            return Ok(self.one_bit_png(&is_dark).expect("writing whole rows to memory cannot fail"));
         }
         // The logo covers a twenty-fifth of the modules. Error correction level H tolerates the loss of three tenths.
         let room = modules.code.size * scale / 5;

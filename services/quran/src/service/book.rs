@@ -87,5 +87,5 @@ fn has_bismillah(chapter: i32) -> bool {
 }
 
 fn integer(text: &str) -> i32 {
-    text.parse().expect("the data set has a number here")
+    text.parse().expect("the numeric fields of the built-in data are valid")
 }

@@ -218,7 +218,8 @@ impl VerseItem {
     }
 }
 
-/// Returns `verses`, which are one page of a chapter, with what `request` asks for in addition to the Arabic text.
+/// Returns `verses`, which are one page of a chapter, extended with the words, translations and commentary that
+/// `request` asks for.
 pub async fn verses(cx: &Cx, request: &VersesRequest, paging: Paging, verses: &[Verse]) -> Result<Reply<Vec<Verse>>> {
     #[derive(Deserialize)]
     struct Body {

@@ -27,7 +27,7 @@ fn a_change_of_street_name_maps_to_the_continue_action() {
 }
 
 #[test]
-fn errors_keep_their_original_ids() {
+fn errors_have_the_same_ids_as_in_m3o() {
     let (sandbox, zero) = (recorded(), || Point::new(0.0, 0.0));
     let rows = [
         (between(Point::default(), Point::default()), 400, "MISSING_ORIGIN"),

@@ -119,7 +119,7 @@ api_types! {
         pub content: String,
         /// Its date, if it has one.
         pub date: Option<Rfc3339>,
-        /// Its files.
+        /// Its attached files.
         #[schemars(transform = Bound::items(0, 10).on())]
         pub enclosures: Vec<Enclosure>,
     }

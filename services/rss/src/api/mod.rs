@@ -94,7 +94,8 @@ api_types! {
 
     /// An article, episode or other item of a feed.
     pub struct Entry {
-        /// The MD5 of the id that the publisher gave the entry, in hex. Entries that share such an id get different ones.
+        /// The MD5 of the id that the publisher gave the entry, in hex. If the publisher gave several entries the same
+        /// id, each still gets a different value here.
         pub id: String,
         /// The URL of the feed.
         pub feed: String,

@@ -21,9 +21,11 @@ pub fn merge(tx: &mut Tx, url: &str, items: Vec<ParsedItem>) -> Result<()> {
     let (listed, keeps_files) =
         (items.iter().map(|item| item.id.clone()).collect::<BTreeSet<_>>(), tx.is_active(sdk::Format::V5));
     for ParsedItem { id, digest, link, title, summary, content, date, enclosures } in items {
-        // An entry that was stored without its files must count as changed once they can be stored.
+        // Enclosures are stored only from format 5 on. Changing the digest at that point makes older entries count as
+        // changed, so that their enclosures are stored too.
         let digest = digest ^ i64::from(keeps_files);
-        // An item's id changes when another item starts or ceases to share it. Its entry keeps the first one.
+        // The parser gives new ids to items that share an id, so an item's id can change as other items are added or
+        // removed. The stored entry keeps its original id.
         let is_renamed = |known: &&&Indexed| known.digest == digest && !listed.contains(&known.id);
         let id = unlisted.values().find(is_renamed).map_or(id, |known| known.id.clone());
         let known = unlisted.remove(id.as_str());
@@ -64,7 +66,8 @@ pub fn read(view: &View, req: ReadRequest) -> Result<FeedResponse> {
     let (index, mut entries) = (view.get_or_default(&INDEX)?, vec![]);
     for id in req.ids {
         if let Some(StoredEntry { feed, link, title, summary, content, date }) = view.get_at(&ENTRIES, &id)? {
-            // An entry without a date has the time at which it was first seen, from which its expiry is counted too.
+            // An undated entry is stored with the time at which it was first seen, so it expires exactly `KEPT` after
+            // its date.
             let undated = index.iter().any(|known| known.id == id && known.expires == date.plus(KEPT));
             let files = view.get_at(&ENCLOSURES, &id)?.unwrap_or_default().into_iter();
             let enclosures =

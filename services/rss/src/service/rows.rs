@@ -7,7 +7,7 @@ pub static FEED: Row<StoredFeed> = Row::new("feed");
 /// lists, so that they are not stored again.
 pub static INDEX: Row<Vec<Indexed>> = Row::new("index");
 pub static ENTRIES: Table<String, StoredEntry> = Table::new("entries").expiring();
-/// The files of the entries that have any. Format 5 introduced this table.
+/// The enclosures (attached files) of each entry that has any. Format 5 introduced this table.
 pub static ENCLOSURES: Table<String, Vec<StoredEnclosure>> = Table::new("enclosures").expiring();
 /// The feed names that are included in [`COUNT`]. Storing them makes it safe to count or release a name twice.
 pub static COUNTED: Table<String, bool> = Table::new("counted");

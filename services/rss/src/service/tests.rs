@@ -174,7 +174,7 @@ fn an_account_has_a_limited_number_of_feeds() {
 }
 
 #[test]
-fn an_entry_without_a_readable_date_says_so_and_keeps_its_first_time() {
+fn an_entry_without_a_readable_date_is_marked_undated_and_keeps_its_first_seen_time() {
     let unreadable = |title| format!("<item><guid>u</guid><title>{title}</title><pubDate>03/04/2025</pubDate></item>");
     let sandbox = following(&item("1", "dated", 1));
     serve(&sandbox, 200, &[], &unreadable("first"));
@@ -203,7 +203,7 @@ fn items_that_share_an_id_are_each_stored_once_as_they_come_and_go() {
 }
 
 #[test]
-fn enclosures_are_stored_after_the_upgrade_and_follow_their_entry() {
+fn enclosures_are_stored_from_format_5_on_and_updated_with_their_entry() {
     let episode = r#"<item><guid>1</guid><enclosure url="/1.mp3" type="audio/mpeg" length="12"/></item>"#;
     let sandbox = Sandbox::new(service());
     sandbox.set_format(sdk::Format::V4);

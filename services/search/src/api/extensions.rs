@@ -96,7 +96,7 @@ api_types! {
         pub count: i32,
         /// The language by which words are stemmed. It is empty if they are not.
         pub language: String,
-        /// Whether re-indexing has finished. Until then, some records are found only as they were before.
+        /// Whether re-indexing has finished. Until then, some records are still indexed with the previous settings.
         pub ready: bool,
     }
 
@@ -114,7 +114,7 @@ api_types! {
 
     /// The rule applies to every later search.
     pub struct SetRulesResponse {
-        /// The ways in which the rule may open more records than intended. The wording may change.
+        /// Warnings that the rule may give access to more records than intended. The wording may change.
         pub warnings: Vec<String>,
     }
 

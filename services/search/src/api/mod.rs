@@ -51,7 +51,7 @@ pub const BAD_DATA: Reason = Reason::bad_request("bad_data");
 pub const BAD_TYPE: Reason = Reason::bad_request("bad_type");
 /// The language is not one of those that have a stemmer.
 pub const BAD_LANGUAGE: Reason = Reason::bad_request("bad_language");
-/// A pattern stands for over 1,000 words, or the search would read over a million entries of the index.
+/// A pattern matches over 1,000 words, or the search would read over a million entries of the index.
 pub const TOO_BROAD: Reason = Reason::bad_request("too_broad");
 /// There is no such index or record.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
@@ -219,7 +219,7 @@ pub struct Match {
     pub highlights: BTreeMap<String, String>,
 }
 
-/// How often a field has a value.
+/// The number of matching records in which a field has one particular value.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Facet {
     /// The name of the field.

@@ -1,4 +1,4 @@
-//! Analyzers: they turn a string into the terms that find it.
+//! Analyzers, which turn a string into the terms under which it is indexed.
 //!
 //! Format 3 has one analyzer, which only splits and lower-cases. Format 4 adds the standard analyzer, which
 //! [folds words](words) and can stem them. Their terms are of different kinds, so an index can hold both while
@@ -48,7 +48,7 @@ pub fn language_name(given: &str) -> Result<&'static str> {
     }
 }
 
-/// The kinds of terms that text has. The byte of each is part of the stored key.
+/// The kinds of terms that are produced from text. Each kind's byte value is part of the stored key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {

@@ -158,7 +158,8 @@ pub fn index_many(tx: &mut Tx, req: IndexManyRequest) -> Result<IndexManyRespons
     tx.put(&HEAD, &head).map(|()| IndexManyResponse { ids })
 }
 
-/// Returns the terms of each record, up to the one that exceeds the limit of a call. Invalid data has no terms.
+/// Returns the terms of each record, and stops after the record that takes the total over [`TERMS_MAX`]. A record with
+/// invalid data has no terms.
 fn analyze(records: &[Record], analyzer: Analyzer) -> Vec<Terms> {
     let (mut all, mut count) = (vec![], 0);
     for record in records {

@@ -1,8 +1,8 @@
-//! The number of records that have each frequent word.
+//! The number of records that contain each frequent word (its document frequency).
 //!
-//! A score depends on that number. Where it is stored, a search can look the word up in its few candidates instead of
-//! reading all of its postings. A count is exact or missing, so indexes of earlier releases need no migration, and rare
-//! words cost no row.
+//! Scores depend on that number. If it is stored, a search can look the word up in a few candidate records instead of
+//! reading all of the word's postings. A count is either exact or missing, so indexes of earlier releases need no
+//! migration, and rare words need no row.
 
 use super::commands::{Head, POSTINGS};
 use super::terms::{FieldId, Terms};
@@ -12,15 +12,16 @@ use service_support_query::sort_key::{Direction, SortKey, Span};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-/// The number of postings of some words, by term. These rows exist since format 5.
+/// The number of postings of each frequent word that has been counted, by term. These rows exist since format 5.
 pub static COUNTS: Table<SortKey, u32> = Table::new("counts");
 
-/// A word gets a count from this many postings on, and loses it below half of that. The limit is lower in tests, so
-/// that a test can reach it.
+/// A word needs this many postings to get a stored count, which is deleted below half of that. The limit is
+/// lower in tests, so that a test can reach it.
 pub const FREQUENT: u32 = if cfg!(test) { 16 } else { 1024 };
-/// A command that has read this many rows starts to count no further word.
+/// Once a command has read this many rows to count postings, it counts no further words.
 const READS_MAX: u32 = 8 * FREQUENT;
-/// The most counts in an index. Updating all of them must fit into what re-indexing leaves of a command's 4 MiB.
+/// The most counts in an index. A command may write 4 MiB, which must be enough to re-index a record and update all
+/// counts.
 const COUNTS_MAX: usize = 1000;
 const POSTINGS_AT_ONCE: usize = 256;
 
@@ -39,8 +40,8 @@ pub fn adjust(tx: &mut Tx, terms: &[SortKey], change: i32) -> Result<()> {
     Ok(())
 }
 
-/// Picks each word of a new record with a chance of one in [`FREQUENT`]. A frequent word is soon picked, and counting
-/// the rare ones costs about one read for each posting that is written.
+/// Selects the words of a new record whose postings will be counted, each with a chance of one in [`FREQUENT`]. A
+/// frequent word is soon selected, and counting the rare ones costs about one read for each posting that is written.
 pub fn sample(tx: &mut Tx, head: &Head, terms: &Terms) -> Vec<SortKey> {
     if head.count < FREQUENT as i32 || !tx.is_active(Format::V5) {
         return vec![];
@@ -49,7 +50,7 @@ pub fn sample(tx: &mut Tx, head: &Head, terms: &Terms) -> Vec<SortKey> {
     words.filter(|_| tx.random().is_multiple_of(FREQUENT.into())).cloned().collect()
 }
 
-/// Gives those of `words` a count that are frequent and have none.
+/// Counts the postings of each of `words` that has no stored count, and stores the count if the word is frequent.
 pub fn start(tx: &mut Tx, words: BTreeSet<SortKey>) -> Result<()> {
     let mut reads = 0;
     for term in words {

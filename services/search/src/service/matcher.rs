@@ -70,8 +70,9 @@ impl<'a> Matcher<'a> {
     /// `is_required` says that the search finds nothing unless `query` matches.
     fn evaluate(&mut self, query: &Query, among: Candidates, is_required: bool) -> Result<Scores> {
         match query {
-            // The parts of an alternative are highlighted up to the first one that leaves no match. That must depend
-            // neither on candidates nor on an order that we choose.
+            // Inside an `OR`, the parts of an `AND` are highlighted up to the first part that leaves no matching
+            // record. The highlights must not depend on optimisations, so there the candidates are ignored and the
+            // parts are not reordered.
             Expr::All(parts) => self.all(parts, among.filter(|_| is_required), is_required),
             Expr::Not(_) => self.all(std::slice::from_ref(query), among, false),
             Expr::Any(parts) => parts.iter().try_fold(Scores::new(), |sum, part| {
@@ -111,7 +112,7 @@ impl<'a> Matcher<'a> {
                 break;
             }
         }
-        // The scores are added in the written order, because the last bit of a sum depends on it.
+        // The scores are added in the order of the query, because floating-point rounding depends on the order.
         let mut found = found.into_iter();
         let mut scores = match found.next() {
             Some(first) => first,
@@ -203,7 +204,7 @@ impl<'a> Matcher<'a> {
         Ok(found.into_iter().map(occurrence).collect())
     }
 
-    /// The occurrences of a slot's word and of the other words with its stem, in the order of the ids.
+    /// Returns the occurrences of a phrase's word (`slot`) and of other words with the same stem, ordered by record id.
     fn slot(&mut self, field: FieldId, slot: &Slot, among: Candidates) -> Result<Vec<Occurrence>> {
         let exact = self.word(field, field.word(slot.kind, &slot.word), among)?;
         if slot.stem.is_none() {
@@ -238,7 +239,7 @@ impl<'a> Matcher<'a> {
         Ok(begun.into_iter().map(|found| (found.id, found.score)).collect())
     }
 
-    /// The occurrences of a slot in the records of `others`.
+    /// Returns the occurrences of a phrase's word (`slot`), but only in the records that appear in `others`.
     fn slot_in(&mut self, field: FieldId, slot: &Slot, others: &[Occurrence]) -> Result<Vec<Occurrence>> {
         let among: Vec<&str> = others.iter().map(|found| found.id.as_str()).collect();
         let mut found = if among.is_empty() { vec![] } else { self.slot(field, slot, Some(&among))? };
@@ -246,7 +247,8 @@ impl<'a> Matcher<'a> {
         Ok(found)
     }
 
-    /// The records in which each slot is part of at least one pair of neighbouring slots that matches.
+    /// Returns the records in which each character of the query (`slots`) occurs as a pair with the character before or
+    /// after it.
     fn bigrams(&mut self, field: FieldId, slots: &[Slot]) -> Result<Scores> {
         let mut pairs = slots.windows(2);
         let Some(first) = pairs.next() else { return Ok(Scores::new()) };

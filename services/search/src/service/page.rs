@@ -28,8 +28,8 @@ pub fn search(view: &View, req: SearchRequest) -> Result<SearchResponse> {
     run(view, req, &mut Matcher::new(view)?)
 }
 
-/// This is a handler so that a search can start the re-indexing of an index that nobody writes to. A JSON
-/// call that accepts a stale read goes to [`search`] instead, unless it needs the new fields.
+/// This is a handler so that a search can start the re-indexing of an index that nobody writes to. A JSON call that
+/// accepts a stale read goes to [`search`] instead, unless it uses fields that only [`SearchV2Request`] has.
 pub async fn search_v2(cx: Cx, req: SearchV2Request) -> Result<SearchResponse> {
     find_and_reindex(&cx, FindRequest { search: req, user: None }).await
 }

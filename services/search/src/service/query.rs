@@ -35,13 +35,13 @@ pub enum Test {
     /// Matches if the slots occur at the same relative positions as in the query. A single word is a phrase of one
     /// slot.
     Phrase(Vec<Slot>),
-    /// Each slot matches next to at least one of its neighbours. This finds the words of a Chinese or Japanese query,
-    /// which has no spaces, even if the record has them apart.
+    /// Matches if each slot occurs next to at least one of its neighbours in the query. This finds the words of a
+    /// Chinese or Japanese query, which has no spaces, even if they are not adjacent in the record.
     Bigrams(Vec<Slot>),
     Like(Kind, Likeness),
 }
 
-/// One position of a phrase.
+/// One word of a phrase, with its position.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Slot {
     pub position: u32,

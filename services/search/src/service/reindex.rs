@@ -1,4 +1,4 @@
-//! The analyzer settings of an index, and the background re-indexing that brings its records up to them.
+//! The analyzer settings of an index, and the background re-indexing that applies them to existing records.
 //!
 //! An index of format 3 has no [`Analysis`] row. Once format 4 is active, the first write or search creates the row and
 //! starts a timer that re-indexes the records in the order of their ids, a bounded batch per command. Each record swaps

@@ -1,7 +1,9 @@
-//! Lets a selective search of a large index read few rows. It orders conditions by how many records they match, and
-//! tests a few candidates by their receipts instead of reading the postings of a whole field.
+//! Optimisations that let a selective search of a large index read few rows. They order conditions by how many records
+//! they match. If few candidate records remain, they read each one's stored list of terms (its receipt) instead of the
+//! postings of a whole field.
 //!
-//! Shortcuts never change a result. They have a budget of their own, and a search that has used it up reads postings.
+//! These shortcuts never change a result. They have their own budget of reads, and a search that has used it up
+//! continues without them.
 
 use super::commands::{HEAD, POSTINGS, RECEIPTS, posting_key};
 use super::counts::{COUNTS, FREQUENT};
@@ -13,9 +15,10 @@ use service_support_query::syntax::Expr;
 
 /// The most rows that the shortcuts of one search read.
 pub const READS_MAX: usize = 100_000;
-/// A span with more postings than this counts as broad.
+/// A key range (span) with more postings than this counts as broad.
 const NARROW_MAX: usize = FREQUENT as usize / 16;
-/// A receipt costs about as much as this many postings, and one more for this many of its terms.
+/// Reading a record's list of terms (its receipt) costs about as much as reading this many postings, plus one posting
+/// for every `RECEIPT_READS` terms in the list.
 const RECEIPT_READS: usize = 8;
 
 pub struct Shortcuts<'a> {
@@ -32,7 +35,7 @@ impl<'a> Shortcuts<'a> {
         Ok(Shortcuts { view, records, reads_left: if records < FREQUENT as usize { 0 } else { READS_MAX } })
     }
 
-    /// Returns whether the budget had enough left.
+    /// Deducts `reads` from the budget, and returns whether enough was left.
     fn spend(&mut self, reads: usize) -> bool {
         let left = self.reads_left.checked_sub(reads);
         self.reads_left = left.unwrap_or(0);
@@ -50,7 +53,7 @@ impl<'a> Shortcuts<'a> {
         self.by_size(parts, |shortcuts, part| shortcuts.size(part))
     }
 
-    /// Returns the position of the slot that is best evaluated first.
+    /// Returns the index of the phrase's word with the fewest postings, which is best evaluated first.
     pub fn rarest(&mut self, field: FieldId, slots: &[Slot]) -> Result<usize> {
         Ok(self.by_size(slots, |shortcuts, slot| shortcuts.slot_size(field, slot))?.first().copied().unwrap_or(0))
     }
@@ -66,7 +69,7 @@ impl<'a> Shortcuts<'a> {
         Ok(order)
     }
 
-    /// Ranks a condition by the postings that it reads without candidates.
+    /// Estimates how many postings a condition reads if no earlier condition has narrowed down the records.
     fn size(&mut self, query: &Query) -> Result<usize> {
         let sizes: Result<Vec<usize>> = match query {
             Expr::All(parts) => {
@@ -79,13 +82,14 @@ impl<'a> Shortcuts<'a> {
             Expr::Is((field, Test::Within(spans))) => {
                 spans.iter().map(|span| self.span_size(&span.within(&field.values()))).collect()
             }
-            // These may read very much, so they come last. They are then skipped if nothing else matches.
+            // These may read many rows, so they come last. They are skipped if the other conditions leave no match.
             Expr::Is(_) | Expr::Not(_) | Expr::AnyItem(..) => return Ok(usize::MAX),
         };
         Ok(sizes?.into_iter().fold(0, usize::saturating_add))
     }
 
-    /// A word without a count ranks first. It is probably rare, and all of its postings are read in any case.
+    /// Estimates the postings of a word. A word without a stored count gets 0 and is evaluated first, because it is
+    /// probably rare and all of its postings are read in any case.
     fn slot_size(&mut self, field: FieldId, slot: &Slot) -> Result<usize> {
         let mut terms = [field.word(slot.kind, &slot.word)].into_iter().chain(slot.stem_terms(field));
         terms.try_fold(0, |sum, term| Ok(sum + self.count(&term)?.unwrap_or(0)))

@@ -150,7 +150,7 @@ impl Terms {
                 *terms.lengths.entry(field.0).or_default() += 1;
                 end = position + 1;
             }
-            // The gap keeps a phrase from reaching from one item of an array into the next.
+            // Leave a gap in the positions, so that a phrase cannot match across two items of an array.
             start = end + 1;
         }
         terms

@@ -10,14 +10,14 @@ use wire::error::reasons::CANNOT_DECRYPT;
 
 /// The secret that is stored under a key.
 pub static SECRET: Row<Secret> = Row::new("secret").expiring();
-/// The last version of a key that was changed and removed at the same instant, so that later versions are still higher.
-/// See [`versions`].
+/// The last version of a key that was deleted or expired before the clock passed that version. Versions are based on
+/// the clock, so this row keeps later versions higher. See [`versions`].
 pub static FLOOR: Row<i64> = Row::new("floor").expiring();
 
 /// A stored secret. Its expiry is that of the row.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Secret {
-    /// The value, encrypted with its version as the label.
+    /// The encrypted value. The ciphertext is bound to the version, and cannot be decrypted with another version.
     pub sealed: Bytes,
     pub created: Time,
     pub updated: Time,

@@ -42,7 +42,7 @@ fn check_language(lang: &str) -> Result<()> {
 }
 
 fn judge(req: &AnalyzeRequest) -> AnalyzeResponse {
-    // An HTML parser would read the rest of "if a<b all is well" as a tag.
+    // Text without `>` is not parsed as HTML, because the parser would read the rest of "if a<b all is well" as a tag.
     let text = if req.text.contains('>') { prose::of_html(&req.text) } else { req.text.clone() };
     // Phones write "isn’t" with a curly apostrophe, and VADER would miss the negation.
     let text = text.replace('’', "'");

@@ -26,10 +26,11 @@ pub static INTERVAL: Setting =
         .default("10s");
 pub static MESSAGES: Allowance = Allowance::daily("sms", &PER_DAY);
 
-/// The times of the last hour's messages, by a keyed digest of their number.
+/// The times of the last hour's messages, by a keyed digest of the recipient's number.
 pub static RECENT: Table<String, Vec<Time>> = Table::new("recent").expiring();
 
-/// Counts the message `id` once against the number's limit, and by its segments against the account's.
+/// Counts the message `id` once against the limit for the recipient's number, and once per segment against the
+/// account's daily limit.
 pub async fn spend(cx: &Cx, id: &str, to: &str, segments: u64) -> Result<()> {
     let settings = cx.settings();
     let per_hour = settings.number(&PER_NUMBER)? as i64;

@@ -18,7 +18,8 @@ pub fn e164(written: &str) -> Result<String> {
     let compact: String = written.chars().map(ascii).filter(|c| !is_separator(*c)).collect();
     // The zero of `+44 (0)7700 900123` is dialled only within the country.
     let compact = compact.strip_prefix("tel:").unwrap_or(&compact).replacen("(0)", "", 1).replace(['(', ')'], "");
-    // No number starts with +11, so `0011` is the prefix that Australians dial, and is not guessed at.
+    // No number starts with +11, so `0011` must be Australia's international prefix. It is rejected instead of being
+    // read as `00`.
     let after_zeros = || compact.strip_prefix("00").filter(|digits| !digits.starts_with("11"));
     let digits = compact.strip_prefix('+').or_else(after_zeros).ok_or_else(bad)?;
     let without_zero = |code| Some(format!("{code}{}", digits.strip_prefix(code)?.strip_prefix('0')?));

@@ -29,7 +29,8 @@ pub async fn send(cx: Cx, fallback: Option<Provider>, req: SendRequest) -> Resul
         None => {
             text::refuse_blocked(&cx.settings(), &req)?;
             let segments = text::segments(&message.text).len();
-            // A node of release 0.1.1 may deliver the message, and Kannel would then cut it.
+            // Until format 5 is active, a node of release 0.1.1 may deliver the message, and Kannel would then truncate
+            // it.
             if segments > 1 && !cx.is_active(Format::V5) {
                 return Err(
                     TOO_LONG.because("message is too long: it must fit into one SMS until every node is upgraded")

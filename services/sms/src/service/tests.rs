@@ -187,7 +187,7 @@ fn a_line_for_autofill_stays_last() {
 }
 
 #[test]
-fn kannel_gets_numbered_segments_and_a_partly_sent_message_is_unknown() {
+fn kannel_gets_numbered_segments_and_a_partly_sent_message_has_an_unknown_status() {
     let on = Sandbox::new(service());
     for (key, value) in [("kannel.api", "http://localhost:9"), ("kannel.user", "u"), ("kannel.password", "p")] {
         on.configure(key, value);

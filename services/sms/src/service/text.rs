@@ -7,7 +7,7 @@ use sdk::settings::{Setting, Settings};
 
 pub static BLOCKED_SENDERS: Setting = Setting::text(
     "sms.blocked_senders",
-    "Names that may not be a word of a sender's name, separated by commas, or `none`. Case is ignored.",
+    "Names that a sender's name may not contain as words, separated by commas, or `none`. Case is ignored.",
 )
 .default("amazon, google, paypal, facebook, microsoft, twilio, stripe, apple, uber, deliveroo");
 pub static BLOCKED_WORDS: Setting = Setting::text(
@@ -20,9 +20,9 @@ pub static BLOCKED_WORDS: Setting = Setting::text(
 const GSM_BASIC: &str = "@£$¥èéùìòÇ\nØø\rÅåΔ_ΦΓΛΩΠΨΣΘΞÆæßÉ !\"#¤%&'()*+,-./:;<=>?¡ÄÖÑÜ§¿äöñüà";
 /// The characters that take two septets.
 const GSM_EXTENSION: &str = "\u{c}^{}\\[~]|€";
-/// The septets of a single message, and of one segment of a longer one, which also has a header.
+/// How many septets fit in a single message, and in one segment of a longer message, where a header takes some room.
 const GSM_UNITS: (usize, usize) = (160, 153);
-/// The same in UTF-16 code units.
+/// The same limits for a text outside the GSM alphabet, in UTF-16 code units.
 const UCS2_UNITS: (usize, usize) = (70, 67);
 /// The length of the hash by which Android passes a message to an app.
 const APP_HASH_CHARS: usize = 11;
@@ -48,7 +48,7 @@ pub fn compose(req: &SendRequest) -> Result<Message> {
     Ok(Message { to, text })
 }
 
-/// Appends the sender's name. A line from which phones fill in a code works only as the last one, so it stays there.
+/// Appends the sender's name. Phones autofill a code only from the last line, so the name goes before such a line.
 fn with_sender(message: &str, from: &str) -> String {
     let lines = message.trim_end();
     let (above, last) = lines.split_at(lines.rfind('\n').map_or(0, |at| at + 1));

@@ -12,7 +12,7 @@ pub struct Terms {
     /// The visibility, "public" or "private". The default is "private".
     #[schemars(transform = VISIBILITY.on())]
     pub visibility: String,
-    /// The media type of a text whose name does not show it. Other types are detected from the content.
+    /// The media type of a text file, overriding its extension. Binary types are detected from the content.
     #[schemars(transform = TYPE.on())]
     pub content_type: String,
     /// Key/value pairs of your choice.
@@ -64,7 +64,8 @@ pub struct PartRequest {
     pub last: bool,
 }
 
-/// Describe an object in a command, whose stored reply makes a retried Copy use the same content.
+/// Describe the source object of a Copy. This is a command so that its reply is stored, and a retried Copy uses the
+/// same content.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PinRequest {

@@ -62,8 +62,8 @@ fn matching(tx: &Tx, if_match: &str) -> Result<Option<Object>> {
 /// Stores a piece. Returns the number of bytes received and, once the write is complete, the etag.
 pub fn part(tx: &mut Tx, req: PartRequest) -> Result<Served> {
     let Some(Pending { terms, bytes_max }) = tx.get_at(&PENDING, &req.etag)? else { return ended(tx, &req) };
-    // Check on every piece, so that nobody uploads gigabytes only to be refused. Only the check on the last piece is
-    // needed for correctness.
+    // Check on every piece that the object may be replaced, so that nobody uploads gigabytes only to be refused. Only
+    // the check on the last piece is needed for correctness.
     let old = replaced(tx, &terms)?;
     let (at, content) = (req.at.unsigned_abs(), &req.content.0);
     let end = at + content.len() as u64;

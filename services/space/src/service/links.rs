@@ -1,5 +1,5 @@
-//! The three public routes of `space`. A signed path is `ETAG/NAME`, so that a link is bound to one content and ends in
-//! the name under which a browser saves it.
+//! The three public routes of `space`. A signed path is `ETAG/NAME`, so that a link is bound to one version of the
+//! content and ends in the name under which a browser saves the file.
 
 use super::rows::{PUBLIC, not_found};
 use crate::api::*;

@@ -32,7 +32,8 @@ impl Counts {
     }
 }
 
-/// Returns the words of the subject and bodies. Other headers would make a model learn the servers of its corpus.
+/// Returns the words of the subject and bodies. Other headers are ignored, because a model would learn the names of the
+/// mail servers in its training data.
 pub fn words(mail: &Mail) -> BTreeSet<String> {
     let mut words = BTreeSet::new();
     for word in mail.texts().into_iter().flat_map(prose::words) {

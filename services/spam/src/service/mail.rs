@@ -76,7 +76,7 @@ impl Mail {
 
     fn of_raw(raw: &str) -> Result<Mail> {
         let raw = raw.trim_start().replace("\r\n", "\n");
-        // A mailbox file puts this line before each message.
+        // Skip the `From ` line that an mbox file puts before each message.
         let raw = raw.strip_prefix("From ").and_then(|rest| rest.split_once('\n')).map_or(&*raw, |(_, rest)| rest);
         let name = raw.split_once(':').unwrap_or_default().0;
         if name.is_empty() || !name.bytes().all(|sign| sign.is_ascii_graphic()) {
@@ -124,7 +124,8 @@ impl Mail {
     }
 }
 
-/// Returns the headers, which may be empty, the body, and whether any headers were left out.
+/// Returns the headers, which may be empty, the body, and whether the headers were truncated because they were too
+/// long.
 fn split(part: &str) -> (Message<'static>, &str, bool) {
     let (head, body) =
         part.strip_prefix('\n').map(|body| ("", body)).or_else(|| part.split_once("\n\n")).unwrap_or((part, ""));

@@ -1,4 +1,4 @@
-//! Tests of authenticator apps, with published vectors and for each rule.
+//! Tests of authenticator apps: the test vectors of the RFCs, and each rule of the service.
 
 use super::*;
 use crate::service::totp;

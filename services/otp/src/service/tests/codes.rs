@@ -170,7 +170,7 @@ fn no_row_holds_a_code() {
     }
 }
 
-/// A χ² test with the seeds of the sandbox's calls, at 9, 25 and 31 degrees of freedom. A uniform generator stays
+/// A χ² test with 9, 25 and 31 degrees of freedom, on the sandbox's fixed random seeds. A uniform generator stays
 /// within the bounds 999 times in 1,000. Taking a byte modulo the alphabet's size would give each digit 26 or 25 of the
 /// 256 values, and each letter 10 or 9. The test would detect that bias for letters.
 #[test]

@@ -40,7 +40,7 @@ impl Model {
 }
 
 #[test]
-fn random_calls_answer_as_the_model_does() {
+fn replies_to_random_calls_match_the_model() {
     let (mut good, mut refused, mut void) = (0, 0, 0);
     for seed in 0..200 {
         let mut random = SmallRng::seed_from_u64(seed);

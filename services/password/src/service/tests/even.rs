@@ -71,8 +71,8 @@ fn after_a_thousand_failed_rounds_each_class_is_placed_directly() {
 #[test]
 fn entropy_is_log2_of_the_number_of_possible_passwords() {
     let bits = |change: fn(&mut GenerateRequest)| generate(change).unwrap().entropy_bits;
-    // The numbers of passwords are 26⁸, 62¹⁶ minus those that lack a class, 10¹, and 69³ because no class was
-    // requested.
+    // The four cases have 26⁸ passwords, 62¹⁶ minus those that lack a class, 10¹, and 69³. The last case requests no
+    // class, so none is required.
     assert_eq!(bits(|r| r.lowercase = true), 37);
     assert_eq!(bits(|r| (r.lowercase, r.uppercase, r.numbers, r.length) = (true, true, true, 16)), 95);
     assert_eq!(bits(|r| (r.numbers, r.length) = (true, 1)), 3);

@@ -129,7 +129,7 @@ fn shortcuts_change_no_result_and_counts_stay_exact() {
     }
 }
 
-/// An older node would change postings without their count.
+/// Before format 5, an older node could change a word's postings without updating its count.
 #[test]
 fn words_get_counts_only_once_format_5_is_active() {
     let sandbox = Sandbox::new(service());
@@ -139,7 +139,7 @@ fn words_get_counts_only_once_format_5_is_active() {
     sandbox.set_format(Format::V5);
     (200..400).for_each(|n| index(&sandbox, n, json!({"t": "cat"})));
     assert_eq!(check_counts(&sandbox), 1);
-    // A new leader may not have learned of the format yet.
+    // A new leader may not know yet that format 5 is active. It must still update the existing counts.
     sandbox.set_format(Format::V4);
     index(&sandbox, 400, json!({"t": "cat"}));
     assert_eq!(check_counts(&sandbox), 1);

@@ -197,7 +197,7 @@ fn writes_and_a_new_language_during_reindexing_lose_nothing() {
 }
 
 #[test]
-fn a_search_that_accepts_a_stale_read_stays_a_query() {
+fn a_search_that_accepts_a_stale_read_uses_the_old_endpoint_unless_it_has_new_fields() {
     let versions = service().versions("Search").unwrap();
     let chosen = |request: Value, stale_ok| versions.select_for(request, Format::V4, stale_ok).unwrap().0.name;
     assert_eq!(chosen(json!({"index": "i", "query": "t == 'a'"}), true), "Search");

@@ -121,7 +121,7 @@ fn any_call(random: &mut SmallRng, model: &Model) -> Call {
 }
 
 #[test]
-fn random_calls_answer_as_the_model_does() {
+fn replies_to_random_calls_match_the_model() {
     for seed in 0..200 {
         let mut random = SmallRng::seed_from_u64(seed);
         let (secrets, mut model) = (secrets(), Model::default());

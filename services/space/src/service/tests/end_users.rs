@@ -35,7 +35,7 @@ const READS: &[Attempt] = &[
     |on, user, name| on.call_as_user(user, CopyRequest { name, to: "source/b".into(), ..Default::default() }).map(drop),
 ];
 
-/// Calls that each write the object with the given name, or one with a neighbouring name.
+/// Calls that each write the object with the given name, or create an object with `2` appended to that name.
 const WRITES: &[Attempt] = &[
     |on, user, name| on.call_as_user(user, CreateRequest { name: name + "2", ..Default::default() }).map(drop),
     |on, user, name| on.call_as_user(user, update(&name, b"new")).map(drop),
@@ -195,7 +195,7 @@ fn a_link_is_bound_to_its_name_and_lasts_an_hour_at_most() {
 }
 
 #[test]
-fn a_lookup_opens_a_folder_to_its_members_until_the_next_call_after_their_removal() {
+fn a_db_lookup_gives_team_members_access_to_a_folder_until_they_are_removed() {
     let db = Sandbox::new(service_db::service());
     let space = space().beside(&db);
     let rules = SetRulesRequest::default().rules(vec![

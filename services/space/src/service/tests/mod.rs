@@ -1,4 +1,4 @@
-//! Tests of the errors, links, listing and copying. `model` checks the invariant.
+//! Tests of the errors, links, listing and copying. `model` tests interleaved writes.
 
 mod end_users;
 mod model;
