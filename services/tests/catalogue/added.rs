@@ -1,7 +1,7 @@
 //! The fields, types and endpoints that Commons adds to the interface of Micro Services.
 // tidy: long because it is four plain lists
 
-/// The added fields that the services' documentation pages call for, as (endpoint, request or response, field, type).
+/// The fields that Commons adds to requests and responses, as (endpoint, request or response, field, type).
 pub const ADDED: &[(&str, &str, &str, &str)] = &[
     ("app.run", "request", "upload", "string"),
     ("app.run", "request", "source", "string"),
@@ -511,7 +511,7 @@ pub const ADDED_MESSAGES: &[(&str, &str)] = &[
     ("sentiment", "Scored"),
 ];
 
-/// Endpoints that the original did not have, in the order of their tables.
+/// The endpoints that the original API did not have, in the order in which the services declare them.
 pub const ADDED_ENDPOINTS: &[&str] = &[
     "carbon.purchases",
     "price.history",

@@ -9,7 +9,7 @@ fn audited(service: &Service) -> Vec<&Endpoint> {
 }
 
 #[test]
-fn extensions_of_audited_endpoints_are_audited_too() {
+fn every_version_of_an_audited_endpoint_is_audited() {
     for service in services::all() {
         let audited = audited(&service);
         for endpoint in service.endpoints().filter(|endpoint| !endpoint.internal) {
@@ -21,7 +21,7 @@ fn extensions_of_audited_endpoints_are_audited_too() {
 }
 
 #[test]
-fn only_calls_that_affect_a_whole_collection_have_a_target() {
+fn only_calls_that_affect_a_whole_collection_have_an_audit_target() {
     let services = services::all();
     let target = |id: &str, json: serde_json::Value| {
         let (service, name) = id.split_once('.').unwrap();

@@ -130,7 +130,7 @@ fn probes(root: &Value, part: &Value, depth: u8) -> Vec<(Value, bool)> {
             all.extend(probes(root, &names, depth));
         }
         "" if let Some(most) = bound("x-max-bytes") => {
-            // This is any JSON. The quotes of a string count.
+            // The field takes any JSON value. Its limit applies to the JSON text, which includes a string's two quotes.
             all.extend([(json!("a".repeat(most - 2)), true), (json!("a".repeat(most - 1)), false)]);
         }
         "string" => {

@@ -241,7 +241,7 @@ pub struct BatchFailure {
     pub detail: String,
 }
 
-// These requests have the fields of the released ones, and their locations can also be postcodes and IP addresses.
+// The V2 requests have the same fields as the original ones, but also accept postcodes and IP addresses as locations.
 api_types! {
     /// Get the time at a place, now or at another instant.
     pub struct NowV2Request {
@@ -296,7 +296,7 @@ api_types! {
     }
 }
 
-// The replies to these requests also say which place was chosen, and what else the location may mean.
+// The replies to the V3 requests also name the place that was chosen, and list other places that match the location.
 api_types! {
     /// Get the time at a place, now or at another instant.
     pub struct NowV3Request {

@@ -21,12 +21,13 @@ static MAX_PER_DAY: Setting =
 pub static CACHE_TIME: Setting =
     Setting::duration("stock.cache_time", "How long a price is reused before Alpha Vantage is asked again.")
         .default("4h");
-/// A free key allows one call a second. The margin covers requests that arrive closer together than they were sent.
+/// A free key allows one call a second. The extra 100 ms allow for requests that arrive closer together than they were
+/// sent.
 pub static ALPHA_VANTAGE: Provider =
     Provider::new("alphavantage", &API).auth(Auth::Query("apikey", &KEY)).public_rate(1, Duration::from_millis(1100));
 pub static CALLS: Allowance = Allowance::daily("stock", &MAX_PER_DAY);
 
-/// The short series has 100 trading days, which span at least this many days.
+/// Alpha Vantage's `compact` series has the last 100 trading days, which span at least this many calendar days.
 const SHORT_SERIES_DAYS: i64 = 137;
 
 #[derive(Deserialize)]

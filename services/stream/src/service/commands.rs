@@ -38,7 +38,8 @@ fn save(tx: &mut Tx, stored: &StoredChannel) -> Result<()> {
 }
 
 fn load_or_new(tx: &Tx) -> Result<StoredChannel> {
-    // A new channel starts above the sequence numbers of an expired one, so a reader of the old one misses nothing.
+    // Sequence numbers start at the current time in microseconds, which is above those of an expired channel with the
+    // same name. A subscriber of the expired channel therefore misses no new message.
     let first = || u64::try_from(tx.now().0 / 1000).unwrap_or(0).max(1);
     Ok(tx.get(&CHANNEL)?.unwrap_or_else(|| StoredChannel { next: first(), ..StoredChannel::default() }))
 }

@@ -33,7 +33,7 @@ fn charset(media_type: &str) -> Option<&'static Encoding> {
 }
 
 fn guess(body: &[u8]) -> &'static Encoding {
-    // The prefix of a page may end within a character.
+    // The body may have been truncated in the middle of a character, and then still counts as UTF-8.
     if str::from_utf8(body).err().is_none_or(|error| error.error_len().is_none()) {
         return encoding_rs::UTF_8;
     }

@@ -73,7 +73,7 @@ fn import(files: &mut dyn Files) -> Result<Pack, String> {
     let mut pack = Pack::read(files, is_wanted, |pack, path, file| {
         let name = path.rsplit('/').next().and_then(|file| file.split('.').next()).unwrap_or_default().to_lowercase();
         if !name.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c)) {
-            return Err("the file's name becomes the collection's, so it may have only letters, digits, _ and -".into());
+            return Err("the file name is the collection name, so it may have only letters, digits, _ and -".into());
         }
         let rank = MAIN.iter().position(|main| *main == name).unwrap_or(MAIN.len());
         collections.insert((rank, name.clone()), add_collection(pack, name, json(file)?));

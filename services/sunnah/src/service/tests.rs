@@ -5,7 +5,7 @@ use sdk::Sandbox;
 use serde_json::json;
 
 #[test]
-fn the_provider_is_paged_and_its_markup_is_optional() {
+fn provider_results_are_paginated_and_keep_their_markup_on_request() {
     let sandbox = Sandbox::new(service());
     let books = |name: &str, page| sandbox.call(BooksRequest::default().collection(name.into()).page(page));
     assert!(books("bukhari", 1).unwrap_err().detail.contains("sunnah.api_key"));

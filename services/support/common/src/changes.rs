@@ -19,15 +19,16 @@ pub const POSITION_EXPIRED: Reason = Reason { code: 410, word: "position_expired
 pub const POSITION: Bound = Bound::bytes(0, 20);
 
 const KEPT: Duration = Duration::from_secs(600);
-/// The key of the feed's entity. A caller can pass it as a record's id, so a service must find a record before it calls
-/// `delete_all`.
+/// The key of the feed's entity. A caller can pass this key as a record's id, so a service must check that the record
+/// exists before it calls `delete_all`, which would otherwise delete the feed.
 const FEED: &str = "~changes";
 const REPLY_BYTES: usize = 1 << 20;
 const REPLY_CHANGES: usize = 100;
 
 /// The number of the newest change.
 static HEAD: Row<u64> = Row::new("changes_head");
-/// The positions just before and after the latest jump, with which the feed passes those that a restore has lost.
+/// The positions just before and just after the latest gap in the numbering. After a restore, the feed skips ahead so
+/// that it does not reuse the positions of lost changes.
 static JUMP: Row<(u64, u64)> = Row::new("changes_jump");
 static CHANGES: Table<u64, Change> = Table::new("changes").large().expiring();
 

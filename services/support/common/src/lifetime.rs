@@ -12,7 +12,7 @@ pub fn due(rows: &impl Read, ttl_secs: i64) -> Option<Time> {
     ttl.map(|ttl| rows.now().plus(ttl))
 }
 
-/// Returns the seconds until `due`, rounded up so that 0 never means less than a second.
+/// Returns the seconds until `due`. They are rounded up, because 0 would mean no expiry.
 pub fn left_secs(rows: &impl Read, due: Option<Time>) -> i64 {
     let left = due.map(|due| rows.now().until(due));
     left.map_or(0, |left| left.as_nanos().div_ceil(1_000_000_000).try_into().unwrap_or(i64::MAX))

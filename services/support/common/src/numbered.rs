@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn the_search_finds_every_boundary() {
+    fn binary_search_finds_the_boundary_at_every_position() {
         for next in 5..20 {
             for at in 5..=next {
                 assert_eq!(first_not(5, next, |n| Ok(n < at)).unwrap(), at);

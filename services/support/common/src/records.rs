@@ -39,7 +39,7 @@ pub fn next_version(what: &str, held: i64, wanted: i64) -> Result<i64> {
     Ok(held + 1)
 }
 
-/// Like [`next_version`], but the result also lies above any version that a restore has lost.
+/// Like [`next_version`], but the result is also higher than any version that was lost when a backup was restored.
 pub fn unused_version(rows: &impl Read, what: &str, held: i64, wanted: i64) -> Result<i64> {
     Ok(next_version(what, held, wanted)?.max(rows.history()? + 1))
 }

@@ -110,7 +110,7 @@ impl<'a> Rows<'a> {
 
     /// Returns the position of the current row, such as `line 3`.
     pub fn line(&self) -> String {
-        // The reader ends a row at its carriage return, so the next row's position is still on that line.
+        // With CRLF line endings, the CSV reader ends a row at the CR and reports the next row one line too early.
         let line = |start: &csv::Position| start.line() + u64::from(self.is_crlf && start.record() > 0);
         format!("line {}", self.skipped + self.row.position().map_or(1, line))
     }

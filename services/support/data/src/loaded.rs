@@ -12,7 +12,8 @@ pub struct Loaded<T> {
     progress: Arc<Mutex<Progress<T>>>,
 }
 
-/// A large data set may take longer to load than one call lasts, so each call continues where the last one ended.
+/// How far loading has got. A large data set may take longer to load than one call lasts, so each call continues where
+/// the previous call stopped.
 struct Progress<T> {
     version: Option<u64>,
     records: Records,

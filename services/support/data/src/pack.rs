@@ -28,12 +28,12 @@ pub struct Pack {
     records: BTreeMap<String, Vec<u8>>,
     /// What the data set holds, such as `1790000 postcodes`.
     pub summary: String,
-    /// For each kind of input that was left out or merged, its count and the first examples.
+    /// For each kind of input that the importer skipped or merged, its count and the first examples.
     notes: BTreeMap<&'static str, (u64, Vec<String>)>,
 }
 
 impl Pack {
-    /// Visits the wanted files like [`Files::each`], and notes the others.
+    /// Visits the wanted files like [`Files::each`], and lists the other files in the summary as not read.
     pub fn read(
         files: &mut dyn Files,
         is_wanted: impl Fn(&str) -> bool,
@@ -50,8 +50,8 @@ impl Pack {
         Ok(pack)
     }
 
-    /// Refuses a row that has more cells than the header has `columns`. Notes a row with a line break, because a stray
-    /// quotation mark joins the following rows to it.
+    /// Refuses a row that has more cells than the header's `columns`. A row with a line break is reported in the
+    /// summary, because it may come from a stray quotation mark that has joined several rows into one.
     pub fn check_row(&mut self, rows: &Rows, columns: usize) -> Result<(), String> {
         if rows.cells().any(|cell| cell.contains(&b'\n')) {
             self.note("rows with a line break inside quotes", rows.line());
@@ -64,7 +64,8 @@ impl Pack {
         Ok(())
     }
 
-    /// Counts input that is left out or merged, for [`Pack::summarize`]. `what` is a plural, such as `columns ignored`.
+    /// Counts input that the importer skipped or merged, for [`Pack::summarize`]. `what` is a plural, such as
+    /// `columns ignored`.
     pub fn note(&mut self, what: &'static str, example: impl Display) {
         let (count, examples) = self.notes.entry(what).or_default();
         *count += 1;
@@ -89,7 +90,8 @@ impl Pack {
         self.insert_bytes(key, serde_json::to_vec(value).expect("a record is plain data"));
     }
 
-    /// Adds a record, replacing any with the same key. A replacement is noted, with the key up to its first slash.
+    /// Adds a record, replacing any with the same key. A replacement is reported in the summary, which shows the key up
+    /// to its first slash.
     pub fn insert_bytes(&mut self, key: impl Into<String>, mut value: Vec<u8>) {
         value.shrink_to_fit();
         match self.records.entry(key.into()) {

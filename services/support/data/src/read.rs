@@ -104,7 +104,7 @@ impl DataSet {
 
     pub(crate) async fn read(&self, cx: &Cx, from: &str, blocks: u32) -> Result<ReadDataResponse> {
         match cx.call(ReadDataRequest { name: self.name.into(), from: from.into(), blocks }).await {
-            // A runtime without the registry has no data sets.
+            // The `account` service stores the data sets, so a runtime without that service has none.
             Err(error) if error.is(&reasons::NO_SUCH_SERVICE) || error.is(&reasons::NO_SUCH_ENDPOINT) => {
                 Ok(ReadDataResponse::default())
             }

@@ -26,7 +26,7 @@ pub const BLOCKS_MAX: u32 = 16;
 const NAME: Bound = Bound::bytes(1, 64);
 const TEXT: Bound = Bound::bytes(0, 1024);
 
-/// By version and first key.
+/// The compressed blocks, keyed by the data set's version and the key of the block's first record.
 static BLOCKS: Table<(u64, String), Bytes> = Table::new("data_blocks").large();
 static CURRENT: Row<DataInfo> = Row::new("data_current");
 static UPLOAD: Row<Upload> = Row::new("data_upload");
@@ -58,7 +58,7 @@ api_types! {
         pub blocks: Vec<Block>,
     }
 
-    /// Nothing.
+    /// The blocks are stored.
     pub struct PutDataResponse {}
 
     /// Compressed records.
@@ -122,7 +122,7 @@ api_types! {
     }
 }
 
-/// Adds the rows and endpoints to the registry.
+/// Adds the rows and endpoints to the account registry, which is the `account` service.
 pub fn declare(registry: Service) -> Service {
     let registry = registry.table(&BLOCKS).row(&CURRENT).row(&UPLOAD);
     registry.command(begin).command(put).command(commit).command(remove).query(read)

@@ -41,7 +41,8 @@ where
     let Some(content) = cx.call(Of::<C, _>::new(Load { id: id.clone() })).await? else { return Ok(()) };
     let message = decode(&content.0)?;
     let may_retry = (job.failures() as usize) < provider_waits(attempts).len();
-    // A final result is the step's value, so that the journal keeps it if the report below fails.
+    // A final result, even a failure, is returned as `Ok`, so that the job's journal keeps it if the `Report` call
+    // below fails.
     let step = async { transmit(cx.clone(), id.clone(), message).await.or_else(|error| conclude(error, may_retry)) };
     let (receipt, result) = match job.run_once("transmit", step).await {
         Ok(receipt) => (receipt, Ok(())),
@@ -57,7 +58,7 @@ where
         tracing::warn!(service = C::SERVICE, id, state, reason = receipt.detail, "a message was not confirmed");
     }
     let reported = cx.call(Of::<C, _>::new(Report { id, receipt })).await;
-    // A job is retried only after a status of 500 or more.
+    // A job is retried only if its error has a status of 500 or more, so every error is converted to `NOT_RUN`.
     result.and(reported).map_err(|error| reasons::NOT_RUN.refuse(error.detail))
 }
 

@@ -12,7 +12,7 @@ const LISTED_BYTES_MAX: usize = 4 << 20;
 const KEPT: Duration = Duration::from_secs(86_400);
 const SEAL_LABEL: &str = "outbox";
 
-/// The messages are encrypted, because they may contain valid codes.
+/// The messages are encrypted, because they may contain one-time codes that are still valid.
 static OUTBOX: Table<u64, Bytes> = Table::new("outbox").large().expiring();
 
 /// Puts a message into the outbox.

@@ -31,7 +31,7 @@ impl State {
 }
 
 api_types! {
-    /// The log entry of a message. It has nothing of the content.
+    /// The delivery record of a message. It does not include the message's content.
     pub struct Record {
         pub to: String,
         pub state: State,

@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use std::marker::PhantomData;
 use wire::endpoint::kind;
 
-/// The request `T` of the service of `C`.
+/// A request `T` that is addressed to the service of the channel `C`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Of<C, T> {
@@ -65,7 +65,8 @@ macro_rules! requests {
 }
 
 requests! {
-    /// Draws the id of a message. The stored reply ties it to the request id and to the digest of the request.
+    /// Generates the id of a message. The reply is stored, so a retry with the same request id and digest gets the same
+    /// id.
     Command Reserve { digest: Bytes } -> String, |_| Key::New;
     /// Reads the record of a message.
     Query Lookup { id: String } -> Option<Record>, |request| Key::of(&request.id);

@@ -46,7 +46,8 @@ pub async fn locate(cx: &Cx, text: &str) -> Result<Located> {
     }
 }
 
-/// Completes an answer of the `time` service. If that is only the city of an address, Nominatim's answer is preferred.
+/// Converts an answer of the `time` service to a [`Located`]. If that service found only the city of a street address,
+/// Nominatim's more exact answer is preferred.
 async fn refine(cx: &Cx, text: &str, found: ZoneResponse) -> Result<Located> {
     // A zone such as `UTC` or `PST` has no position, and is named after itself.
     let zone = named_zone(&found.timezone).filter(|_| found.location != found.timezone || !found.country.is_empty());

@@ -132,7 +132,7 @@ fn own(tx: &Tx, row: &Row<Entry>, guest: Owned) -> Result<Option<Entry>> {
     })
 }
 
-/// Stores an entry while it is bound or reserved, and for at least `time`.
+/// Stores an entry, which is kept for as long as the id is bound or reserved, and for at least `time`.
 fn store(tx: &mut Tx, row: &Row<Entry>, entry: &Entry, time: Duration) -> Result<()> {
     let reserved = entry.reservation.as_ref().map(|reservation| reservation.expires).unwrap_or_default();
     match reserved.max(tx.now().plus(time)) {

@@ -12,7 +12,8 @@ const WRITES_MAX: usize = 1000;
 /// The most writes that an explanation names.
 const NAMED_MAX: usize = 50;
 
-/// Collects the writes of an attempt, after those of earlier attempts. A write is named like `wallet.Debit #1`.
+/// Collects the writes of an attempt and appends them to the writes of earlier attempts. A write is named like
+/// `wallet.Debit #1`.
 #[derive(Default)]
 pub struct Effects(Mutex<State>);
 
@@ -34,14 +35,15 @@ impl Effects {
         Effects(Mutex::new(State { writes, ..State::default() }))
     }
 
-    /// Starts an attempt after others whose [`Effects::refused`] writes have been counted in `refusals`. The counts
-    /// must be stored before the attempt begins, because they are part of the request ids.
+    /// Starts a new attempt. `refusals` counts how often [`Effects::refused`] returned each write in earlier attempts.
+    /// The counts must be stored before the attempt begins, because they are part of the request ids.
     pub fn after_refusals(refusals: BTreeMap<String, u32>) -> Effects {
         Effects(Mutex::new(State { refusals, ..State::default() }))
     }
 
-    /// Returns the refused writes after which no other write began that may have taken effect. Such a later write may
-    /// be the guest's alternative to the refused one, and then both must not happen.
+    /// Returns the refused writes that a retry can safely repeat under a new request id. A refused write is omitted if
+    /// the guest then began another write that may have taken effect. That write may be the guest's fallback for the
+    /// refused one, and the two must not both take effect.
     pub fn refused(&self) -> Vec<String> {
         let state = self.lock();
         state.refused[state.refused_before.iter().copied().max().unwrap_or(0)..].to_vec()

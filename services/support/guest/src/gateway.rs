@@ -54,7 +54,8 @@ pub enum Invoker {
     Caller,
     /// A client library that generated the request id.
     Session,
-    /// An event or a schedule. Events and the calls of jobs are both kept for seven days.
+    /// An event or a schedule. It may be retried for seven days, which is how long events and the request ids of jobs
+    /// are kept.
     Trigger,
 }
 
@@ -100,7 +101,7 @@ pub trait Gateway: Send + Sync {
     /// Calls an endpoint with the same checks of scopes, quotas and fields as a call made with a token. Returns the
     /// reply's JSON.
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>>;
-    /// Opens a stream of the catalogue, with the checks of [`Gateway::call`]. An item counts as consumed when the next
+    /// Calls a streaming endpoint, with the same checks as [`Gateway::call`]. An item counts as consumed when the next
     /// one is asked for.
     fn stream(&self, _call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
         Box::pin(async { Err(BAD_BODY.refuse("deployed code cannot open streams on this node")) })
@@ -115,8 +116,8 @@ pub trait Gateway: Send + Sync {
     ) -> BoxFuture<'static, Result<Streamed, Error>> {
         Box::pin(async { Err(BAD_FETCH.refuse("body: this node cannot send a stream")) })
     }
-    /// Returns whether the endpoint exists and can change data. The answer decides only which calls an error lists as
-    /// having taken effect, so the default lists them all.
+    /// Returns whether the endpoint exists and can change data. The answer decides only which calls an error message
+    /// lists as having taken effect, so the default is `true` for every endpoint.
     fn writes(&self, _service: &str, _endpoint: &str) -> bool {
         true
     }

@@ -3,12 +3,12 @@
 //! | module | contents |
 //! |---|---|
 //! | [`engine`] | the interface of the sandbox, which the crate `wasm` implements |
-//! | [`gateway`] | the interface through which a guest calls the catalogue, which the server implements |
+//! | [`gateway`] | the interface through which a guest calls services, which the server implements |
 //! | [`http`] | requests and responses, and how the server passes a public request to a service |
 //! | [`settings`] | a guest's environment, scopes and limits |
 //! | [`run`] | one invocation, with the host calls `fetch` and `commons.call` |
 //! | [`visit`] | how bodies stream between a visitor and a guest |
-//! | [`replies`], [`effects`] | what a retried invocation finds of its earlier attempts |
+//! | [`replies`], [`effects`] | the stored response and writes of an invocation's earlier attempts |
 //! | [`deployments`] | a guest's versions and uploads, and the switch between versions |
 //! | [`code`], [`logs`], [`directory`] | stored code, stored log lines, and ids that are unique in the cluster |
 //! | [`site`] | the host names of apps, and the limits of their archives |

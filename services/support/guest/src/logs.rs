@@ -61,7 +61,7 @@ pub fn lines(mut logged: Vec<(String, String)>) -> Vec<LogLine> {
 /// Numbers and stores lines, and deletes those that are no longer kept.
 pub fn append(tx: &mut Tx, log: &Log, lines: Vec<LogLine>) -> Result<()> {
     let last = tx.scan(log).backwards().first()?.map_or(0, |(number, _)| number);
-    // A reader may hold the number of a line that a restore has lost.
+    // After a restore, the numbering skips ahead, because a reader may still hold the number of a lost line.
     let history = tx.history()?.unsigned_abs();
     let last = last.max(history);
     for (number, line) in (last + 1..).zip(lines) {
@@ -70,7 +70,8 @@ pub fn append(tx: &mut Tx, log: &Log, lines: Vec<LogLine>) -> Result<()> {
             tx.delete_at(log, &(number - LINES_KEPT))?;
         }
     }
-    // The lines from before the jump in numbers have to be counted.
+    // The loop above deletes by number, so it misses the lines from before a gap in the numbering. Those are found by
+    // counting back from the newest line.
     if history > 0
         && last < history + LINES_KEPT
         && let Some((old, _)) = tx.scan(log).backwards().take(LINES_KEPT as usize + 1)?.get(LINES_KEPT as usize)

@@ -15,7 +15,7 @@ pub const BAD_LOGS_TYPE: Reason = Reason::bad_request("bad_logs_type");
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 /// The account already has a guest with this name.
 pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
-/// Another change of the guest is in progress or came first.
+/// Another change of the guest is in progress, or was committed while this one was being prepared.
 pub const BUSY: Reason = Reason::conflict("busy");
 /// The code does not compile, or lacks the handler.
 pub const BAD_CODE: Reason = Reason::bad_request("bad_code");

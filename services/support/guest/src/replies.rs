@@ -24,7 +24,8 @@ static ATTEMPTS: Row<Bytes> = Row::new("attempts").large().expiring();
 static OVERFLOW: Row<Bytes> = Row::new("attempts_overflow").large().expiring();
 const ROW_BYTES: usize = 1 << 20;
 const SEAL_LABEL: &str = "attempts";
-/// Words in the names of headers that may identify a visitor, besides those that the request id covers.
+/// A header whose name contains one of these words may identify a visitor. Headers such as `authorization` and `cookie`
+/// are not listed, because the server already makes them part of the request id.
 const CREDENTIALS: [&str; 7] = ["key", "secret", "jwt", "password", "credential", "user", "email"];
 /// How long the router may repeat a `~Record` call.
 const RECORD_RETRY_TIME: Duration = Duration::from_secs(60);
@@ -79,7 +80,8 @@ macro_rules! requests {
 }
 
 requests! {
-    /// Leaves only its idempotency record. It is allowed on a full disk, where a function may have to delete data.
+    /// Writes nothing but the record of its request id. It is allowed on a full disk, because a function may have to
+    /// run in order to delete data.
     Command Start {} -> (), frees true;
     /// Reads the attempts.
     Query Recall {} -> Attempts, frees false;
@@ -138,19 +140,21 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         Retriable { cx, invoker, entity, request: Bytes::default(), service: PhantomData }
     }
 
-    /// Identifies the invocation for a request to a public URL. Visitors share one account, and the guest cannot check a
-    /// visitor who gets a stored response, so only a request with the same host and credentials gets it.
+    /// Identifies the invocation for a request to a public URL. All visitors share one account, and a stored response
+    /// is returned without running the guest's own access checks. It is therefore returned only to a request with the
+    /// same host and credentials.
     pub fn of_visit(cx: &'a Cx, label: &str, Serve { request, context, .. }: &Serve) -> Retriable<'a, S> {
         let is_credential = |name: &str| name != "user-agent" && CREDENTIALS.iter().any(|word| name.contains(word));
         let credentials: Vec<_> = request.headers.iter().filter(|header| is_credential(&header.name)).collect();
-        // A guest below a prefix has the host of whichever node was called.
+        // If the guest is served under a path prefix, the host is that of whichever node was called, so it is ignored.
         let has_own_host = request.headers.iter().all(|header| header.name != "x-forwarded-prefix");
         let host = request.url.split('/').nth(2).and_then(|authority| authority.split(':').next());
         let visitor = serde_json::json!([label, host.filter(|_| has_own_host), credentials]);
         Retriable::new(cx, &visitor.to_string(), context)
     }
 
-    /// Ties the stored reply to `request`, for a request id that does not depend on it.
+    /// Ties the stored reply to `request`, so that a different request with the same id is refused. Use this when the
+    /// request id is not derived from the request.
     pub fn with_request(mut self, request: &impl Serialize) -> Result<Self> {
         if self.entity.is_some() {
             self.request = Bytes(Sha256::digest(encode(request)?).to_vec());
@@ -225,7 +229,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     }
 }
 
-/// Removes the name of an internal endpoint from an error, so that it gets the name of the caller's.
+/// Removes the name of an internal endpoint from an error, so that the error is reported under the calling endpoint.
 fn without_id(error: Error) -> Error {
     Error { id: String::new(), ..error }
 }

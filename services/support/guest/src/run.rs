@@ -33,7 +33,7 @@ const REPLY_TIME: Duration = Duration::from_millis(300);
 /// The time for compiling, if the caller has no deadline.
 const COMPILE_TIME: Duration = Duration::from_secs(600);
 
-/// How the detail of an error begins if it stands for the status of a guest's response, which follows.
+/// The start of an error's detail when a guest has responded with an error status. The status code follows this text.
 pub const FAILED_WITH_STATUS: &str = "function failed: status ";
 
 /// How much of a call's name or key an error quotes.
@@ -164,8 +164,8 @@ pub fn is_refusal_by_guest(error: &Error) -> bool {
     error.is(&FAILED) && error.detail.strip_prefix(FAILED_WITH_STATUS).is_some_and(|status| status.starts_with('4'))
 }
 
-/// Returns whether a call has had no effect, and would get the same error again under its request id. The exception of
-/// an actor is such an error, but that of a function is not.
+/// Returns whether a failed call had no effect, and a retry with the same request id would get the same error. This is
+/// true for an exception that an actor throws, but not for one that a function throws.
 fn is_stored_refusal(error: &Error) -> bool {
     error.is_refusal() && (error.code < 500 || error.reason == "actor_failed")
 }
@@ -246,8 +246,9 @@ impl GuestHost<'_, '_> {
             (Some(write), Ok(_)) => self.effects.add(write),
             (Some(write), Err(error)) if error.is(&ID_REUSED) => {
                 error.detail = self.effects.add_conflict(write);
-                // A transaction's body contains what it read, so the same transaction differs in a retry. The earlier
-                // attempt may have committed it, and `not_run` would invite the guest to commit it again.
+                // A transaction's request includes what it has read, so a retry of the same transaction can have a
+                // different body. The earlier attempt may have committed, and the outcome `not_run` would tell the
+                // guest that it is safe to commit again.
                 if is_transaction {
                     error.outcome = wire::Outcome::Unknown;
                 }

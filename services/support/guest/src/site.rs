@@ -89,7 +89,8 @@ pub fn is_domain(name: &str) -> bool {
     name.len() <= 253 && has_top && name.split('.').all(is_label)
 }
 
-/// Returns why no account may use this host name for an app, if that is so. `routes` are those of [`NodeHosts`].
+/// Returns the reason why no app may use this host name, or `None` if it is not reserved. `routes` is
+/// [`NodeHosts::routes`].
 pub fn reserved(settings: &Settings, public_url: &str, routes: &[String], host: &str) -> Result<Option<&'static str>> {
     let public_host = Url::parse(public_url).map(|url| url.host.to_string()).unwrap_or_default();
     let is_within = |parent: &str| host.strip_suffix(parent).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'));

@@ -1,4 +1,4 @@
-//! The fetches and the streams of the catalogue that one invocation has open.
+//! The fetches and the calls to streaming endpoints that one invocation has open.
 //!
 //! Nothing is buffered here. A piece is read when the guest asks for it, and a write returns when the piece has been
 //! passed on, so the slower side sets the pace.
@@ -18,13 +18,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use wire::error::reasons::BAD_BODY;
 
-/// How long a fetch waits for a short body of known length. A guest that returns such a response as its own then
-/// returns a whole one, which is compressed and stored for retries.
+/// How long a fetch waits for a short body of known length to arrive completely. If the guest then forwards the
+/// response, it is not streamed, so it can be compressed and stored for retries.
 const WHOLE_WITHIN: Duration = Duration::from_millis(100);
 
 type Reply<'a> = BoxFuture<'a, Result<StreamReply>>;
 
-/// The open streams by their numbers. An operation takes its end out while it runs, so dropping it closes that end.
+/// The open streams by their numbers. A read or write takes its end of the stream out of the map while it runs, so
+/// dropping the operation closes that end.
 #[derive(Default)]
 pub(crate) struct Streams(Mutex<BTreeMap<u32, Ends>>);
 
@@ -36,7 +37,8 @@ struct Ends {
 }
 
 impl Streams {
-    /// Returns the body that the guest's writes to `stream` make up. It fails unless the guest completes it.
+    /// Returns a request body that consists of the guest's writes to `stream`. Reading the body fails if the guest
+    /// closes the stream without [`StreamCall::End`].
     pub fn upload(&self, stream: u32) -> Result<Pieces> {
         let (outgoing, written) = mpsc::channel(0);
         self.add(stream, Some(outgoing))?;
@@ -46,7 +48,8 @@ impl Streams {
         Ok(futures::stream::try_unfold(written, next).boxed())
     }
 
-    /// Waits for the response to a request for `url`, and keeps the part of its body that has not arrived.
+    /// Waits for the response to a request for `url`. If its body has not arrived completely, the rest can be read from
+    /// `stream`.
     pub fn fetch<'a>(
         &'a self,
         cx: &'a Cx,
@@ -66,7 +69,7 @@ impl Streams {
         Ok(self.keep(stream, fetching).boxed())
     }
 
-    /// Waits until a stream of the catalogue is live, and keeps it.
+    /// Waits until a streaming endpoint has accepted the call. Its items can then be read from `stream`.
     pub fn open(&self, stream: u32, opening: BoxFuture<'static, Result<Pieces>>) -> Result<Reply<'_>> {
         self.add(stream, None)?;
         let limited = |item: Result<Vec<u8>>| match item? {
@@ -109,7 +112,8 @@ impl Streams {
         Ok(())
     }
 
-    /// Stores the incoming end that `reading` returns if it has more, and otherwise closes the stream.
+    /// Waits for `reading`. If there is more to read, this puts the incoming end back into the map, and otherwise it
+    /// closes the stream.
     async fn keep(
         &self,
         stream: u32,
@@ -141,7 +145,8 @@ impl Streams {
     }
 }
 
-/// Moves the pieces that arrive within [`WHOLE_WITHIN`] into the head, and returns whether the body has ended.
+/// Appends the pieces that arrive within [`WHOLE_WITHIN`] to `opened.head.body`, and returns whether the body has
+/// ended.
 async fn gather(cx: &Cx, opened: &mut Streamed) -> Result<bool> {
     let mut late = pin!(cx.sleep(WHOLE_WITHIN));
     while opened.head.body.len() <= BODY_BYTES_MAX {

@@ -1,8 +1,9 @@
-//! Streams bodies between a visitor of a public URL and a guest, which may run on another node.
+//! Streams bodies between a visitor (the HTTP client of a public URL) and a guest, which may run on another node.
 //!
 //! The server opens the service's stream [`VISIT`] with a [`Visit`], and reads the response as [`Part`]s. A stream has
-//! only one direction, so the server passes the rest of the request's body, and the news that the visitor has left, to
-//! the handler [`SIGNAL`], which publishes them to the node of the guest. It sends one piece for each that is asked for.
+//! only one direction, so the server sends the rest of the request's body, and a notice when the visitor disconnects,
+//! to the handler [`SIGNAL`]. That handler publishes them to the guest's node. The server sends one piece of the body
+//! each time the guest asks for one.
 
 use crate::effects::Effects;
 use crate::engine::{Delivery, StreamCall, StreamReply};
@@ -46,9 +47,9 @@ api_types! {
         pub response: Option<HttpResponse>,
         /// The next piece of the body.
         pub piece: Bytes,
-        /// Whether the response is complete. Without such a part, it has been cut off.
+        /// Whether the response is complete. If the stream ends without such a part, the response is truncated.
         pub is_last: bool,
-        /// Whether the guest still runs after the response. It is stopped if the stream is closed before its end.
+        /// Whether the guest keeps running after the response. Closing the stream before it ends stops the guest.
         pub goes_on: bool,
         /// Whether the guest waits for the next piece of the request's body.
         pub wants_piece: bool,
@@ -124,7 +125,7 @@ async fn visit<S: PublicService>(cx: Cx, request: VisitRequest<S>, sink: Sink<Pa
         Progress::Streaming => return result.map(drop),
         Progress::Complete => return Ok(()),
     };
-    // The visitor may have left.
+    // An error is ignored, because it only means that the visitor has disconnected.
     let _ = visitor.send(last.is_last(true)).await;
     Ok(())
 }
@@ -146,7 +147,7 @@ pub struct Visitor {
 struct State {
     is_early: bool,
     progress: Progress,
-    /// Takes a whole response that is ready before the guest has ended.
+    /// The channel for an early response, which is one that is complete before the guest has finished running.
     ready: Option<oneshot::Sender<HttpResponse>>,
     /// The listener for the request's body, and the number of its next piece.
     pieces: Option<(Listener<Signal>, u64)>,
@@ -190,7 +191,7 @@ impl Visitor {
         let is_whole = || !visitor.has_more && visitor.state().progress == Progress::Waiting;
         let response = invocation.run_storing_if(until_ready, is_whole).await?;
         let Some(running) = unfinished else { return Ok(response) };
-        // The guest goes on even if the visitor has left.
+        // The guest keeps running even if the visitor has disconnected.
         join(visitor.complete(Some(response)), running).await.1
     }
 
@@ -247,7 +248,7 @@ impl Visitor {
         Ok(StreamReply::piece(signal.piece.0, !signal.is_last))
     }
 
-    /// Completes the response while the guest goes on.
+    /// Completes the response while the guest keeps running.
     async fn complete(&self, response: Option<HttpResponse>) -> Result<()> {
         self.send(Part::default().response(response).is_last(true).goes_on(true)).await?;
         self.state().progress = Progress::Complete;

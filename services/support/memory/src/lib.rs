@@ -65,7 +65,8 @@ impl WorkMemory {
 
     /// Reserves memory, or returns `None` if `bytes` is more than the whole budget.
     ///
-    /// It blocks until other computations have released enough. Call it inside `cx.compute`, and only once at a time.
+    /// It blocks until other computations have released enough. Call it inside `cx.compute`, and never while the
+    /// computation holds another reservation from this method.
     pub fn reserve(&self, bytes: u64) -> Option<Reservation> {
         let pool = &self.work;
         let others_max = pool.bytes_max.checked_sub(bytes)?;

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hosts_are_read_as_typed() {
+    fn hosts_are_parsed_in_the_forms_that_people_type() {
         for (text, host, port) in [
             (" Example.TEST:25565\r\n", "example.test", Some(25565)),
             ("bücher.test", "xn--bcher-kva.test", None),

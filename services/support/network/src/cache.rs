@@ -1,4 +1,4 @@
-//! A node's cache of answers that do not come from the provider layer.
+//! A node's cache for results that are not fetched through an `sdk::Provider`, which has a cache of its own.
 
 use lru::LruCache;
 use sdk::{Cx, Result, Time};

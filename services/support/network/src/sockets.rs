@@ -45,8 +45,8 @@ pub trait Sockets: Send + Sync {
     fn connect<'a>(&'a self, target: &'a Target) -> BoxFuture<'a, Result<Box<dyn Connection>>>;
     /// Sends one UDP datagram from a new port, and returns the first one that the target sends back.
     fn exchange<'a>(&'a self, target: &'a Target, datagram: &'a [u8]) -> BoxFuture<'a, Result<Vec<u8>>>;
-    /// Sends `count` ICMP echo requests 200 ms apart, and returns the round trips of those that were answered within a
-    /// second of the last. `token` identifies the replies.
+    /// Sends `count` ICMP echo requests 200 ms apart, and returns the round-trip times of the replies that arrive up to
+    /// a second after the last request. `token` identifies the replies.
     fn echo<'a>(&'a self, target: &'a Target, count: u8, token: [u8; 16]) -> BoxFuture<'a, Result<Vec<Duration>>>;
 }
 

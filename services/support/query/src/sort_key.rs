@@ -16,7 +16,7 @@ use std::cmp::Ordering;
 use std::ops::ControlFlow;
 use wire::exact;
 
-/// Strings sort by this many bytes. A digest distinguishes longer ones.
+/// Only this many leading bytes of a string decide its order. A digest distinguishes longer strings.
 const TEXT_BYTES_MAX: usize = 512;
 
 const NULL: u8 = 1;

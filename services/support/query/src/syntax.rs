@@ -285,8 +285,8 @@ pub fn quoted_name(input: &mut &str) -> Parsed<Option<String>> {
     if sign(input, quote)? { Ok(Some(name)) } else { stop(format!("expected the closing {quote}")) }
 }
 
-/// Parses the rest of a string after its opening `quote`. A backslash escapes the quote and itself. A character of
-/// `doubled` that is written twice stands for one.
+/// Parses the rest of a string after its opening `quote`. A backslash escapes the quote or another backslash. A
+/// character in `doubled` can also be escaped by writing it twice.
 pub fn quoted(input: &mut &str, quote: char, doubled: &[char]) -> Parsed<String> {
     let escaped = preceded('\\', one_of([quote, '\\']));
     let twice = (one_of(doubled), one_of(doubled)).verify_map(|(first, second)| (first == second).then_some(first));

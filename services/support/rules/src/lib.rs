@@ -1,7 +1,8 @@
 //! Prefix rules, which say what end users may do with the named files of `space` and `image`.
 //!
-//! A rule covers the names that start with its prefix. The prefix consists of whole segments, of which one may be
-//! `$user`, and one a lookup of a database, such as `$app.joined`. No two rules of a service cover the same name, so their order does not matter, and whoever may read a prefix
+//! A rule covers the names that start with its prefix. The prefix consists of whole segments. One segment may be
+//! `$user`, and one may name a *lookup*, such as `$app.joined`: a list of values that a database computes for each
+//! user. No two rules of a service cover the same name, so their order does not matter, and whoever may read a prefix
 //! may read every name below it. Names are compared byte by byte, because the services never normalise them.
 
 mod lookups;
@@ -47,8 +48,9 @@ wire::api_types! {
         #[schemars(transform = PREFIX.on())]
         pub prefix: String,
         /// Who may read and list: `owner` (the user whose id is in the place of `$user`), `users` (all who are signed
-        /// in), `anybody`, or nobody if it is empty. If the prefix has a lookup, `members` are the users for whom it
-        /// finds that segment, and another lookup, such as `$app.owned`, tests the same segment.
+        /// in), `anybody`, or nobody if it is empty. If the prefix has a lookup, `members` allows the users for whom
+        /// that lookup finds the segment in its place. The name of another lookup, such as `$app.owned`, allows the
+        /// users for whom that other lookup finds the segment.
         #[schemars(transform = WHO.on())]
         pub read: String,
         /// Who may create, replace and delete. The values are those of `read`.
@@ -69,7 +71,8 @@ impl Rule {
         self.segments().find(|segment| lookups::parse(segment).is_some())
     }
 
-    /// Returns `None` if the rule does not cover `name`, and otherwise the segments in the place of the variables.
+    /// Returns the segments of `name` that match the prefix's `$user` and its lookup, or `None` if the rule does not
+    /// cover `name`.
     fn variables<'n>(&self, name: &'n str) -> Option<Variables<'n>> {
         let (mut rest, mut found) = (name, Variables::default());
         for wanted in self.segments() {
@@ -86,7 +89,8 @@ impl Rule {
         Some(found)
     }
 
-    /// Returns the membership that the audience `who` needs. An owner below a lookup must be a member too.
+    /// Returns the membership that a user needs under `who`, which is the rule's `read` or `write`. If the prefix has a
+    /// lookup, `owner` requires membership too.
     fn membership(&self, who: &str, found: Variables) -> Option<Membership> {
         let lookup = if who == OWNER || who == MEMBERS { self.lookup()? } else { who };
         let (database, lookup) = lookups::parse(lookup)?;

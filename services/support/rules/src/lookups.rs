@@ -1,6 +1,6 @@
-//! Asks `db` whether a lookup finds a value for a user.
+//! Asks `db` whether a value is in a lookup, which is a list of values that a database computes for each user.
 //!
-//! The answer is not atomic with the call that it permits, so a change of membership holds from the next call.
+//! The check is not atomic with the call that it permits, so a change of membership takes effect with the next call.
 
 use sdk::end_user::EndUser;
 use sdk::{Cx, Error, Result};
@@ -37,8 +37,8 @@ pub async fn confirm(cx: &Cx, user: &EndUser, claimed: BTreeSet<Membership>) -> 
         request.user(user.id.clone()).email(user.proved_email.clone()).value(claim.value.clone())
     };
     let requests: Vec<_> = claimed.iter().map(request).collect();
-    // These calls have their own sequence, so that the handler's writes keep their request ids if a rule changes
-    // before a retry.
+    // These calls get request ids of their own. They would otherwise shift the request ids of the handler's writes if a
+    // rule changed before a retry.
     let cx = cx.under(&format!(" lookups {}", sdk::hex(&cx.node_context().random::<16>())));
     let replies = cx.call_all(&requests).await;
     let mut confirmed = BTreeSet::new();

@@ -52,7 +52,7 @@ fn read_entries(stream: impl Read) -> Result<Files> {
     for entry in archive.entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
         let kind = entry.header().entry_type();
-        // `git archive` starts with such an entry, which holds the commit's id.
+        // The output of `git archive` starts with a global header, which holds the commit's id.
         if kind == EntryType::XGlobalHeader {
             continue;
         }

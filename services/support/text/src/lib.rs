@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_that_make_a_different_letter_stay() {
+    fn folding_keeps_marks_that_distinguish_letters() {
         for text in ["がぱ", "バス", "हिन्दी", "ไม้", "한국어", "мой", "київ"] {
             assert_eq!(fold(text), text);
         }

@@ -140,12 +140,14 @@ fn is_unspaced(c: char) -> bool {
     )
 }
 
-/// Splits text as format 3 does: at Unicode word boundaries (UAX 29). Returns each word as written, with its offset.
+/// Splits text as releases with cluster format 3 do: at Unicode word boundaries (UAX 29). Returns each word as written,
+/// with its offset.
 pub fn split_legacy(text: &str) -> impl Iterator<Item = (usize, &str)> {
     text[..text.floor_char_boundary(TEXT_BYTES_MAX)].unicode_word_indices()
 }
 
-/// Folds a word as format 3 does. Greek's two small sigmas become one, so that a prefix of a word matches the word.
+/// Folds a word as releases with cluster format 3 do. The Greek final sigma `ς` becomes `σ`, so that a prefix of a word
+/// matches the word.
 pub fn fold_legacy(word: &str) -> String {
     word[..word.floor_char_boundary(WORD_BYTES_MAX)].to_lowercase().replace('ς', "σ")
 }

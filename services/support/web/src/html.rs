@@ -96,7 +96,7 @@ pub fn resolve(base: &Url, link: &str) -> Option<Url> {
 }
 
 /// Rewrites `html` with only the allowed elements and attributes, balanced tags and absolute links. The result has at
-/// most `bytes_max` bytes before its last end tags.
+/// most `bytes_max` bytes, plus the end tags of the elements that are still open at that point.
 pub fn sanitize(html: &str, base: &Url, bytes_max: usize) -> String {
     let (mut out, mut open, mut base) = (String::new(), Vec::new(), base.clone());
     let close = |out: &mut String, open: &mut Vec<&str>, depth: usize| {

@@ -46,8 +46,8 @@ pub fn host(url: &str) -> Option<String> {
     url.host_str().map(String::from)
 }
 
-/// Returns whether `provider` is to be used. `choice` holds a provider's name, or `auto` for `provider` if it is
-/// configured.
+/// Returns whether `provider` is to be used. That is so if the setting `choice` names it, or if the setting is `auto`
+/// and the provider is configured.
 pub fn is_chosen(cx: &Cx, choice: &Setting, provider: &Provider) -> Result<bool> {
     match cx.settings().require(choice)?.as_str() {
         "auto" => provider.is_configured(cx),

@@ -60,7 +60,8 @@ pub const PROBES: &[Probe] = &[
         shows(on, age, "Outbox", json!({}), MARK)
     }),
     ("event", "An event, at least", |on, age| {
-        // The topic is trimmed an hour after its oldest event expires, which is exactly when the second event expires.
+        // A topic is trimmed an hour after its oldest event expires. Publishing this event an hour before the tested
+        // one makes the trim happen exactly when the tested event expires.
         call(on, "Publish", json!({"topic": "t", "message": {}}));
         on.advance(Duration::from_hours(1));
         keeps_event(on, age)
@@ -248,7 +249,8 @@ fn knows_deleted_record(on: &Sandbox) -> bool {
     changes.as_array().unwrap().iter().all(|change| change["op"] != "delete")
 }
 
-/// The record is made at the start of `Send`, and the clock moves while that call waits for the delivery.
+/// Sends a message and returns whether its delivery record still exists at the given age. The record is created at the
+/// start of `Send`, so the time that `Send` waits for the delivery counts towards the age.
 fn has_record(on: &Sandbox, age: Duration, send: fn(&Sandbox) -> Value) -> bool {
     let (start, id) = (on.cx().node_context().now(), send(on));
     let waited = Duration::from_nanos(on.cx().node_context().now().0.abs_diff(start.0));

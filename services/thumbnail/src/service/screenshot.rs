@@ -39,7 +39,8 @@ pub async fn screenshot(cx: Cx, req: ScreenshotRequest) -> Result<ScreenshotResp
         if png.len() > PNG_BYTES_MAX {
             return Err(TOO_LARGE.because("the screenshot is larger than 10 MiB: ask for a smaller size"));
         }
-        // A retried call takes a different picture, which could not be stored under the same request id (P12).
+        // The upload gets a new request id, because a retry takes a different picture, and a different upload under the
+        // same id would be refused (P12).
         let fresh = cx.under(&format!(" thumbnail {}", sdk::hex(&cx.node_context().random::<16>())));
         let upload = UploadRequest { file: Bytes(png), ttl: STORED_SECONDS, ..Default::default() };
         Ok((Stored(inner::call(&fresh, upload).await?.url), CACHED_FOR))

@@ -18,7 +18,8 @@ pub fn find(text: &str) -> Result<Option<Zone>> {
     Ok(offset(text)?.or_else(|| windows(text)).or_else(|| abbreviation(text)))
 }
 
-/// A Windows name stands for the zone all year, although it says "Standard Time". That word may be left out.
+/// Finds a zone by its Windows name. The name covers the whole year, although it says "Standard Time". The word
+/// "Standard" is optional.
 fn windows(text: &str) -> Option<Zone> {
     if !text.to_ascii_lowercase().contains(" time") {
         return None;

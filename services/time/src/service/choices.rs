@@ -1,4 +1,5 @@
-//! The extensions whose replies say which place was chosen, and what else a location may mean.
+//! Version 3 of the endpoints. Their replies also name the place that was chosen, and list the other places and time
+//! zones that match an ambiguous location.
 
 use super::commands::{convert_between, moment, now_in, zone_of};
 use super::locate::Location;

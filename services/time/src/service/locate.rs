@@ -92,7 +92,7 @@ fn spot(place: Place<'static>, zone: Zone) -> Location {
 /// Finds the country (`Japan`) or the city that the zone is named after, or else its largest city.
 fn of_zone(zone: Zone) -> Location {
     let city = zone.name.rsplit('/').next().unwrap_or_default();
-    // The zone `EST` is not that of Estonia, whose code it is.
+    // `EST` is also the country code of Estonia, so a country matches only if it is in this zone.
     let is_its_country = |found: &Match| found.kind == Kind::Country && zone.is_alias_of(found.place.timezone);
     if !zone.name.contains('/')
         && let Some(country) = places::resolve(city).filter(is_its_country)

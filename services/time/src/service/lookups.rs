@@ -1,4 +1,5 @@
-//! The extensions that also find UK postcodes and IP addresses, by calling the `postcode` and `ip` services.
+//! Version 2 of the endpoints. They also find UK postcodes and IP addresses, by calling the `postcode` and `ip`
+//! services.
 
 use super::commands::{batch_of, convert_between, moment, now_in, zone_of};
 use super::locate::{Location, NEEDS_POSTCODE_SERVICE, at_point, is_ip_address, locate};
@@ -34,7 +35,7 @@ async fn zone_if_given(cx: &Cx, text: &str) -> Result<Option<Zone>> {
     if text.trim().is_empty() { Ok(None) } else { Ok(Some(find(cx, text).await?.zone)) }
 }
 
-/// Finds a location. It calls `postcode` or `ip` only if the lookup of the original endpoints finds nothing.
+/// Finds a location. It calls the `postcode` or `ip` service only if [`locate`] finds nothing in the built-in data.
 pub async fn find(cx: &Cx, text: &str) -> Result<Location> {
     let text = text.trim();
     match locate(text) {
@@ -42,7 +43,7 @@ pub async fn find(cx: &Cx, text: &str) -> Result<Location> {
             Some(postcode) => of_postcode(cx, postcode).await,
             None if is_ip_address(text) => of_address(cx, text).await,
             None if error.detail == NEEDS_POSTCODE_SERVICE => Err(not_found(
-                "only full UK postcodes are known on their own; add the town or the country, as in `90210, USA`",
+                "only a full UK postcode can be looked up alone; add the town or the country, as in `90210, USA`",
             )),
             None => Err(error),
         },

@@ -14,11 +14,12 @@ use wire::{Bytes, Error};
 
 /// The most host calls that one invocation has in flight. Further ones wait.
 pub const CONCURRENT_CALLS_MAX: usize = 8;
-/// The most fetches and streams of the catalogue that one invocation has open. Further ones wait.
+/// The most fetches and calls to streaming endpoints that one invocation has open. Further ones wait.
 pub const STREAMS_MAX: usize = 16;
-/// The most bytes of a streamed body that a guest reads, and of all that it writes.
+/// The most bytes that a guest may read from one streamed body, and the most that it may write to all streams together.
 pub const STREAM_BYTES_MAX: usize = 128 << 20;
-/// The number of the stream from and to the visitor. The guest numbers its other streams.
+/// The number of the stream that connects the guest to the visitor, who is the HTTP client of its public URL. The guest
+/// chooses the numbers of its other streams.
 pub const VISITOR_STREAM: u32 = 0;
 
 /// The node's engine, as a resource.
@@ -44,15 +45,18 @@ pub trait Host: Send + Sync {
     fn code(&self) -> BoxFuture<'_, Result<Vec<u8>, Error>>;
     /// Starts a host call. The engine calls this in the order in which the guest made its calls.
     fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply>;
-    /// Describes the visitor whose bodies the guest may stream. Without one, the request and the response are whole.
+    /// Returns how bodies are streamed between the guest and its visitor. With `None`, neither the request nor the
+    /// response is streamed.
     fn delivery(&self) -> Option<Delivery> {
         None
     }
-    /// Returns the virtual clock of a script that is being tested. Its requests then arrive there, and not here.
+    /// Returns the virtual clock of a script that is being tested. The script's requests then go to [`Lockstep::pause`]
+    /// instead of this trait's methods.
     fn lockstep(&self) -> Option<&dyn Lockstep> {
         None
     }
-    /// Starts an operation on a stream, in the order of [`Host::call`]. By default only whole fetches are supported.
+    /// Starts an operation on a stream. As with [`Host::call`], the engine calls this in the guest's order. The default
+    /// supports only fetches whose bodies are not streamed.
     fn stream(&self, _stream: u32, call: StreamCall) -> BoxFuture<'_, Result<StreamReply, Error>> {
         Box::pin(async move {
             match call {
@@ -70,7 +74,7 @@ pub trait Host: Send + Sync {
 pub struct Delivery {
     /// Whether the request's body continues in [`VISITOR_STREAM`].
     pub has_more: bool,
-    /// Whether a whole response leaves as soon as it is ready, and not when the invocation ends.
+    /// Whether a response that is not streamed is sent as soon as it is ready, instead of when the invocation ends.
     pub is_early: bool,
 }
 
@@ -79,11 +83,11 @@ pub struct Delivery {
 pub enum StreamCall {
     /// Opens a stream with an HTTP request.
     Fetch { request: HttpRequest, follows_redirects: bool, has_more: bool },
-    /// Opens a stream of the catalogue. Each read returns one item as JSON.
+    /// Calls a streaming endpoint of a service. Each read returns one item as JSON.
     Open { service: String, endpoint: String, json: String },
     /// Sends the response to the visitor.
     Respond { response: HttpResponse, has_more: bool },
-    /// Waits until the visitor has left.
+    /// Waits until the visitor has disconnected.
     Watch,
     /// Returns the next piece of the incoming body.
     Read,
@@ -102,7 +106,7 @@ pub struct StreamReply {
     pub response: HttpResponse,
     /// The final URL of a fetch that was redirected.
     pub redirected_to: Option<String>,
-    /// Whether there is more to read. A stream that the guest opened is closed once there is not, or a read has failed.
+    /// Whether there is more to read. A stream that the guest opened is closed when this is false or when a read fails.
     pub has_more: bool,
 }
 
@@ -188,7 +192,7 @@ impl From<Failure> for Report {
     }
 }
 
-/// The text of the [`Failure::Limit`] that other guests have caused. The same work may succeed later.
+/// The text of a [`Failure::Limit`] when other guests have used up the shared memory. A retry may succeed later.
 pub const MEMORY_IN_USE: &str = "the functions that are running on this node have used up the memory that they share";
 
 /// Why an invocation has no response. Each text is a full explanation for the guest's author.

@@ -27,7 +27,8 @@ static CHOICE: Setting = Setting::choice(
 .default("frankfurter");
 static API: Setting = Setting::url("currency.api", "The base URL of version 2 of a Frankfurter server's API.")
     .default("https://api.frankfurter.dev/v2");
-/// The timeout leaves time to answer from the built-in data, also when a call needs three tables.
+/// The timeout is short, so that a call that fetches three tables of rates still has time to fall back to the built-in
+/// data.
 static FRANKFURTER: Provider = Provider::new("frankfurter", &API).timeout(Duration::from_secs(3));
 
 /// 1999-01-04, the first day of the ECB's series.
@@ -48,7 +49,7 @@ pub struct Table {
     pub source: &'static str,
     pub updated: Time,
     pub stale: bool,
-    /// The provider's error, if the table has only the ECB's rates because of it.
+    /// The provider's error, if the provider failed and the table therefore holds only the built-in rates of the ECB.
     pub failure: Option<Error>,
 }
 

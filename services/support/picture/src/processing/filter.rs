@@ -8,8 +8,8 @@ use crate::TOO_LARGE;
 use sdk::Result;
 use std::f64::consts::PI;
 
-/// The most pixels that one convolution may weigh. This takes a few seconds of a core, and is enough to resize the
-/// largest picture.
+/// The most multiplications of a pixel by a weight in one convolution. They take a few seconds on one core, and are
+/// enough to resize the largest picture.
 const WORK_MAX: usize = 1_000_000_000;
 
 /// The weights of the source rows or columns, starting at `first`, that make up one row or column of the result.

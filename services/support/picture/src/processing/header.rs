@@ -97,7 +97,8 @@ fn jpeg(file: &[u8]) -> Option<Header<'_>> {
     let mut icc_parts: Vec<(&[u8], &[u8])> = vec![];
     let mut frame = &file[..0];
     loop {
-        // Cameras leave bytes between segments. They are dropped, so that the decoder finds the same segments.
+        // Some cameras write stray bytes between segments. They are dropped, so that the decoder finds the same
+        // segments as this parser.
         rest = &rest[rest.windows(2).position(|pair| matches!(pair, [0xff, 1..=0xfe]))?..];
         let (segment, after) = rest.split_at_checked(2 + big(rest, 2, 2)? as usize)?;
         let body = segment.get(4..)?;
@@ -176,13 +177,13 @@ fn webp(file: &[u8]) -> Option<Header<'_>> {
         let length = little(file, at + 4, 4)? as usize;
         let (kind, body) = (&file[at..at + 4], file.get(at + 8..at + 8 + length)?);
         let (next, in_frame) = (at + 8 + length.next_multiple_of(2), at < frame_end);
-        // The decoder continues at the end of a frame. A chunk that extends past it would hide what the decoder finds
-        // there.
+        // After a frame, the decoder continues at the frame's declared end. If a chunk extended past that end, this
+        // parser would skip data that the decoder reads.
         if in_frame && (next > frame_end || kind == b"ANMF") {
             return None;
         }
-        // The decoder reads whatever follows a frame's alpha as lossy pixels of the frame's size, and panics if there
-        // are more.
+        // The decoder reads the chunk after a frame's alpha chunk as lossy pixels, and panics if they are larger than
+        // the frame.
         if after_alpha && (kind != b"VP8 " || lossy(body)? != frame_size) {
             return None;
         }

@@ -44,7 +44,8 @@ fn exif(orientation: Orientation) -> Vec<u8> {
 fn jpeg(file: &[u8], mut exif: Option<Vec<u8>>) -> Option<Vec<u8>> {
     let (mut kept, mut rest, mut in_scan) = (file[..2].to_vec(), &file[2..], false);
     loop {
-        // Restart markers (d0 to d7) are part of the compressed pixels. Cameras leave other bytes between segments.
+        // Find the next marker. Restart markers (d0 to d7) are part of the compressed pixels, and some cameras write
+        // stray bytes between segments.
         let next = rest.windows(2).position(|pair| matches!(pair, [0xff, 1..=0xcf | 0xd8..=0xfe]));
         let (skipped, from_marker) = rest.split_at(next.unwrap_or(rest.len()));
         if in_scan {

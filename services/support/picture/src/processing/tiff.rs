@@ -57,7 +57,8 @@ pub fn header(file: &[u8], number: ReadNumber) -> Option<Header<'_>> {
             COMPRESSION if matches!(value?, 6 | 7) => return None,
             SAMPLES_PER_PIXEL if value? > 5 => return None,
             SAMPLES_PER_PIXEL => samples = value?,
-            // Up to two of these numbers are stored in the field itself. The decoder requires all to be equal.
+            // There is one bit depth per channel, and up to two fit into the field itself. Only the first is read,
+            // because the decoder requires all to be equal.
             BITS_PER_SAMPLE if field.count <= 2 => bits = value.or_else(|| number(file, field.at, 2))?,
             BITS_PER_SAMPLE => bits = number(file, number(file, field.at, 4)? as usize, 2).unwrap_or(0),
             PHOTOMETRIC => has_palette = value == Some(PALETTE),

@@ -103,7 +103,8 @@ fn clock_start(text: &str) -> Option<usize> {
     Some(text[..colon].trim_end_matches(is_digit).len())
 }
 
-/// Takes a time of day, and returns it in nanoseconds. In East Asia, the word for the afternoon comes `before` it.
+/// Consumes a time of day, and returns it in nanoseconds. `before` is the preceding text, where Chinese, Japanese and
+/// Korean put their words for a.m. and p.m.
 fn clock(text: &mut &str, before: &str) -> Option<i64> {
     let mut parts = [0; 3];
     for (index, part) in parts.iter_mut().enumerate() {
@@ -129,7 +130,7 @@ fn clock(text: &mut &str, before: &str) -> Option<i64> {
     (hour <= 24 && minute < 60 && second <= 60).then(|| (hour * 3600 + minute * 60 + second) * NANOS + fraction)
 }
 
-/// Takes a zone's name, its offset or both, as in `GMT+1`, and returns the offset in minutes.
+/// Consumes a zone's name, its offset or both, as in `GMT+1`, and returns the offset in minutes.
 fn zone(text: &mut &str) -> Option<i64> {
     let after_name = text.trim_start().trim_start_matches(|c: char| c.is_ascii_alphabetic()).trim_start();
     let Some(mut offset) =
@@ -152,7 +153,7 @@ fn zone(text: &mut &str) -> Option<i64> {
 
 fn day(text: &str) -> Option<Date> {
     let numbers: Vec<&str> = text.split(|c: char| !c.is_ascii_digit()).filter(|digits| !digits.is_empty()).collect();
-    // The last name counts, because `mar` is also Tuesday in several languages.
+    // Use the last word that looks like a month, because a leading `mar` means Tuesday in several languages.
     let named = words(text).filter_map(month).last();
     let date = |year: &str, month: i8, day: &str| {
         let year = match (year.len(), year.parse::<i16>().ok()?) {
@@ -181,7 +182,7 @@ fn day(text: &str) -> Option<Date> {
     }
 }
 
-/// Returns the one of two days that is on the weekday which `text` names.
+/// Chooses between two possible dates by the weekday with which `text` starts.
 fn by_weekday(text: &str, days: [Date; 2]) -> Option<Date> {
     let is_named = |day: Date| text.starts_with(WEEKDAYS[day.weekday().to_monday_zero_offset() as usize]);
     days.into_iter().find(|day| is_named(*day)).filter(|_| days[0].weekday() != days[1].weekday())

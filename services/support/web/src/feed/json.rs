@@ -58,7 +58,7 @@ fn text(value: &Value) -> String {
     }
 }
 
-/// Takes a single value as a list of one.
+/// Returns the items of an array. Any other value is treated as an array with one item.
 fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
 }

@@ -49,7 +49,7 @@ pub struct Document {
 pub struct Item {
     /// The MD5 of the item's own id, or else of its link, or else of its title and date.
     pub identity: String,
-    /// The same, unless other items of the document have that identity too. It then depends on more fields.
+    /// Equal to `identity`, unless several items of the document share that identity. It is then a hash of more fields.
     pub id: String,
     pub link: String,
     pub title: String,
@@ -93,8 +93,8 @@ pub fn parse(response: &Fetched, items_max: usize) -> Result<Document, String> {
     })
 }
 
-/// Drops the items that repeat another one exactly. The others that share an id get new ones, from their link, title and
-/// date if that is enough, so that an edit of their text keeps them.
+/// Drops exact duplicates, and gives new ids to the remaining items that share an id. A new id is derived from the
+/// link, title and date if they tell the items apart, so that it does not change when the item's text is edited.
 fn with_distinct_ids(mut items: Vec<Item>) -> Vec<Item> {
     let head = |item: &Item| format!("{}\n{}\n{}\n{:?}", item.id, item.link, item.title, item.date.map(|date| date.0));
     let whole = |item: &Item| {

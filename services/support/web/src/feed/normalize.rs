@@ -250,7 +250,8 @@ fn read(source: &str) -> Inner {
     }
 }
 
-/// Returns a text field as HTML. `is_plain` says that the format takes text without a `type` to be plain.
+/// Returns a text field as HTML. `is_plain` says whether the feed's format treats a field without a `type` as plain
+/// text.
 fn html(tag: &BytesStart, source: &str, is_plain: bool) -> String {
     let Inner { mut text, markup, has_elements } = read(source);
     let kind = attribute(tag, "type").map(|kind| kind.to_ascii_lowercase());

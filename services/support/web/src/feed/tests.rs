@@ -81,7 +81,7 @@ fn items_have_stable_ids_and_the_newest_are_kept_in_their_order() {
 }
 
 #[test]
-fn pictures_are_found_and_other_enclosures_are_not() {
+fn an_items_image_is_its_thumbnail_and_not_its_audio_enclosure() {
     let items = rss(r#"<item><enclosure url="a.mp3" type="audio/mpeg"/><media:thumbnail url="a.jpg"/></item>"#);
     assert_eq!(items[0].image, "https://a.test/blog/a.jpg");
 }
@@ -132,7 +132,7 @@ fn dates_are_read_as_publishers_write_them() {
 }
 
 #[test]
-fn items_that_share_an_id_or_a_link_stay_apart_in_any_order() {
+fn items_that_share_an_id_or_a_link_get_distinct_ids_regardless_of_their_order() {
     for shared in ["<guid>1</guid>", "<link>/</link>"] {
         let item =
             |(title, text)| format!("<item>{shared}<title>{title}</title><description>{text}</description></item>");
@@ -146,7 +146,7 @@ fn items_that_share_an_id_or_a_link_stay_apart_in_any_order() {
 }
 
 #[test]
-fn a_json_feed_is_read_despite_loose_fields() {
+fn a_json_feed_is_read_even_if_fields_have_the_wrong_type() {
     let json = r#"{"version": "1.1", "author": "Ana", "items": [null, {"id": 7, "title": 1984, "tags": "a & b", "url": null,
         "authors": {"name": "Ana"}, "content_text": "1 < 2", "date_published": 1741083300, "summary": false,
         "attachments": [{"url": "a.mp3", "size_in_bytes": "12"}, {"title": "no file"}]}]}"#;

@@ -58,7 +58,8 @@ fn every_listed_name_resolves() {
     );
 }
 
-/// The IANA database is the reference for the offsets, and no abbreviation in use may be taken for an airport code.
+/// The expected offsets come from the IANA database. The test also fails if an abbreviation is mistaken for an airport
+/// code.
 #[test]
 fn every_abbreviation_in_use_has_the_offset_of_a_zone_that_uses_it() {
     let mut in_use = std::collections::BTreeMap::<_, Vec<i32>>::new();

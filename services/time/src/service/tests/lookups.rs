@@ -24,7 +24,7 @@ fn with_neighbours() -> Sandbox {
 }
 
 #[test]
-fn postcodes_and_addresses_are_found_by_every_endpoint() {
+fn postcodes_and_ip_addresses_are_found_by_every_endpoint() {
     let time = with_neighbours();
     let call = |endpoint: &str, request| time.call_json(endpoint, request).unwrap();
     assert_eq!(call("Now", json!({"location": "sw1a2aa"}))["location"], "Europe/London");
@@ -40,7 +40,7 @@ fn postcodes_and_addresses_are_found_by_every_endpoint() {
 }
 
 #[test]
-fn other_calls_get_the_same_reply_before_and_after_the_upgrade() {
+fn locations_other_than_postcodes_and_ip_addresses_get_the_same_reply_in_formats_3_to_5() {
     let (old, new, newest) = (time(), time(), time());
     old.set_format(wire::Format::V3);
     new.set_format(wire::Format::V4);

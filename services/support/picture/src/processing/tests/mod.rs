@@ -16,7 +16,7 @@ const FILES: &[(&str, &[u8])] = files!(
     "gps.png" "gps.webp" "gps.tiff" "gps.gif"
 );
 
-/// Files with a colour profile, or with a narrow palette.
+/// Files with a colour profile, or with a palette whose indexes have fewer than 8 bits.
 const OTHER_FILES: &[(&str, &[u8])] =
     files!("p3.jpeg" "p3.webp" "adobe.png" "adobe.tiff" "linear.png" "srgb.png" "palette1.tiff" "palette2.tiff");
 
