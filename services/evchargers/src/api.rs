@@ -21,7 +21,7 @@ const IDS: Bound = Bound::items(0, 100).each(&ID);
 api_types! {
     /// Finds sites near a position, in a box, or anywhere.
     ///
-    /// A site must pass every filter, and any id in a list passes.
+    /// A site must match every filter. It matches a list of ids if it has any one of them.
     pub struct SearchRequest {
         /// The centre of the search. The nearest sites come first.
         pub location: Option<Coordinates>,

@@ -1,4 +1,4 @@
-//! The extension of `Watch`, which follows the result of a query.
+//! The second version of `Watch`, which can follow the result of a query.
 
 use super::*;
 

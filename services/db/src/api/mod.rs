@@ -191,7 +191,8 @@ pub const SPREAD: Reason = Reason::conflict("spread");
 pub const INDEX_DROPPED: Reason = Reason::conflict("index_dropped");
 /// The table's read rule changed while an end user's query ran. Send the query again.
 pub const RULES_CHANGED: Reason = Reason::conflict("rules_changed");
-/// An end user's write to a table of several parts kept meeting other writes to its record. Send it again.
+/// An end user's write to a table with several parts conflicted repeatedly with other writes to the record. Send it
+/// again.
 pub const CONTENDED: Reason = Reason::conflict("contended");
 /// The changes after this version are no longer kept. Read the table, and watch from its current version.
 pub const CHANGES_GONE: Reason = Reason::conflict("changes_gone");

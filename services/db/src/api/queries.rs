@@ -1,4 +1,4 @@
-//! The extensions of the requests that take a query. Each adds `params`.
+//! The second versions of the requests that take a query. Each adds `params`.
 
 use super::*;
 

@@ -58,7 +58,7 @@ api_types! {
         /// The user's id, or empty for a caller who is not signed in.
         #[schemars(transform = USER.on())]
         pub user: String,
-        /// The address that the user has proved, or empty.
+        /// The user's email address if they have proved that they own it, or else empty.
         #[schemars(transform = USER.on())]
         pub email: String,
         /// The records to test, as `Read` returns them. They need not exist.

@@ -39,7 +39,7 @@ api_types! {
     pub struct TableWrite {
         /// The kind of write.
         pub op: Op,
-        /// The name of the table, with or without that of the database.
+        /// The name of the table, with or without the database's name as a prefix.
         #[schemars(transform = NAMED.on())]
         pub table: String,
         /// The id. The default is the field `id` of `record`, or else, for `create`, a new UUID.
@@ -57,17 +57,17 @@ api_types! {
         /// The numbers to add to top-level fields. A missing or null field counts as 0.
         #[schemars(transform = RECORD.on())]
         pub increment: JsonObject,
-        /// The lists of values to append to top-level lists that do not have them yet.
+        /// For each top-level list field, the values to append. Values that the list already has are skipped.
         #[schemars(transform = RECORD.on())]
         pub add: JsonObject,
-        /// The lists of values to remove from top-level lists. This happens before `add`.
+        /// For each top-level list field, the values to remove. They are removed before `add` is applied.
         #[schemars(transform = RECORD.on())]
         pub remove: JsonObject,
     }
 
     /// A read and its result: `id` and `version`, a query and its `count`, or a page and its `versions`.
     pub struct Check {
-        /// The name of the table, with or without that of the database.
+        /// The name of the table, with or without the database's name as a prefix.
         #[schemars(transform = NAMED.on())]
         pub table: String,
         /// The id of the record that was read.

@@ -295,7 +295,7 @@ pub fn service() -> Service {
     database::register(examples::of_tables(examples::of_records(open_to_end_users(audited(service)))))
 }
 
-/// Declares the calls that affect a whole table.
+/// Marks the calls that affect a whole table, so that they are written to the audit log.
 fn audited(service: Service) -> Service {
     fn table(name: &str) -> String {
         format!("table={}", if name.is_empty() { "default" } else { name })

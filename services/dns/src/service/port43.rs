@@ -13,7 +13,7 @@ use service_support_network::{Cache, Target, sockets, within};
 use std::time::Duration;
 
 pub static ROOT: Setting =
-    Setting::text("dns.whois_server", "The WHOIS server that names each registry's own, as HOST or HOST:PORT.")
+    Setting::text("dns.whois_server", "The server that lists each registry's WHOIS server, as HOST or HOST:PORT.")
         .default("whois.iana.org")
         .validated(|server| host_and_port(server).map(drop));
 

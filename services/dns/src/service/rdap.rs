@@ -77,7 +77,8 @@ fn entity<'a>(parent: &'a Value, role: &str) -> &'a Value {
     find(&parent["entities"], |entity| items(&entity["roles"]).any(|known| known == role))
 }
 
-/// Returns a property of an entity's jCard (RFC 7095), in which each is a name, parameters, a type and a value.
+/// Returns the value of a property in an entity's jCard (RFC 7095). Each property is an array of a name, parameters, a
+/// type and a value.
 fn card(entity: &Value, name: &str) -> String {
     let is_fax = |types: &Value| types == "fax" || items(types).any(|kind| kind == "fax");
     text(&find(&entity["vcardArray"][1], |property| property[0] == name && !is_fax(&property[1]["type"]))[3])

@@ -68,7 +68,7 @@ fn the_documented_examples_pass() {
 }
 
 #[test]
-fn names_and_types_are_read_as_typed() {
+fn names_and_record_types_are_normalised_and_invalid_ones_are_rejected() {
     let (sandbox, _) = sandbox();
     for (name, kind, asked, number) in [
         (" .Bücher.Example.\r\n", "", "xn--bcher-kva.example.", 1),

@@ -80,8 +80,8 @@ fn without_mailto(text: &str) -> &str {
     text.split_at_checked(7).filter(|(scheme, _)| scheme.eq_ignore_ascii_case("mailto:")).map_or(text, |(_, rest)| rest)
 }
 
-/// Reads `Ruiz, Ana <ana@example.com>` and other names that the standard wants in quotes. The name must not hold another
-/// address, because a list would then lose a recipient.
+/// Parses `Ruiz, Ana <ana@example.com>` and other mailboxes whose name the standard requires to be quoted. The name
+/// must not contain another address, or a list of addresses would be taken for one recipient.
 fn with_unquoted_name(text: &str) -> Option<(String, String)> {
     let (name, address) = text.strip_suffix('>')?.rsplit_once('<')?;
     let (name, address) = (name.trim(), without_mailto(address.trim()));

@@ -135,7 +135,7 @@ async fn enqueue(cx: &Cx, id: &str, mail: &SendRequest, attempts: Attempts) -> R
     inner::call(cx, ScreenRequest { addresses: recipients(mail).map(String::from).collect() }).await?;
     RECIPIENTS.spend(cx, recipients(mail).count() as u64).await.map_err(inner::as_own)?;
     let to = address::split(&mail.to).1.to_string();
-    // A node of release 0.1.1 may deliver the mail, and cannot read names.
+    // A node of release 0.1.1 may deliver the mail, and it cannot parse addresses that include a name.
     let unnamed = (!cx.is_active(Format::V5)).then(|| without_names(mail.clone()));
     delivery::enqueue::<Email>(cx, id, to, unnamed.as_ref().unwrap_or(mail), attempts).await
 }

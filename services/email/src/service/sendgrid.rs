@@ -68,7 +68,7 @@ fn receipt(response: &Fetched, now: Time) -> Result<Receipt> {
 fn body(from: &str, mail: &SendRequest) -> Value {
     let mailbox = |mailbox: &str| match split(mailbox) {
         ("", address) => json!({"email": address}),
-        // SendGrid allows neither character in a recipient's name.
+        // SendGrid does not allow commas or semicolons in a recipient's name.
         (name, address) => json!({"email": address, "name": name.replace([',', ';'], "")}),
     };
     let mut recipients = json!({"to": [mailbox(&mail.to)]});

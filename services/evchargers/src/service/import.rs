@@ -29,7 +29,7 @@ pub struct Site {
     pub latitude: f64,
     pub longitude: f64,
     pub points: u32,
-    /// The cost, and the title, two lines, town, state, access comments and postcode of the address.
+    /// The cost, followed by the address: its title, two address lines, town, state, access comments and postcode.
     pub texts: [Box<str>; 8],
     pub connectors: Box<[Connector]>,
 }

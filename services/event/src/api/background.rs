@@ -10,7 +10,7 @@ wire::api_types! {
         pub topic: String,
         /// The consumer's progress and capacity.
         pub next: NextRequest,
-        /// Whether the consumer reads offers, which are events that it is given when they are published.
+        /// Whether the consumer reads offers. An offer is an event that is assigned to the consumer as it is published.
         pub reads_offers: bool,
         /// The field of the same name in the `Consume` request.
         #[schemars(transform = PREFETCH.on())]
@@ -44,9 +44,9 @@ wire::api_types! {
         pub attempts: Vec<u32>,
     }
 
-    /// Reads the event that a consumer was given when it was published.
+    /// Reads an offer: an event that was assigned to the consumer as it was published.
     ///
-    /// The reply is empty until something happens.
+    /// The reply is empty until there is an offer or a reason to call `Next`.
     pub struct OfferRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
@@ -60,15 +60,15 @@ wire::api_types! {
         /// The sequence number of the last offer that the consumer has read.
         #[schemars(transform = SEQ.on())]
         pub after: u64,
-        /// The counter of the same name in the reply to the consumer's last `Next`.
+        /// The sequence number of the topic's next event, from the reply to the consumer's last `Next`.
         #[schemars(transform = SEQ.on())]
         pub next: u64,
-        /// The counter of the same name in the reply to the consumer's last `Next`.
+        /// How often the group's events had become available again, from the reply to the consumer's last `Next`.
         #[schemars(transform = SEQ.on())]
         pub freed: u64,
     }
 
-    /// What has happened for a waiting consumer.
+    /// A new offer for a waiting consumer, or a signal to call `Next`.
     pub struct OfferResponse {
         /// The offered event, if there is a new one. It is in its first attempt.
         pub event: Option<ConsumeResponse>,
@@ -142,7 +142,7 @@ wire::api_types! {
         /// The name of the group.
         #[schemars(transform = NAME.on())]
         pub group: String,
-        /// The webhook's slot that holds the event.
+        /// The id of the webhook slot that holds the event. A webhook has one slot for each concurrent request.
         #[schemars(transform = ID.on())]
         pub member: String,
         /// The sequence number of the event.

@@ -1,4 +1,4 @@
-//! The extensions of the released endpoints: delays, attempt numbers and the state of retries.
+//! The second versions of the public endpoints. They add delays, attempt numbers and the state of retries.
 
 use super::*;
 

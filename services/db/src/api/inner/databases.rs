@@ -40,7 +40,8 @@ api_types! {
     pub struct Access {
         /// The version of the table's last change.
         pub version: i64,
-        /// A digest of the table's identity, and for an end user of its read rule and the values of the rule's lookups.
+        /// A digest that identifies the table. For an end user it also covers the read rule and the values of the
+        /// rule's lookups.
         pub digest: String,
     }
 
@@ -107,7 +108,7 @@ pub fn of_database(request: &impl Addressed) -> String {
     database_key(request.address())
 }
 
-/// Returns the key of the entity that holds a table: its database if it has one, and otherwise its own.
+/// Returns the key of the entity that holds a table: the key of its database, or the table's id if it is standalone.
 pub fn of_table(request: &impl Addressed) -> String {
     let id = request.address();
     id.split_once('/').map_or_else(|| id.into(), |(database, _)| database_key(database))

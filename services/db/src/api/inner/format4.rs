@@ -41,10 +41,10 @@ api_types! {
         /// The user's id, or empty if the caller is not signed in.
         #[schemars(transform = USER.on())]
         pub user: String,
-        /// The table's read rule. It is empty where the query reads the rule itself, as it always does in a database.
+        /// The table's read rule. If it is empty, the step loads the rule itself, as it always does in a database.
         #[schemars(transform = QUERY.on())]
         pub rule: String,
-        /// In a database, the address that the user has proved, or empty.
+        /// In a database, the user's email address if they have proved that they own it, or else empty.
         #[schemars(transform = USER.on())]
         pub email: String,
     }
@@ -93,7 +93,7 @@ api_types! {
         /// The validated writes. A write without an id gets a new one.
         #[schemars(transform = WRITES.on())]
         pub writes: Vec<Write>,
-        /// The verdicts on the writes to records in other parts.
+        /// The results of checking the rules for the writes to records in other parts.
         #[schemars(transform = SOME.on())]
         pub verdicts: Vec<Verdict>,
         /// The rules by which the verdicts were reached.
@@ -218,7 +218,7 @@ api_types! {
         pub changes: Vec<Logged>,
         /// The effect of each change. It is empty if the filter needs no records.
         pub effects: Vec<Effect>,
-        /// The other parts that may know more.
+        /// The other parts, which may know the effects that the head could not determine.
         pub others: Vec<Other>,
     }
 
@@ -239,7 +239,8 @@ api_types! {
 
     /// What a part knows about some changes.
     pub struct Effects {
-        /// The effects of the first changes. It is empty if the part has yet to apply a message from the head.
+        /// The effects of as many changes as were examined, in order. The list is empty if the part has yet to apply a
+        /// message from the head.
         pub effects: Vec<Effect>,
     }
 

@@ -16,7 +16,8 @@ use wire::Bytes;
 const KEY: Bound = Bound::bytes(0, 64);
 const SOME: Bound = Bound::items(0, WRITES_MAX);
 const IDS: Bound = SOME.each(&ID);
-/// This limit is generous, because a part must not refuse what its head has accepted.
+/// The limit on the fields of a patch. It is generous, because a part must not refuse a write that its head has
+/// accepted.
 const DECIDED: Bound = Bound::bytes(0, 2 * RECORD_BYTES_MAX);
 
 /// The command has been carried out.

@@ -1,4 +1,4 @@
-//! The internal requests with which `commons restore --table` puts a copied table into service.
+//! The internal requests with which `commons restore --table` replaces a table with its restored copy.
 
 use super::*;
 

@@ -148,7 +148,7 @@ impl Guard {
         if self.allows(old, write)? { Ok(()) } else { Err(not_allowed()) }
     }
 
-    /// Checks a write to a record in another part, which has this version.
+    /// Checks a write to a record that is in another part. `version` is the record's current version.
     pub fn check_remote(&self, version: i64, write: &Write) -> Result<()> {
         match (write.op, self.verdict(version)) {
             (Op::Create, _) => self.check_local(None, write),

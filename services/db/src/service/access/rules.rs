@@ -83,13 +83,13 @@ pub fn reader(user: Option<&EndUser>, rules: Rules) -> Result<Option<Reader>> {
     }
 }
 
-/// Returns an end user as a database sees them.
+/// Converts an end user to the `Reader` that the requests of a database carry.
 pub fn database_reader(user: &EndUser) -> Reader {
     Reader::default().user(user.id.clone()).email(user.proved_email.clone())
 }
 
-/// Gives a reader who comes without a rule the head's read rule, and returns whether it did. It refuses the reader if
-/// there is no such rule, which is always so in other parts.
+/// If the reader has no rule yet, fills in the read rule that the head stores, and returns whether it did so. It
+/// refuses the reader if no read rule is stored, which is always the case in a part other than the head.
 pub fn fill_in(view: &View, reader: Option<&mut Reader>) -> Result<bool> {
     let Some(reader) = reader.filter(|reader| reader.rule.is_empty()) else { return Ok(false) };
     reader.rule = view.get_or_default(&RULES)?.rules.read;
@@ -143,7 +143,7 @@ pub async fn read_rules(cx: Cx, req: ReadRulesRequest) -> Result<Rules> {
 
 pub fn store_rules(tx: &mut Tx, req: StoreRulesRequest) -> Result<Done> {
     let (mut state, mut stored) = (TableState::load(tx)?, tx.get_or_default(&RULES)?);
-    // Nobody can have read anything from a table that was never written.
+    // A new read rule is not logged for a table that was never written, because nobody can have read from it.
     if stored.rules.read != req.rules.read && state.head.version > 0 {
         stored.read_since = state.log_change(tx, RULE_CHANGE, "")?;
     }

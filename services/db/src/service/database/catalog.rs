@@ -25,7 +25,7 @@ pub static RESTORE: Row<()> = Row::new("restore");
 /// A random number in each table's section, which tells it apart from earlier tables of the same name.
 pub static INCARNATION: Row<u64> = Row::new("incarnation");
 
-/// The longest name of a table, together with that of its database.
+/// The maximum length of a table's full name, which includes the name of its database.
 const NAME_BYTES_MAX: usize = 64;
 const SCHEMAS_CACHED: NonZeroUsize = NonZeroUsize::new(32).unwrap();
 
@@ -82,7 +82,7 @@ pub fn table_name(rows: &impl Read, given: &str) -> Result<String> {
     Ok(name.into())
 }
 
-/// Returns the name of a table that exists, even if the schema leaves it out.
+/// Returns the name of a table that exists, even if the current schema no longer lists it.
 pub fn existing(rows: &impl Read, schema: &Schema, given: &str) -> Result<String> {
     let table = table_name(rows, given)?;
     if !schema.tables.contains_key(&table) && !schema.source.left_out.contains(&table) {
@@ -98,7 +98,7 @@ pub fn defined<'a>(rows: &impl Read, schema: &'a Schema, given: &str) -> Result<
     schema.tables.get(&table).ok_or_else(left_out)
 }
 
-/// Like [`load`], for a public request that names a table and refuses a standalone one.
+/// Like [`load`], for a public request that names a table. It fails if the table is standalone.
 pub fn load_for(rows: &impl Read, table: &str) -> Result<Rc<Schema>> {
     if !table.contains('/') {
         return Err(BAD_TABLE.because(format!("table {table} is not in a database: give a name like shop/orders")));
@@ -143,7 +143,7 @@ pub fn edit_table(tx: &mut Tx, req: EditTableRequest) -> Result<SetSchemaRespons
     Ok(reply)
 }
 
-/// Makes `source` the schema. Repeating a schema only starts the builds of failed indexes again.
+/// Makes `source` the schema. If the schema is unchanged, this only restarts the builds of failed indexes.
 pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetSchemaResponse> {
     let text = serde_json::to_string(&source).map_err(|why| bad("tables", why))?;
     if text.len() > SCHEMA_BYTES_MAX {

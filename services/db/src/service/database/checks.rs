@@ -33,7 +33,8 @@ pub fn run(tx: &Tx, schema: &Schema, reader: Option<&Reader>, checks: &[Check], 
 fn holds(rows: &View, check: &Check, query: &Query, budget: &mut Budget) -> Result<bool> {
     if !check.id.is_empty() {
         let Some(record) = part::record(rows, &check.id)? else { return Ok(check.version == 0) };
-        // A hidden record is not charged, or the budget would reveal that it exists.
+        // A record that the caller may not read is not charged to the budget, because exceeding the budget would reveal
+        // that the record exists.
         if !query::matches(query, &record.document()?) {
             return Ok(check.version == 0);
         }

@@ -19,15 +19,15 @@ use sdk::prelude::*;
 use service_support_query::syntax::Expr;
 use std::time::Duration;
 
-/// The deletions that went on in the background, by id.
+/// The deletions that did not finish in their first step and so continued in the background, by id.
 pub static DELETIONS: Table<String, Deletion> = Table::new("deletions").large();
 
 /// The most records that one step changes. Tests use few, so that small deletions take many steps.
 const STEP_RECORDS: usize = if cfg!(test) { 8 } else { 200 };
 /// The most bytes of index entries that the records of one step have, unless it changes only one record.
 const STEP_ENTRIES_BYTES: usize = 1 << 20;
-/// After this many deletions, the rest are found by a scan. A search starts from the beginning in every step, and the
-/// storage engine has to skip all that was deleted so far.
+/// After this many records are deleted, the rest are found by a table scan that keeps its position. A query starts from
+/// the beginning in every step, so the storage engine has to skip all the rows deleted so far.
 const SEARCHED_MAX: i64 = if cfg!(test) { 16 } else { 50_000 };
 /// The pause between steps, in which the shard serves other calls.
 pub const STEP_PAUSE: Duration = Duration::from_millis(2);
@@ -43,11 +43,12 @@ pub struct Deletion {
     params: JsonObject,
     /// The table's version when the deletion began. Later records are spared.
     until: i64,
-    /// Once no index finds the records cheaply, the `created` version up to which the table has been scanned.
+    /// The `created` version up to which the table has been scanned. It is `None` while a query finds the records
+    /// cheaply.
     scanned: Option<i64>,
-    /// The opened records. Each but the first refers to the one before it.
+    /// The stack of records whose cascades did not fit into one step. Each but the first refers to the one before it.
     opened: Vec<Opened>,
-    /// The survey of the first opened record.
+    /// The progress of the search for `restrict` references in the cascades of the first record in `opened`.
     survey: Survey,
 }
 
@@ -130,7 +131,7 @@ pub fn delete_where(tx: &mut Tx, req: DeleteWhereRequest) -> Result<DeleteWhereR
 
 pub fn delete_more(tx: &mut Tx, req: DeleteMoreRequest) -> Result<Done> {
     let Some(mut deletion) = tx.get_at(&DELETIONS, &req.id)? else { return Ok(Done {}) };
-    // This fails during a restore, which ends the deletion that the backup had caught.
+    // This fails during a restore, and so ends a deletion that was running when the backup was taken.
     let schema = catalog::load(tx)?;
     if let Some(refusal) = step(tx, &schema, &mut deletion)? {
         (deletion.status.done, deletion.status.failure) = (true, refusal.detail);
@@ -150,8 +151,9 @@ fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Option<
     step.transaction.finish(tx).map(|()| refusal)
 }
 
-/// Returns whether the query tests a field that an `unset` changes. The deletion could then make more records match, such
-/// as the children of the folders without a parent, so it spares every record that has changed since it began.
+/// Returns whether the query tests a field that an `unset` reference changes. The deletion could then make more records
+/// match: deleting the folders without a parent leaves their children without a parent. Such a deletion therefore skips
+/// every record that has changed since it began.
 fn is_changed_by_unset(table: &TableSchema, query: &Query) -> bool {
     let tests = |path: &str| query.contains(&|part| matches!(part, Expr::Is(is) if field::path_of(&is.field) == path));
     let tests_time = table.fields.iter().any(|(name, setter)| matches!(setter, Setter::UpdatedAt) && tests(name));
@@ -268,7 +270,8 @@ impl<'a> Step<'a> {
         Ok(())
     }
 
-    /// Forgets the opened records that the deletion no longer leads to, because they have changed since the last step.
+    /// Removes from `opened` the records that no longer need to be deleted, because they have changed since the last
+    /// step.
     fn close_outdated(&mut self, tx: &Tx, query: &Query) -> Result<()> {
         let opened = &mut self.deletion.opened;
         for at in 0..opened.len() {
@@ -290,7 +293,8 @@ impl<'a> Step<'a> {
         Ok(())
     }
 
-    /// Returns some records that refer to the last opened one through one field, apart from the opened records.
+    /// Returns a batch of records that refer to the last record in `opened`, all through the same field. Records that
+    /// are in `opened` themselves are excluded.
     fn referring(&self, tx: &Tx) -> Result<Option<(&'a TableSchema, &'a str, Vec<Record>)>> {
         let opened = &self.deletion.opened;
         let Some(parent) = opened.last() else { return Ok(None) };
@@ -299,7 +303,7 @@ impl<'a> Step<'a> {
                 continue;
             }
             let find = |limit| references::referring(tx, (child, reference), &parent.id, limit, &mut { READ_BUDGET });
-            // Only a few of the largest records fit into the budget.
+            // If the records are very large, only a few fit into the read budget, so retry with a small limit.
             let mut found = find(STEP_RECORDS + opened.len()).or_else(|_| find(8))?;
             found.retain(|record| !opened.iter().any(|it| it.table == child.name && it.id == record.id));
             if !found.is_empty() {
@@ -309,7 +313,8 @@ impl<'a> Step<'a> {
         Ok(None)
     }
 
-    /// Deletes or unsets records that refer to the last opened one, and closes it if there are none.
+    /// Deletes the records that refer to the last record in `opened`, or unsets their references. If none are left, it
+    /// removes that record from `opened`.
     fn empty_opened(&mut self, tx: &mut Tx) -> Result<()> {
         let Some((table, field, records)) = self.referring(tx)? else {
             self.deletion.opened.pop();

@@ -8,9 +8,9 @@ use serde_json::{Map, Value};
 use service_event::{News, PublishBatchRequest};
 use std::collections::BTreeMap;
 
-/// An event leaves its records out if they are larger than this together.
+/// An event omits the old and the new record if together they are larger than this.
 const EVENT_BYTES_MAX: usize = 128 << 10;
-/// It also does once the events of its commit have records of this size.
+/// An event also omits its records if the records in all events of its commit would exceed this size.
 const COMMIT_BYTES_MAX: usize = 512 << 10;
 /// With this many events, a batch stays within the size limit of a request.
 const EVENTS_AT_ONCE: usize = 100;

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 fn example<R: Request>(service: Service, title: &'static str, request: Value, response: Value) -> Service {
     let request: R = serde_json::from_value(request).expect("an example has the fields of its request");
-    service.example(title, request, serde_json::from_value(response).expect("and those of its response"))
+    service.example(title, request, serde_json::from_value(response).expect("an example's response is valid"))
 }
 
 pub fn of_databases(mut service: Service) -> Service {

@@ -103,13 +103,13 @@ fn list<'a>(data: &'a mut Data, name: &str) -> Result<&'a mut Vec<Value>> {
     held.as_array_mut().ok_or_else(|| INVALID_RECORD.because(format!("{name}: add and remove need a list")))
 }
 
-/// Compares two values, of which 1 and 1.0 are the same.
+/// Returns whether two values are equal. Numbers are compared by value, so 1 equals 1.0.
 fn is_same(a: &Value, b: &Value) -> bool {
     a == b || (exact::as_f64(a).is_some() && compare_numbers(a, b).is_some_and(|order| order.is_eq()))
 }
 
-/// Sets the fields that the server maintains. It keeps a value that the write itself gives, which only an ordinary
-/// token gets past the check of protected fields.
+/// Sets the fields that the server maintains. A write with an ordinary token may supply its own value, which is kept.
+/// An end user cannot, because these fields are protected.
 pub fn stamp(table: &TableSchema, old: Option<&Data>, given: &Data, new: &mut Data, user: Option<&User>, now: Time) {
     for (name, setter) in &table.fields {
         let value = match (setter, old, user) {

@@ -23,7 +23,7 @@ pub struct Progress {
     after: i64,
     /// The table's version when the check began. Later records were checked when they were written.
     until: i64,
-    /// It is 0 exactly when the check has ended.
+    /// The number of records left to check. It is 0 exactly when the check has ended.
     pub unchecked: i64,
     pub misfit_count: i64,
     pub misfits: Vec<Misfit>,

@@ -18,7 +18,7 @@ use service_support_query::syntax::Expr;
 use sha2::{Digest, Sha256};
 use std::rc::Rc;
 
-/// The most records that one record gets from a table that refers to it.
+/// The most referring records that one name in `expand` adds to a record.
 const CHILDREN_MAX: i32 = 100;
 const EXPAND_BUDGET: Budget = Budget { rows: 10_000, bytes: 4 << 20 };
 
@@ -34,7 +34,7 @@ pub fn condition(rule: Query, id: &str, text: &str, params: &JsonObject, reader:
     Ok(if reader.is_some() { query::simplify(Expr::All(vec![rule, asked])) } else { asked })
 }
 
-/// Returns the digest of [`Access`]. `visibility` must have been used for this table's rule only.
+/// Returns the digest of [`Access`]. `seen` must have been used for this table's rule only.
 fn digest(view: &View, schema: &Schema, table: &str, reader: Option<&Reader>, seen: &Visibility) -> Result<String> {
     let mut hash = Sha256::new();
     let mut add = |bytes: &[u8]| {
@@ -117,7 +117,7 @@ fn run(view: &View, req: &StepRequest, bindings: &Bindings) -> Result<Stepped> {
 
 fn too_large() -> Error {
     let Budget { rows, bytes } = EXPAND_BUDGET;
-    EXPANSION_TOO_LARGE.because(format!("expand: the page needs over {rows} rows or {bytes} bytes: lower limit"))
+    EXPANSION_TOO_LARGE.because(format!("expand: the page needs over {rows} rows or {bytes} bytes: lower `limit`"))
 }
 
 /// A name in `expand`.
@@ -128,7 +128,8 @@ struct Link<'a> {
     part: Part,
     /// Its read rule.
     rule: Query,
-    /// The reference, if it is in that table. Otherwise `name` is a reference of the table that is read.
+    /// For a name of the form `table.field`, the reference from `table` to the table being read. Otherwise it is
+    /// `None`, and `name` is a reference field of the table being read.
     backwards: Option<&'a Reference>,
 }
 

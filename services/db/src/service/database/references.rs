@@ -9,7 +9,8 @@ use crate::service::table::part::{self, Part, Record};
 use sdk::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Returns the first reference of a record that leads nowhere, among those that differ from `old`.
+/// Describes the first reference in `new` whose target does not exist. References that are the same in `old` are
+/// skipped.
 pub fn dangling(rows: &impl Read, table: &TableSchema, old: Option<&Data>, new: &Data) -> Result<Option<String>> {
     for (field, reference) in &table.references {
         let changed = new.get(field).filter(|value| Some(*value) != old.and_then(|old| old.get(field)));
@@ -38,7 +39,7 @@ pub fn still_referenced(table: &TableSchema, child: &TableSchema, field: &str) -
         .because(format!("{}.{field} still refers to a record of {} that would be deleted", child.name, table.name))
 }
 
-/// Returns `record` without `fields`. It fails if that makes a record that fitted its schema invalid.
+/// Returns `record` without the fields in `names`. It fails if removing them makes a valid record violate its schema.
 pub fn without(table: &TableSchema, record: &Record, names: &[&str], now: Time) -> Result<Data> {
     let old = part::object(&record.json)?;
     let mut new = old.clone();
@@ -52,9 +53,9 @@ pub fn without(table: &TableSchema, record: &Record, names: &[&str], now: Time) 
     }
 }
 
-/// The changes that deleting one record takes.
+/// The changes that are needed to delete one record.
 pub struct Plan<'a> {
-    /// The record itself, and then those that cascades reach.
+    /// The record itself, followed by the records that are deleted by cascade.
     pub deleted: Vec<(&'a TableSchema, Record)>,
     /// The records that lose references, with their new fields.
     pub updated: Vec<(&'a TableSchema, Record, Data)>,
@@ -89,7 +90,8 @@ pub fn plan<'a>(
         for (child, field, reference) in schema.referrers(&table.name) {
             let limit = match reference.on_delete {
                 OnDelete::Cascade => continue,
-                // One more record than those that are deleted is enough to find one that stays.
+                // Reading one record more than the plan deletes from this table is enough to find a referring record
+                // that would remain.
                 OnDelete::Restrict => 1 + deleted.iter().filter(|(table, _)| table.name == child.name).count(),
                 OnDelete::Unset => room + 1,
             };

@@ -34,7 +34,8 @@ pub fn command<R: Addressed, T>(tx: &mut Tx, req: R, run: fn(&mut Tx, R) -> Resu
     run(&mut tx.section(&table), req)
 }
 
-/// Runs a timer's command. It may have been restored under another database's name, and may run before that is open.
+/// Runs a timer's command in its table's section. The timer may have been restored into a database with another name,
+/// and may fire before the restore has finished, so the database is not checked.
 pub fn timer<R: Addressed, T>(tx: &mut Tx, req: R, run: fn(&mut Tx, R) -> Result<T>) -> Result<T> {
     let table = req.address().split_once('/').map_or("", |(_, table)| table).to_string();
     run(&mut tx.section(&table), req)
@@ -42,7 +43,7 @@ pub fn timer<R: Addressed, T>(tx: &mut Tx, req: R, run: fn(&mut Tx, R) -> Result
 
 pub fn limit(tx: &mut Tx, req: LimitRequest) -> Result<Done> {
     if is_in_database(&req.table) && req.split_rows > 0 {
-        return Err(BAD_TABLE.because("split_rows: the tables of a database do not spread"));
+        return Err(BAD_TABLE.because("split_rows: the tables of a database do not spread over several parts"));
     }
     command(tx, req, head::limit)
 }

@@ -27,7 +27,7 @@ pub struct Source {
     pub lookups: Map<String, Value>,
     /// The definitions, by normalised name.
     pub tables: Map<String, Value>,
-    /// The tables that an earlier schema named, and that have not been dropped.
+    /// The tables that an earlier schema listed and this one does not, and that have not been dropped.
     pub left_out: BTreeSet<String>,
 }
 
@@ -75,7 +75,8 @@ pub struct TableSchema {
     pub rules: Rules,
     pub fields: BTreeMap<String, Setter>,
     pub references: BTreeMap<String, Reference>,
-    /// The name of each index and whether it is unique. Those of the definition come first, in its order.
+    /// The name of each index and whether it is unique. The indexes that the definition lists come first, in that
+    /// order.
     pub indexes: Vec<(String, bool)>,
     /// The name of the search index, or empty.
     pub search: String,
@@ -131,7 +132,7 @@ impl Schema {
         for (name, definition) in &source.tables {
             tables.insert(name.clone(), parser.table(name, definition, &lookups)?);
         }
-        let left_out = |name| format!("tables.{name}: is left out, so it keeps its records until it is dropped");
+        let left_out = |name| format!("tables.{name}: is left out of the schema, but keeps its records until dropped");
         let mut warnings = parser.warnings;
         warnings.extend(source.left_out.iter().map(left_out));
         Ok(Schema { source, lookups, tables, warnings })
@@ -145,7 +146,7 @@ impl Schema {
         Ok(())
     }
 
-    /// Returns the names of all tables, including those that are left out.
+    /// Returns the names of all tables, including those that only an earlier schema listed.
     pub fn names(&self) -> BTreeSet<&str> {
         self.tables.keys().chain(&self.source.left_out).map(String::as_str).collect()
     }
@@ -182,7 +183,8 @@ impl TableSchema {
         }
         let (Some(schema), Some(validator)) = (&self.json_schema, self.validator()) else { return Ok(None) };
         let validator = validator.map_err(|why| STORAGE.refuse(format!("a stored schema is invalid: {why}")))?;
-        // A record holds its id only if it was written that way, which must not decide whether it fits.
+        // A record's data has an `id` field only if the write included one. That must not affect validation, so the
+        // field is added if the schema mentions it, and removed otherwise.
         let mut data = data.clone();
         if schema["properties"].get("id").is_some() || is_required(schema, "id") {
             data.insert("id".into(), id.into());
@@ -359,7 +361,7 @@ fn add_indexes(
         table.search = postings::name(&fields)?;
     }
     if table.indexes.len() + usize::from(!search.is_empty()) > ALL_INDEXES_MAX {
-        let why = format!("a table has at most {ALL_INDEXES_MAX} indexes, with those of references and lookups");
+        let why = format!("a table has at most {ALL_INDEXES_MAX} indexes, counting those for references and lookups");
         return Err(BAD_SCHEMA.because(why));
     }
     Ok(())

@@ -22,7 +22,7 @@ struct Visit {
     id: String,
     /// The number of the table's cascades that are finished.
     cascade: usize,
-    /// The sort key of the last visited record of the next cascade.
+    /// The sort key of the last record that was visited in the current cascade.
     after: Bytes,
 }
 

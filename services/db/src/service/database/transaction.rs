@@ -27,7 +27,7 @@ use service_support_common::versions;
 use std::collections::BTreeMap;
 use wire::exact;
 
-/// The most records that a transaction changes, including those that references reach.
+/// The most records that a transaction changes, including those changed by `cascade` and `unset` references.
 pub const RECORDS_MAX: usize = 500;
 /// The most bytes of records that a transaction writes.
 const BYTES_MAX: usize = 1 << 20;
@@ -37,7 +37,7 @@ pub const READ_BUDGET: Budget = Budget { rows: 2000, bytes: 4 << 20 };
 /// Returns the error for the limit `records`, `bytes` or `reads`.
 pub fn too_large(limit: &str) -> Error {
     TRANSACTION_TOO_LARGE.because(match limit {
-        "records" => format!("a transaction changes at most {RECORDS_MAX} records with cascades: use DeleteWhere"),
+        "records" => format!("a transaction changes at most {RECORDS_MAX} records, counting cascades: use DeleteWhere"),
         "bytes" => format!("a transaction writes at most {BYTES_MAX} bytes of records"),
         _ => format!(
             "a transaction reads at most {} rows or {} bytes: add an index, or wait until it is built",
@@ -46,7 +46,7 @@ pub fn too_large(limit: &str) -> Error {
     })
 }
 
-/// Counts a record that was read by its id.
+/// Charges the budget for a record that was read by its id.
 pub fn charge(budget: &mut Budget, record: &Record) -> Result<()> {
     budget.spend(0, record.json.len())
 }
@@ -216,7 +216,8 @@ impl<'a> Transaction<'a> {
     /// Creates or updates a record.
     fn put(&mut self, tx: &mut Tx, table: &'a TableSchema, held: Option<Record>, write: &TableWrite) -> Result<i64> {
         let id = &write.id;
-        // A creation is judged as if its id were free, so only a user who may create the record learns that it is not.
+        // A create is checked as if its id were unused, so only a user who may create the record learns that the id is
+        // taken.
         let old = held.as_ref().filter(|_| write.op != Op::Create).map(|held| part::object(&held.json)).transpose()?;
         let rule = if old.is_some() { &table.rules.update } else { &table.rules.create };
         if let Some(old) = &old {
@@ -288,7 +289,7 @@ impl<'a> Transaction<'a> {
 
     /// Fails, without writing anything, if the records that a plan updates do not fit into the transaction.
     pub fn check_room(&self, plan: &Plan) -> Result<()> {
-        // The allowance covers the time of the update, which a record may not have had.
+        // The extra 512 bytes leave room for an `updated_at` field, which the record may not have yet.
         let bytes: usize = plan.updated.iter().map(|(_, record, _)| record.json.len() + 512).sum();
         if self.written_bytes + bytes > BYTES_MAX { Err(too_large("bytes")) } else { Ok(()) }
     }

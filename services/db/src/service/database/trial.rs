@@ -38,7 +38,8 @@ fn in_database(view: &View, req: &TryRuleRequest) -> Result<Vec<bool>> {
     req.records.iter().map(judge).collect()
 }
 
-/// Takes the id from where `Read` shows it. A record that has none would get a UUID, which no rule can know.
+/// Builds a document whose id comes from `_id` or `id`, as in a reply of `Read`. A record without an id gets a
+/// placeholder UUID, because a real write would generate an id that no rule can predict.
 fn document(data: Map<String, Value>) -> Document {
     let id = ["_id", "id"].into_iter().find_map(|name| data.get(name).filter(|id| id.is_string()).cloned());
     Document { id: id.unwrap_or_else(|| "00000000-0000-4000-8000-000000000000".into()), data }

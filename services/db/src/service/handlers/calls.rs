@@ -8,8 +8,8 @@ use sdk::{Cx, Format, Result};
 use service_support_common::inner::call;
 use wire::error::reasons::UPGRADE_PENDING;
 
-/// Returns the id of a table whose name begins with that of a database. Such a table is not in the directory, which
-/// refuses its name until format 5 is active.
+/// Returns the id of the table if its name has the form `database/table`. Such a table is not in the directory. Until
+/// format 5 is active this returns `None`, and the directory then refuses the name.
 pub fn in_database(cx: &Cx, table: &str) -> Result<Option<String>> {
     match table.split_once('/').filter(|_| cx.is_active(Format::V5)) {
         Some((database, name)) if is_name(database) && is_name(name) => Ok(Some(normalized(table))),
@@ -42,8 +42,8 @@ pub async fn open(cx: &Cx, table: String) -> Result<String> {
     }
 }
 
-/// Turns the error for a standalone table that does not exist into `None`. The error for a table of a database, which
-/// has the slash of its name, stays an error, because such a table is not created on first use.
+/// Turns the error for a standalone table that does not exist into `None`. The same error for a table of a database,
+/// recognised by the slash in the name, stays an error, because such a table is not created on first use.
 pub fn if_there<T>(answer: Result<T>) -> Result<Option<T>> {
     match answer {
         Err(error) if error.is(&NO_TABLE) && !error.detail.contains('/') => Ok(None),

@@ -1,16 +1,17 @@
 //! Tracks the records in which the path of an index passes through an array.
 //!
-//! An index has one value per record, and files such a record under "missing". A query that uses the index must still
-//! test the record, because any item of the array may match. In format 4 the index therefore lists these records
-//! separately. An index that was made earlier gets its list from a background scan, which the first write to the part,
-//! or the first query that needs it, starts. Until the list is complete, queries test every record filed under
+//! An index has one value per record, and stores such a record under the value "missing". A query that uses the index
+//! must still test the record, because any item of the array may match. In format 4 the index therefore lists these
+//! records separately. An older index gets its list from a background scan. The scan starts with the first write to the
+//! part, or with the first query that needs the list. Until the list is complete, queries test every record indexed as
 //! "missing".
 //!
 //! These *extra* records are read by a second series of steps, so the plan for the index's values keeps its order and
 //! its cost. They do not count towards the table's `scan_rows`, so they never cause a query to be refused. In format 3
 //! they are not read, because an older node could not continue those steps.
 //!
-//! A [compound](super::definition) index keeps such a list from the start, and has no other entries for its records.
+//! A [compound](super::definition) index keeps such a list from the start, and has no other entries for the records in
+//! the list.
 
 use super::{BUILD_BYTES, BUILD_PAUSE, BUILD_ROWS, ENTRIES, FieldIndex, definition, instants};
 use crate::api::inner::BuildRequest;

@@ -1,9 +1,8 @@
-//! What an index covers. Its name is the canonical text of its [keys](crate::service::record::keys).
+//! The definition of an index. An index's name is the canonical text of its [keys](crate::service::record::keys).
 //!
-//! A *compound* index has several keys, or a key of `items()`. It files a record under the values of its keys, one
-//! after the other, and once for each item. A record that it cannot file that way is only
-//! [listed](super::arrays): one in which the path of an ordinary key passes through an array, or whose items would need
-//! too many entries.
+//! A *compound* index has several keys, or a key of `items()`. It indexes a record by the concatenated values of its
+//! keys, once for each item. That is not possible if the path of an ordinary key passes through an array, or if the
+//! items would need too many entries. Such a record goes into a [separate list](super::arrays) instead.
 
 use super::postings;
 use crate::api::BAD_PATH;
@@ -68,12 +67,13 @@ pub fn layout(name: &str) -> Vec<Key> {
     list
 }
 
-/// The value under which `items()` also files a record whose field is a string, because `contains` looks into strings.
+/// The additional value under which `items()` indexes a record whose field is a string. It is needed because `contains`
+/// also matches substrings.
 pub fn any_string() -> SortKey {
     SortKey::of(None)
 }
 
-/// Returns the values under which an index files a record, or `None` if a compound index only lists it.
+/// Returns the values under which a record is indexed, or `None` if it goes into a compound index's separate list.
 pub fn values(layout: &[Key], document: &Document, id: &str) -> Option<BTreeSet<SortKey>> {
     let mut values = BTreeSet::from([SortKey::default()]);
     for key in layout {

@@ -1,8 +1,8 @@
 //! Brings the `instant()` indexes of earlier releases up to date.
 //!
-//! Before format 5, such an index filed a time with an offset of whole hours, as in `2025-04-02 09:15:00+00`, under
-//! "missing". Once format 5 is active, the first write to the part or the first query that needs it starts a scan that
-//! moves these entries. Until it ends, queries also test the records that are filed under "missing". They can still miss
+//! Before format 5, a time with an offset of whole hours, as in `2025-04-02 09:15:00+00`, was indexed as "missing".
+//! Once format 5 is active, a scan moves these entries. It starts with the first write to the part, or with the first
+//! query that needs it. Until it ends, queries also test the records that are indexed as "missing". They can still miss
 //! an entry that is moved between two of their steps.
 
 use super::{BUILD_BYTES, BUILD_PAUSE, BUILD_ROWS, ENTRIES, FieldIndex, definition};
@@ -15,7 +15,7 @@ use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
 
 /// The `created` version of the last record that the scan has checked, keyed by index number. Once this row exists,
-/// writes file records in the new way.
+/// writes index such times by their value instead of as "missing".
 pub static REFILED: Table<i64, i64> = Table::new("instants_refiled");
 const COMPLETE: i64 = i64::MAX;
 
@@ -24,13 +24,13 @@ fn path(index: &FieldIndex) -> Option<&str> {
     field::instant_path(&index.field).filter(|_| !keys::is_compound(&definition::layout(&index.field)))
 }
 
-/// Whether earlier releases filed the record under "missing" although it has a time.
+/// Whether earlier releases indexed the record as "missing" although it has a time.
 pub fn was_missing(index: &FieldIndex, document: &Document) -> bool {
     let value = path(index).and_then(|path| document.value(path));
     value.is_some_and(|value| value.as_str().is_some_and(field::has_short_offset))
 }
 
-/// Whether queries must test the records that are filed under "missing".
+/// Whether queries must test the records that are indexed as "missing".
 pub fn is_outdated(rows: &impl Read, index: &FieldIndex) -> Result<bool> {
     if path(index).is_none() {
         return Ok(false);
@@ -38,7 +38,7 @@ pub fn is_outdated(rows: &impl Read, index: &FieldIndex) -> Result<bool> {
     Ok(rows.get_at(&REFILED, &index.number)?.map_or(rows.is_active(Format::V5), |last| last != COMPLETE))
 }
 
-/// Whether writes must still file records as earlier releases do. Starts the scan if it is due.
+/// Whether writes must still index records as earlier releases do. Starts the scan if it is due.
 pub fn files_as_released(tx: &mut Tx, index: &FieldIndex) -> Result<bool> {
     if path(index).is_none() || tx.get_at(&REFILED, &index.number)?.is_some() {
         return Ok(false);

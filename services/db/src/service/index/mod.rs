@@ -115,7 +115,7 @@ impl FieldIndex {
                 *values = BTreeSet::from([SortKey::of(None)]);
             }
         } else if was_missing && (was != is || !is_missing) {
-            // The old entries may be in either place.
+            // The old entries are under "missing" or under the time, depending on whether they have been migrated.
             was.insert(SortKey::of(None));
             std::mem::take(&mut was).iter().try_for_each(|value| self.remove(tx, value, id, created))?;
         }
@@ -206,8 +206,9 @@ pub fn changes_at_once(indexes: &[FieldIndex]) -> usize {
     (ENTRIES_BYTES / (2 * record_bytes).max(1)).max(1)
 }
 
-/// Makes `indexes` the `wanted` ones, which are given by name and uniqueness. The search index is left alone. New and
-/// failed indexes are built in the background, or at once if there are no records.
+/// Adds and removes indexes until `indexes` matches `wanted`, which gives each index's name and whether it is unique.
+/// The search index is left alone. New and failed indexes are built in the background, or at once if there are no
+/// records.
 pub fn reconcile(tx: &mut Tx, indexes: &mut Vec<FieldIndex>, wanted: &[(String, bool)], made: &mut i64) -> Result<()> {
     let is_unique = |name: &str| wanted.iter().filter(|(other, _)| other == name).map(|(_, unique)| *unique).max();
     let stays = |index: &FieldIndex| {
@@ -274,7 +275,8 @@ pub fn build(tx: &mut Tx, _: BuildRequest) -> Result<Done> {
         build_later(tx)?;
     }
     arrays::scan(tx, &part.indexes)?;
-    // One command may not write the entries of two batches, so the scan for instants waits for the next one.
+    // The entries of two batches would be too much for one command, so the scan of `instant()` indexes is left to a
+    // later command.
     instants::resume(tx, &part.indexes)?;
     tx.put(&PART, &part).map(|()| Done {})
 }

@@ -41,7 +41,7 @@ pub fn effects(view: &View, req: EffectsRequest) -> Result<Effects> {
     Ok(Effects { effects: examine(view, &req.filter, conditions(&req.filter)?, &req.changes)? })
 }
 
-/// Returns whether the change log alone is not enough for this filter.
+/// Returns whether this filter needs the content of records, and not only the change log.
 pub fn needs_records(filter: &Filter) -> Result<bool> {
     Ok(filter.records || rules::condition("", &filter.query, &filter.bindings)? != ALWAYS)
 }

@@ -44,7 +44,7 @@ pub struct Replaced {
     offset: u64,
 }
 
-/// Adds the records that one command replaces.
+/// Adds the records that one command replaces to the history.
 pub struct Recorder {
     tally: Tally,
     /// [`Tally::bytes`] before the command.

@@ -1,12 +1,12 @@
 //! Live queries: the stream that turns a table's [feed](super::feed) into the changes of a query's result.
 //!
-//! A client that applies the items to a map ends with the query's result, although a watcher remembers nothing about
+//! A client that applies the items to a map ends up with the query's result, although a watcher remembers nothing about
 //! the records that it has sent:
 //!
 //! - The existing records are read after the version from which the changes are then replayed. A record may be newer
-//!   than that version, but its next change finds that it matched before.
-//! - A change whose result is no longer known is skipped. The record has a later change, and what that replaced is
-//!   then unknown too.
+//!   than that version, but its next change is then tested against a previous state that matched.
+//! - A change is skipped if the record that it wrote is no longer stored. The record then has a later change, whose
+//!   previous state is unknown too.
 //! - If it is unknown whether a record matched before it stopped matching, a watcher that may read every id gets a
 //!   `delete`. Any other watcher has to start again.
 //!
@@ -95,7 +95,7 @@ impl Watcher {
         self.find_table().await?;
         loop {
             match self.follow().await {
-                // A table of a database that was missing from the start fails the call.
+                // The call fails if it names a database's table that is already missing when the watch starts.
                 Err(stop) if self.table_id.is_empty() => return Err(stop),
                 Err(Stop::Failed(error)) if error.is(&NOT_ALLOWED) && is_in_database(&self.table) => {
                     self.mark(0, "truncate").await?;
@@ -110,8 +110,8 @@ impl Watcher {
         }
     }
 
-    /// Returns whether the request uses only the options of the released endpoint, whose callers expect only change
-    /// items.
+    /// Returns whether the request uses only the options of the first version of `Watch`, whose callers expect only
+    /// change items.
     fn is_plain(&self) -> bool {
         self.user.is_none() && self.req.query.is_empty() && !self.req.records && !self.req.existing
     }
@@ -171,13 +171,15 @@ impl Watcher {
         Ok(Filter { query: self.req.query.clone(), bindings, records, opened })
     }
 
-    /// Takes the digest of the current access to a database's table, and starts again if the position is from another.
+    /// Uses `digest`, which describes the caller's current access to a database's table, as the `table_id`. A position
+    /// that was reached under another digest is discarded.
     fn adopt(&mut self, digest: &str) -> Result<()> {
         if self.table_id.is_empty() {
-            // An end user who does not say what they could read may hold records that are now hidden.
+            // If an end user resumes without `table_id`, their earlier access is unknown, and they may hold records
+            // that are now hidden.
             let is_same = self.req.table_id == digest || (self.req.table_id.is_empty() && self.user.is_none());
             if !is_same && self.position.take().is_some() && !self.req.existing {
-                return Err(CHANGES_GONE.because("after: the table, or what the caller may read, has changed since"));
+                return Err(CHANGES_GONE.because("after: the table or the caller's access to it has changed"));
             }
         } else if self.table_id != digest {
             // An ordinary token's digest changes only if the table has been replaced.

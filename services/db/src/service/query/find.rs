@@ -14,7 +14,7 @@ use service_support_query::sort_key::Direction;
 use service_support_query::syntax::Expr;
 use std::ops::ControlFlow;
 
-/// What may still be read.
+/// The number of rows and bytes that a call may still read.
 pub struct Budget {
     pub rows: usize,
     pub bytes: usize,
@@ -31,7 +31,7 @@ impl Budget {
     }
 }
 
-/// Returns the condition that `field` has this value, which is not null, and this type.
+/// Returns the condition that `field` equals `value` and has the same type. `value` must not be null.
 pub fn equals(field: &str, value: Value) -> Query {
     Expr::Is(Comparison { field: field.into(), test: Test::In(vec![value]), is_strict: true })
 }

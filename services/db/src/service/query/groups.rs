@@ -1,7 +1,7 @@
 //! The totals of `Aggregate` for each combination of the values of some fields.
 //!
-//! A step that wants totals takes its `fields` as those to group by. It returns each group as a hit, whose key is the
-//! sort key of the group's values.
+//! A step that computes totals groups the records by the `fields` of its request. It returns each group as a hit, whose
+//! key is the sort key of the group's values.
 
 use super::step::add;
 use crate::api::{inner::*, *};

@@ -18,7 +18,8 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-/// What listing the values may read. Several records can have the same value.
+/// The read budget for listing a lookup's values. It allows more rows than values, because several records can have the
+/// same value.
 const LISTING: Budget = Budget { rows: 10_000, bytes: 16 << 20 };
 /// Most users have few values.
 const EXPECTED_VALUES: usize = 16;
@@ -50,7 +51,8 @@ impl Lookup {
         Ok(Lookup { table: table.into(), field, condition })
     }
 
-    /// Returns the name of the index that the lookup needs: the fields that its condition fixes, and then its own.
+    /// Returns the name of the index that the lookup needs. The index has the fields that the condition restricts to
+    /// one value, followed by the lookup's own field.
     pub fn index(&self) -> Option<String> {
         let condition = rule::parse(&self.condition, &User::default(), &[]).ok()?;
         let mut keys: Vec<_> = plan::flattened(&condition, true).into_iter().filter_map(fixed_key).collect();
@@ -74,7 +76,8 @@ impl Lookup {
         (1..=fields.len()).rev().find_map(|count| definition::name(&fields[..count], false).ok())
     }
 
-    /// Returns the distinct values, sorted. Null is among them if the condition depends on something unknown.
+    /// Returns the distinct values, sorted. They include null if the condition uses a user id or email address that the
+    /// caller does not have.
     pub fn values(&self, rows: &impl Read, part: &Part, user: &User) -> Result<Vec<Value>> {
         let (condition, is_known) = self.condition_for(user)?;
         let (mut values, mut budget) = (BTreeMap::new(), LISTING);
@@ -109,7 +112,7 @@ impl Lookup {
         Ok(!find::records(rows, part, &Expr::All(vec![condition, own]), 1, budget)?.is_empty())
     }
 
-    /// Returns the simplified condition, and whether all that it asks about the user is known.
+    /// Returns the simplified condition, and whether the user has every attribute (id or email address) that it uses.
     fn condition_for(&self, user: &User) -> Result<(Query, bool)> {
         let condition = rule::parse(&self.condition, user, &[])?;
         let is_known = !query::depends_on_nobody(&condition);

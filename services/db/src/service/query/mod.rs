@@ -138,7 +138,8 @@ pub fn simplify(query: Query) -> Query {
     simplified(query, false)
 }
 
-/// A comparison with [`NOBODY`] is unknown, so it is replaced by the constant that does not help the query to match.
+/// A comparison with [`NOBODY`] is unknown and must not cause a match. It is therefore replaced by false, or by true
+/// under a negation.
 fn simplified(query: Query, is_negated: bool) -> Query {
     let joined = |parts: Vec<Query>, join: fn(Vec<Query>) -> Query, decisive: Query| {
         let parts = parts.into_iter().map(|part| simplified(part, is_negated));
@@ -333,7 +334,8 @@ fn any(answers: impl Iterator<Item = Option<bool>>) -> Option<bool> {
     otherwise
 }
 
-/// Tests whether a value is among those of a lookup. If it is not and null is, the answer is unknown.
+/// Tests whether a value is among a lookup's values. The answer is unknown if the value is not found and the lookup's
+/// values include null.
 fn is_among(keys: &Keys, value: &Value) -> Option<bool> {
     if value.is_null() || !is_scalar(value) {
         return None;

@@ -1,7 +1,8 @@
 //! Sort orders: up to four keys, as in `status, due desc`.
 //!
 //! Ties are sorted by id, in the direction of the last key. Steps receive an order whose last key ascends, together
-//! with a direction for the whole order. An order of one key therefore looks as it did before there were several.
+//! with a direction for the whole order. An order with one key is therefore encoded as in earlier releases, which
+//! allowed only one key.
 
 use crate::api::BAD_ORDER;
 use crate::service::record::document::Document;
@@ -9,7 +10,7 @@ use crate::service::record::keys::{self, KEYS_MAX, Key};
 use sdk::Result;
 use service_support_query::sort_key::{Direction, SortKey};
 
-/// Returns the `order_by` and `order` of the steps for those of a request.
+/// Converts the `order_by` and `order` of a request to the form that its steps use.
 pub fn requested(order_by: &str, order: &str) -> Result<(String, String)> {
     let mut is_descending = Direction::named(order)? == Direction::Descending;
     let mut list = vec![];

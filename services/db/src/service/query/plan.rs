@@ -1,10 +1,10 @@
 //! The query planner: it lists the ways in which a part can find the matches of a query.
 //!
 //! A plan may include rows that do not match, because every row is tested, but it must never leave out a match. There
-//! are no statistics. If several plans remain, their first entries are counted.
+//! are no statistics. To choose among several plans, the planner counts each plan's index entries up to a limit.
 //!
 //! A step names its plan by an id, and another node may take the next step. Plans that earlier releases do not know are
-//! therefore begun only in format 5.
+//! therefore chosen only once format 5 is active.
 
 use super::ranges::{Ranges, Reach, Run};
 use super::{Comparison, Query, Test, values};
@@ -38,7 +38,7 @@ const TERMS_MAX: usize = 8;
 /// The most spans of a plan that combines the alternatives of an `or`.
 const UNION_SPANS_MAX: usize = 8192;
 
-/// What a plan is wanted for.
+/// The query, sort order and search that a plan must serve.
 pub struct Goal<'a> {
     pub query: &'a Query,
     /// The requested order, if any. An empty list is the order of creation.
@@ -65,7 +65,8 @@ pub struct Plan {
     pub repeats: Vec<FieldIndex>,
     /// Whether every entry is a match, so that counting needs no records.
     pub is_exact: bool,
-    /// The conditions that the spans apply. A plan is no better than one that applies all of them too.
+    /// The conditions that narrow the spans. The planner uses them to drop a plan if another is narrowed by all of them
+    /// too.
     limited: BTreeSet<String>,
     reach: Reach,
 }
@@ -74,9 +75,10 @@ pub struct Plan {
 pub enum Sequence {
     /// One after the other. They are sorted and do not overlap.
     Unordered,
-    /// The same, and each row's key is this prefix followed by the record's position in the requested order.
+    /// One after the other, in the requested order. Each row's key is this prefix followed by the record's position in
+    /// that order.
     Ordered(SortKey),
-    /// Side by side. Each span has its own prefix, which the position follows.
+    /// Merged into the requested order. Each row's key is its span's own prefix followed by the record's position.
     Merged(Vec<SortKey>),
 }
 
@@ -103,7 +105,8 @@ impl Plan {
 
 /// Returns the plans that may be the cheapest, with the most likely one first. There is at least one.
 pub fn candidates(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan>> {
-    // An id that looks like a number has two keys. No other plan can be much better, so none is probed.
+    // A query for one id has up to two keys, because an id may look like a number. No other plan can be much better, so
+    // the others are not considered.
     let ids = FieldIndex::of_ids();
     if let Some(ranges) = Ranges::of(&ids, goal.query).filter(|ranges| ranges.points().is_some_and(|count| count <= 2))
     {
@@ -136,7 +139,8 @@ pub fn resumed(rows: &impl Read, part: &Part, goal: &Goal, id: i64) -> Result<Pl
     plan.ok_or_else(|| INDEX_DROPPED.because("the query's index was dropped while it ran: try again"))
 }
 
-/// Returns the position of the narrow plan with the fewest entries, if it has fewer than `most`.
+/// Among the plans that read only part of an index, returns the position of the one with the fewest entries, if it has
+/// fewer than `most`.
 pub fn smallest(rows: &impl Read, plans: &[Plan], mut most: usize) -> Result<Option<usize>> {
     let mut best = None;
     for (at, plan) in plans.iter().enumerate().filter(|(_, plan)| plan.is_narrow()) {
@@ -169,7 +173,8 @@ pub fn split_id(id: i64) -> (i64, Extra) {
     (id % (1 << EXTRA_SHIFT), extra.unwrap_or(Extra::Nothing))
 }
 
-/// Returns every plan for a first step, whose `resumed` is 0. Otherwise it may leave out those with another id.
+/// Returns every plan if `resumed` is 0, as in a query's first step. Otherwise it may omit the plans whose id is not
+/// `resumed`.
 fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<Plan>> {
     let (ids, is_first_step) = (FieldIndex::of_ids(), resumed == 0);
     let ready = [&ids].into_iter().chain(&part.indexes).filter(|index| index.state == State::Ready);
@@ -191,7 +196,7 @@ fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<P
         }
         let runs = goal.order.filter(|_| !first.is_ordered()).and_then(|order| ranges.runs(order));
         let second = runs.map(|runs| Plan::merged(first.id + MERGE, first.index.clone(), runs, first.reach));
-        // An index of one field files its extra records under "missing" too, so reading all of it finds them.
+        // A single-field index also stores its extra records under "missing", so reading the whole index finds them.
         let lacks_extra = is_first_step && (first.is_narrow() || keys::is_compound(&ranges.layout));
         let extra = if lacks_extra { arrays::extra(rows, index)? } else { Extra::Nothing };
         plans.extend([first].into_iter().chain(second).map(|plan| Plan { extra, limited: ranges.limited(), ..plan }));
@@ -208,7 +213,7 @@ fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<P
     Ok(plans)
 }
 
-/// The sequence of rows whose keys are `prefix` followed by the record's place.
+/// Returns the [`Sequence`] for rows whose keys are `prefix` followed by the record's `created` version.
 fn by_creation(goal: &Goal, prefix: SortKey) -> Sequence {
     if goal.order.is_some_and(<[Key]>::is_empty) { Sequence::Ordered(prefix) } else { Sequence::Unordered }
 }
@@ -266,8 +271,8 @@ pub fn flattened(query: &Query, is_and: bool) -> Vec<&Query> {
     }
 }
 
-/// Chooses among the indexes that the alternative `own` limits. The choice does not depend on the records, so that
-/// every step makes the same one.
+/// Chooses an index for `own`, one alternative of an `or`, among the indexes whose keys it restricts. The choice does
+/// not depend on the records, so that every step makes the same choice.
 fn best_for<'a>(indexes: &[&'a FieldIndex], query: &Query, own: &Query, order: Option<&[Key]>) -> Option<Ranges<'a>> {
     let is_limited = |key: &Key| match key.has_items {
         true => values::of_items(own, &key.field).is_some(),
@@ -281,7 +286,7 @@ fn best_for<'a>(indexes: &[&'a FieldIndex], query: &Query, own: &Query, order: O
 }
 
 fn union<'a>(at: usize, ranges: &[Ranges<'a>], order: Option<&[Key]>) -> Option<(Plan, Vec<&'a FieldIndex>)> {
-    // The id depends on the chosen indexes, so that a step does not continue with other ones.
+    // The plan's id depends on the chosen indexes, so that a later step cannot continue with different indexes.
     let digest = ranges.iter().fold(at as i64, |digest, own| (digest * 8191 + own.index.number + 1) % MERGE);
     let mut used: Vec<_> = ranges.iter().map(|own| own.index).collect();
     used.sort_by_key(|index| index.number);
@@ -300,7 +305,8 @@ fn union<'a>(at: usize, ranges: &[Ranges<'a>], order: Option<&[Key]>) -> Option<
         }
     };
     let mut limited = ranges.iter().map(Ranges::limited).reduce(|a, b| &a & &b)?;
-    // Alternatives of one field are no narrower than the values of that field.
+    // If all alternatives restrict the same single field, the union is no narrower than a plan on that field's index,
+    // so the `or` does not count as a further condition.
     if ranges.iter().any(|own| own.limited() != limited) || limited.len() > 1 {
         limited.insert(format!("or {at}"));
     }

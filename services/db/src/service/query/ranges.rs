@@ -27,7 +27,7 @@ pub struct Run {
 pub struct Ranges<'a> {
     pub index: &'a FieldIndex,
     pub layout: Vec<Key>,
-    /// The combinations of the values of the leading keys that have single values.
+    /// Every combination of values for the leading keys, which the query restricts to lists of exact values.
     starts: Vec<Vec<SortKey>>,
     /// The number of those keys.
     fixed: usize,
@@ -36,7 +36,8 @@ pub struct Ranges<'a> {
 }
 
 impl<'a> Ranges<'a> {
-    /// Returns `None` if the index may lack matches, which is so if the query does not name values of its `items()`.
+    /// Returns `None` if the index could miss matches, because the query does not restrict the values of its `items()`
+    /// key.
     pub fn of(index: &'a FieldIndex, query: &Query) -> Option<Ranges<'a>> {
         let layout = definition::layout(&index.field);
         let (mut starts, mut fixed, mut next) = (vec![vec![]], 0, None);
@@ -77,7 +78,7 @@ impl<'a> Ranges<'a> {
         keys.map(|key| Key { is_descending: false, ..key.clone() }.text()).collect()
     }
 
-    /// The number of values that the ranges cover, if every key has single values.
+    /// The number of value combinations that the ranges cover, if the query restricts every key to exact values.
     pub fn points(&self) -> Option<usize> {
         (self.fixed == self.layout.len()).then_some(self.starts.len())
     }
@@ -104,7 +105,8 @@ impl<'a> Ranges<'a> {
         self.layout == order
     }
 
-    /// Returns runs that cover the ranges, if there are any for this order. An empty order is that of creation.
+    /// Splits the ranges into runs that are each sorted in `order`, or returns `None` if the index cannot provide that
+    /// order. An empty `order` means the order of creation.
     pub fn runs(&self, order: &[Key]) -> Option<Vec<Run>> {
         if !order.is_empty() {
             let before = self.layout.len().checked_sub(order.len())?;

@@ -20,8 +20,8 @@ use std::sync::Arc;
 
 /// The value of `$user.email` while a rule is parsed. It shows which comparisons must ignore case.
 const ADDRESS: &str = "\0address";
-/// The parser's parameters hold the user's address and the names of the lookups under these names, which no rule can
-/// spell.
+/// The parser's parameters hold the user's email address and the names of the lookups under these keys. The leading
+/// space keeps a rule from referring to them.
 const OWN_ADDRESS: &str = " address";
 const LOOKUPS: &str = " lookups";
 
@@ -30,7 +30,7 @@ const LOOKUPS: &str = " lookups";
 pub struct User {
     /// The id is empty if the caller is not signed in.
     pub id: String,
-    /// The address is empty unless the user has proved it.
+    /// The email address. It is empty unless the user has proved that they own it.
     pub email: String,
 }
 
@@ -85,7 +85,7 @@ fn lookup(input: &mut &str, params: &Params) -> Parsed<Option<String>> {
         let (name, after) = rest.split_at(rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len()));
         if !params[LOOKUPS].as_array().is_some_and(|known| known.iter().any(|known| known == name)) {
             *input = input.trim_start();
-            return stop(format!("expected a lookup that can be used here, and ${name} is none"));
+            return stop(format!("expected a lookup that can be used here, but ${name} is not one"));
         }
         *input = after;
         return Ok(Some(name.into()));

@@ -28,7 +28,7 @@ const TRIAL_ROWS: usize = 10_000;
 /// Splitting and scoring a word is about as much work as reading this many bytes.
 const TOKEN_BYTES: usize = 32;
 
-/// What a step is asked for, whichever plan it follows.
+/// The inputs of a step that do not depend on its plan.
 struct Task<'a> {
     req: &'a StepRequest,
     query: &'a Query,
@@ -132,7 +132,7 @@ impl Task<'_> {
             return plan::cheapest(rows, plans).map(ControlFlow::Continue);
         };
         let want = self.req.want as usize;
-        // If the matches are spread evenly, both ways cost the same at the square root.
+        // If the matches are spread evenly, both plans cost the same when about sqrt(want * records) records match.
         let most = (2 * (want * records as usize).isqrt()).clamp(PROBE_ROWS, TRIAL_ROWS);
         let (mut trial, mut limit) = (Step::new(self, &plans[ordered]), (2 * want).clamp(2, most));
         let best = loop {
@@ -180,7 +180,7 @@ impl<'a> Step<'a> {
             self.out.resume = Bytes(found.key.0);
             Ok(ControlFlow::Break(()))
         })?;
-        // The next step compares these entries again, so they count only once, at the end.
+        // A following step would compare the same entries again, so only the last step counts them.
         if self.out.resume.0.is_empty() {
             self.out.plan.examined += compared as i32;
         }

@@ -64,7 +64,7 @@ pub fn of_items(query: &Query, field: &str) -> Option<BTreeSet<SortKey>> {
     }
 }
 
-/// Whether every record matches in which each of `fields` has one of the values that [`of_field`] returns.
+/// Whether a record is certain to match the query if each of `fields` has one of the values that [`of_field`] returns.
 pub fn are_decided_by(query: &Query, fields: &BTreeSet<String>) -> bool {
     let is_exact = |value: &Value| match value {
         Value::String(text) => text.len() < SHORT_BYTES,

@@ -19,7 +19,7 @@ pub struct Found {
     /// Where a later walk continues: the row's key or, if spans are merged, that key without its prefix.
     pub key: SortKey,
     pub created: i64,
-    /// The record, if the row is one.
+    /// The record, if the row is a record and not an index entry.
     record: Option<Record>,
 }
 
@@ -131,7 +131,7 @@ fn merge(
     Ok(heads.len())
 }
 
-/// Reads the entries of a span in portions that double.
+/// Reads the entries of a span in batches whose size doubles, up to a limit.
 struct Cursor {
     /// The part of the span that has not been read.
     rest: Option<Span>,

@@ -58,7 +58,7 @@ pub struct TableState {
     pub head: Head,
     pub own: Part,
     table: String,
-    /// Whether this command has logged a change, so that the version is known to lie past any lost ones.
+    /// Whether this command has logged a change. If so, the version has already skipped any versions lost in a restore.
     has_logged: bool,
 }
 

@@ -12,7 +12,7 @@ pub static JUMP: Row<Jump> = Row::new("jump");
 /// A table's latest jump. The default is no jump.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Jump {
-    /// The first version after the jump before this one. Earlier positions are refused.
+    /// The first version after the previous jump. Earlier positions are refused.
     since: i64,
     /// The last version before the jump.
     from: i64,
@@ -28,7 +28,7 @@ pub fn past_lost_versions(tx: &mut Tx, last: i64, ring: i64) -> Result<i64> {
         return Ok(last);
     }
     let to = history + (last - history).rem_euclid(ring);
-    // Without the row, every watcher has to start again.
+    // Before format 5 the jump is not stored, so every watcher has to start again.
     if tx.is_active(Format::V5) {
         let since = tx.get(&JUMP)?.map_or(0, |before| before.to + 1);
         tx.put(&JUMP, &Jump { since, from: last, to })?;

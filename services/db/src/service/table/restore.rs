@@ -6,8 +6,9 @@ use crate::api::{inner::*, *};
 use crate::service::handlers::calls::if_there;
 use sdk::prelude::*;
 
-/// The versions that were given out after the backup are unknown if the table has been dropped. No table changes a
-/// million times a second, so all of them are below the time in microseconds.
+/// Raises the table's version to the current time in microseconds. If the original table has been dropped, the versions
+/// that it issued after the backup are unknown. No table changes a million times a second, so all of them are below
+/// that time.
 pub fn advance(tx: &mut Tx, _: AdvanceRequest) -> Result<Done> {
     let mut state = TableState::load(tx)?;
     state.head.version = state.head.version.max(tx.now().0 / 1000);

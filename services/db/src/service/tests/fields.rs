@@ -163,7 +163,7 @@ fn parameters_are_values_and_never_syntax() {
 }
 
 #[test]
-fn arrays_never_make_an_indexed_query_need_an_index() {
+fn records_with_arrays_never_make_an_indexed_query_exceed_its_row_limit() {
     for split_rows in [0, 9] {
         let s = Sandbox::new(service());
         s.set_format(Format::V3);

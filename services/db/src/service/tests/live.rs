@@ -80,7 +80,8 @@ fn dropping_a_table_empties_the_result_and_old_versions_do_not_apply_to_a_new_ta
 
 #[test]
 fn changes_while_the_existing_records_are_read_are_not_lost() {
-    // The head's records are read at once. The other parts lag, so the events happen in the middle of the reading.
+    // The head's records are read at once. The read then waits for a part that lags, so the writes below happen while
+    // the existing records are being read.
     let s = holding(1, json!([{"id": "a", "n": 1}, {"id": "b", "n": 1}]));
     s.hold_messages();
     s.ask::<UpdateRequest>(json!({"id": "b", "record": {"n": 2}})).unwrap_err();

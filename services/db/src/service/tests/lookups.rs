@@ -86,7 +86,7 @@ fn reads_and_writes_agree_on_what_a_rule_allows() {
 }
 
 #[test]
-fn looking_for_the_address_in_a_lookup_that_keeps_case_gets_a_warning() {
+fn testing_the_users_email_against_a_case_sensitive_lookup_gets_a_warning() {
     for (banned, rule, count) in [
         ("bans.email", "not $user.email in $banned", 1),
         ("bans.lower(email)", "not $user.email in $banned", 0),
@@ -125,7 +125,7 @@ fn a_lookup_names_the_index_that_it_needs() {
 }
 
 #[test]
-fn a_lookup_with_too_many_values_fails_reads_but_is_still_probed_with_one_row() {
+fn a_lookup_with_too_many_values_cannot_be_listed_but_testing_one_value_reads_one_row() {
     let (sandbox, ann) = (holding(0, json!([])), user("ann", ""));
     let joined = Lookup::parse("members.team where user == $user").unwrap();
     sandbox.ask::<CreateIndexRequest>(json!({"field": joined.index()})).unwrap();
@@ -145,7 +145,7 @@ fn a_lookup_with_too_many_values_fails_reads_but_is_still_probed_with_one_row() 
     });
 }
 
-/// `DB_RECORDS` sets the size of the table, which must not change the number of rows.
+/// The environment variable `DB_RECORDS` sets the size of the table. The number of rows examined must not depend on it.
 #[test]
 fn a_sorted_page_under_a_team_rule_examines_one_page_of_rows() {
     let count = std::env::var("DB_RECORDS").map_or(500, |count| count.parse().unwrap());

@@ -34,7 +34,8 @@ fn check_plans(sandbox: &Sandbox, limit: i32, plans: &[(&str, &str, &str, i32)])
     }
 }
 
-/// `DB_RECORDS` sets the size of the table, which must not change any of the numbers.
+/// The environment variable `DB_RECORDS` sets the size of the table. The numbers of rows examined must not depend on
+/// it.
 #[test]
 fn a_page_on_a_matching_index_examines_one_page_of_rows() {
     let count = std::env::var("DB_RECORDS").map_or(600, |count| count.parse().unwrap());
@@ -72,13 +73,14 @@ fn a_broad_filter_is_read_in_the_requested_order_unless_its_matches_come_late() 
             ("n >= 500", "", "n", 100),
         ],
     );
-    // The rows of an abandoned attempt must not make a query fail that the filter's index can answer.
+    // Rows read by a plan that was tried and abandoned must not push the query over `scan_rows` if the filter's index
+    // can answer it.
     sandbox.ask::<ConfigureTableRequest>(json!({"scan_rows": 100})).unwrap();
     assert_eq!(read(&sandbox, json!({"query": "n >= 500"})).as_array().unwrap().len(), 100);
 }
 
 #[test]
-fn a_count_that_an_index_decides_reads_no_records() {
+fn a_count_that_an_index_covers_reads_no_records() {
     let sandbox = tasks(100, &["team,n"]);
     let part = sandbox.call(inner::FindRequest::default()).unwrap().table;
     let work = |text: &str| {
@@ -135,7 +137,7 @@ fn invalid_indexes_and_orders_are_refused() {
 }
 
 #[test]
-fn the_additions_wait_for_format_5() {
+fn new_index_and_query_features_are_refused_until_format_5_is_active() {
     let s = tasks(100, &["team", "shared"]);
     s.set_format(Format::V4);
     let before = s.dump();
@@ -175,7 +177,7 @@ fn a_batch_with_many_items_is_sent_to_a_part_in_several_messages() {
 }
 
 #[test]
-fn an_earlier_index_of_instants_learns_the_times_that_postgresql_prints() {
+fn an_old_instant_index_is_migrated_to_include_times_in_postgresql_format() {
     let s = Sandbox::new(service());
     s.set_format(Format::V4);
     index(&s, "instant(at)");
@@ -199,7 +201,7 @@ fn an_earlier_index_of_instants_learns_the_times_that_postgresql_prints() {
 }
 
 #[test]
-fn the_query_that_starts_correcting_an_index_of_instants_finds_the_first_records_too() {
+fn the_query_that_starts_migrating_an_instant_index_also_finds_the_first_migrated_records() {
     let s = Sandbox::new(service());
     s.set_format(Format::V4);
     index(&s, "instant(at)");

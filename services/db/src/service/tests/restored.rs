@@ -1,5 +1,5 @@
-//! Versions and positions after a restore. `set_history` leaves the rows as they are, so they stand for the backup, and
-//! the next few versions for the changes that were lost.
+//! Tests of versions and watch positions after a restore. `set_history` simulates the restore without changing any
+//! rows. The existing rows represent the backup, and the next few versions represent the changes that were lost.
 
 use super::*;
 
@@ -18,7 +18,7 @@ fn watch(sandbox: &Sandbox, after: i64) -> sdk::Result<Vec<i64>> {
 }
 
 #[test]
-fn a_version_from_the_lost_history_matches_no_record() {
+fn a_version_lost_in_a_restore_matches_no_record() {
     let s = holding(0, json!([{"id": "a"}]));
     s.set_history(RESTORED);
     assert_eq!(described(&s).version, 1, "a restore alone changes no answer");
@@ -46,7 +46,7 @@ fn a_watcher_is_refused_at_a_lost_position_and_continues_from_one_that_survived(
 }
 
 #[test]
-fn a_second_restore_refuses_what_either_restore_lost() {
+fn after_two_restores_a_watcher_is_refused_at_positions_lost_in_either() {
     let s = holding(0, json!([{"id": "a"}]));
     s.set_history(RESTORED);
     let first = update(&s, 0).unwrap();

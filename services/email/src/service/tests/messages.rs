@@ -135,7 +135,7 @@ fn recipients_are_accepted_as_people_write_them_and_keep_their_names() {
 }
 
 #[test]
-fn a_name_does_not_hide_an_address_and_is_not_stored_for_older_nodes() {
+fn a_display_name_does_not_bypass_suppression_and_is_dropped_before_format_5() {
     let (on, named) = (sandbox(Fallback::Outbox), || mail().to("Ana <ana@example.com>".into()));
     on.call(named()).unwrap();
     on.set_format(sdk::Format::V4);

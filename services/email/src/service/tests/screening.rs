@@ -1,4 +1,4 @@
-//! Tests of the spam check. The mails were written and labelled by a model.
+//! Tests of the spam check. The mails were written and labelled by a language model.
 
 use super::*;
 
@@ -70,7 +70,7 @@ fn the_check_passes_transactional_mail_and_refuses_scams() {
 }
 
 #[test]
-fn a_new_cluster_does_not_check() {
+fn a_new_cluster_does_not_check_for_spam() {
     let without_spam_service = Sandbox::new(service());
     assert!(SCAMS.iter().all(|mail| send(&without_spam_service, mail).is_ok()));
 }

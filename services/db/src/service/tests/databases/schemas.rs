@@ -1,4 +1,4 @@
-//! Tests of `SetSchema`, of the released endpoints on a database's tables, and of whole databases.
+//! Tests of `SetSchema`, of the ordinary table endpoints on a database's tables, and of operations on whole databases.
 
 use super::*;
 use sdk::Format;
@@ -43,7 +43,7 @@ fn an_invalid_schema_is_refused_with_the_place_of_its_mistake() {
 }
 
 #[test]
-fn a_record_gets_its_defaults_and_must_fit() {
+fn a_record_gets_its_defaults_and_must_match_the_schema() {
     let address = json!({"default": {}, "properties": {"zip": {"type": "string"}, "land": {"default": "UK"}}});
     let properties = json!({"title": {"type": "string"}, "n": {"type": "integer", "default": 0}, "address": address});
     let s = with_tables(
@@ -69,7 +69,7 @@ fn an_update_cannot_turn_a_record_into_a_big_integer() {
 }
 
 #[test]
-fn the_same_schema_changes_nothing_and_a_table_that_is_left_out_keeps_its_records() {
+fn repeating_a_schema_changes_nothing_and_a_table_omitted_from_the_schema_keeps_its_records() {
     let schema = json!({"tables": {"a": {"rules": {"read": "true"}, "indexes": [{"fields": ["n"]}]}, "b": {}}});
     let s = with_schema(schema.clone());
     write(&s, [create("a", "1", json!({"n": 1}))]);
@@ -88,7 +88,7 @@ fn the_same_schema_changes_nothing_and_a_table_that_is_left_out_keeps_its_record
 }
 
 #[test]
-fn released_endpoints_work_on_a_table_of_a_database_and_edit_its_schema() {
+fn table_endpoints_work_on_a_table_of_a_database_and_edit_its_schema() {
     let s = with_tables(json!({"t": {}, "other": {}}));
     let ask = |endpoint: &str, mut request: Value| {
         request["table"] = "app/t".into();
@@ -191,7 +191,7 @@ fn a_database_is_closed_while_it_is_restored() {
 }
 
 #[test]
-fn versions_continue_above_a_lost_history() {
+fn versions_after_a_restore_are_higher_than_any_lost_version() {
     let s = with_tables(json!({"t": {}}));
     write(&s, [create("t", "a", json!({}))]);
     s.set_history(1_000_000);

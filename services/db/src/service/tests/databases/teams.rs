@@ -67,7 +67,7 @@ fn found(s: &Sandbox, user: &str) -> (usize, i32, f64, i32) {
 }
 
 #[test]
-fn a_tried_rule_gives_the_verdict_that_the_user_would_get() {
+fn try_rule_gives_the_result_that_the_user_would_get() {
     let s = teams();
     let tried = |request: Value| s.ask::<TryRuleRequest>(request).map(|reply| reply.allowed);
     let tasks = records(&s, None, "tasks");
@@ -123,7 +123,7 @@ fn an_editor_cannot_make_himself_the_owner() {
 }
 
 #[test]
-fn only_a_proved_address_accepts_an_invitation() {
+fn only_a_user_who_proved_the_invited_email_address_can_accept_an_invitation() {
     let s = teams();
     transact(&s, Some("ann"), &[create("invites", "i", json!({"team": "a", "email": "Joe@Example.com"}))]).unwrap();
     let join = |user: EndUser| {
@@ -179,7 +179,7 @@ fn a_watch_empties_when_its_member_is_removed_and_fills_when_he_joins() {
 }
 
 #[test]
-fn a_watch_resumes_only_with_the_access_that_it_had() {
+fn a_watch_resumes_only_if_the_users_access_is_unchanged() {
     let s = teams();
     let last = watch(&s, "bob", json!({"table": "app/tasks", "existing": true})).unwrap().pop().unwrap();
     let mut request = json!({"table": "app/tasks", "after": last.version, "table_id": last.table_id});
@@ -251,7 +251,7 @@ fn an_end_user_cannot_tell_what_is_missing_from_what_is_forbidden() {
 }
 
 #[test]
-fn a_negated_lookup_does_not_admit_a_caller_about_whom_it_knows_nothing() {
+fn a_negated_lookup_does_not_admit_an_anonymous_caller() {
     let lookups = json!({"banned": "bans.room where email == $user.email"});
     let rules = json!({"read": "not room in $banned", "create": "not room in $banned"});
     let s = with_schema(json!({"lookups": lookups, "tables": {"bans": {}, "posts": {"rules": rules}}}));

@@ -122,7 +122,7 @@ fn references_restrict_cascade_and_unset() {
 }
 
 #[test]
-fn each_limit_of_a_transaction_is_named_and_leaves_nothing_behind() {
+fn a_transaction_over_a_limit_reports_that_limit_and_writes_nothing() {
     let s = with_tables(json!({"teams": {}, "tasks": {"references": {"team": "teams cascade"}}, "logs": {}}));
     let big = json!({"text": "x".repeat(250 << 10)});
     write(&s, [create("teams", "a", big)]);
@@ -176,7 +176,7 @@ fn changes_are_published_in_their_commit() {
 }
 
 #[test]
-fn fields_are_set_by_those_whom_the_schema_names() {
+fn protected_fields_can_be_set_only_as_the_schema_allows() {
     let fields =
         json!({"team": "fixed", "paid": "server", "by": "creator", "made": "created_at", "seen": "updated_at"});
     let schema = json!({"properties": {"paid": {"default": false}}});
