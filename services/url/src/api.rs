@@ -138,7 +138,7 @@ pub struct ResolveRequest {
     /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// Or give the short link itself. Only the last segment of its path is used.
+    /// The short link, as an alternative to `id`. Only the last segment of its path is used.
     #[serde(rename = "shortURL")]
     #[schemars(transform = SHORT.on())]
     pub short_url: String,
@@ -159,7 +159,7 @@ pub struct UpdateRequest {
     /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// Or give the short link itself.
+    /// The short link, as an alternative to `id`.
     #[serde(rename = "shortURL")]
     #[schemars(transform = SHORT.on())]
     pub short_url: String,
@@ -183,7 +183,7 @@ pub struct DeleteRequest {
     /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// Or give the short link itself.
+    /// The short link, as an alternative to `id`.
     #[serde(rename = "shortURL")]
     #[schemars(transform = SHORT.on())]
     pub short_url: String,

@@ -10,7 +10,7 @@
 
 // `endpoints!` recurses once for each word of its table, and this table is long.
 #![recursion_limit = "2048"]
-// The API needs only a part of the internal requests.
+// Without the feature `implementation`, some of the internal requests are unused.
 #![cfg_attr(not(feature = "implementation"), allow(dead_code))]
 
 mod api;

@@ -138,7 +138,8 @@ api_types! {
         pub avg_temp_c: f64,
         /// The mean of the hourly temperatures in °F.
         pub avg_temp_f: f64,
-        /// Whether the chance of rain is at least 50 percent or, if it is unknown, whether the condition is wet.
+        /// Whether the chance of rain is at least 50 percent. If the chance is unknown, whether `condition` is a kind
+        /// of precipitation.
         pub will_it_rain: bool,
         /// The day's highest hourly chance of rain or snow in percent, if the provider has one.
         pub chance_of_rain: Option<i32>,

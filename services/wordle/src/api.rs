@@ -134,7 +134,7 @@ pub struct StatsRequest {
     pub player: String,
 }
 
-/// The statistics of puzzles that were played on their own day.
+/// A player's statistics. They count only daily puzzles that were played on the day of the puzzle.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct StatsResponse {
     /// The number of games started.

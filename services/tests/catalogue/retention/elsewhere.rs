@@ -248,7 +248,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "A session, if the account sets a length",
         "`session_seconds`",
         "services/user",
-        "every_kind_of_session_has_the_accounts_length",
+        "every_kind_of_session_has_the_configured_length",
     ),
     (
         "user",

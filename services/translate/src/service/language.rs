@@ -58,7 +58,8 @@ impl Language {
         Ok(Language { tag, general, region: region.into() })
     }
 
-    /// Older versions of LibreTranslate know Chinese only by the codes of their models.
+    /// Older versions of LibreTranslate accept only `zh` and `zt` for Chinese, which are the codes of their translation
+    /// models.
     pub fn for_libre(&self) -> Codes {
         match (self.general.as_str(), self.region.as_str()) {
             ("zh-Hans", _) => ["zh-Hans", "zh"],

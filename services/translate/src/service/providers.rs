@@ -80,7 +80,8 @@ pub async fn translate(cx: &Cx, query: &Query) -> Result<Option<Reply<Translatio
     };
     let (source, target) = (query.source.as_ref().map(codes), codes(&query.target));
     let mut pairs: Vec<Pair> = Vec::new();
-    // A target's variant is given up last, because it changes the result.
+    // Try the fallback code of the source language before that of the target, because another target variant changes
+    // the translation.
     for (from, to) in [(0, 0), (1, 0), (1, 1)] {
         let pair = (source.as_ref().map(|codes| codes[from].as_str()), target[to].as_str());
         if !pairs.contains(&pair) {

@@ -63,7 +63,8 @@ fn request(req: SendRequest) -> Result<(Fetch, Url)> {
     Ok((fetch, url))
 }
 
-/// Adds parameters to the query. The others keep their exact spelling, which a signature may cover.
+/// Adds or replaces query parameters. The URL's other parameters keep their exact encoding, because a signature may
+/// cover them.
 fn with_params(mut url: url::Url, params: &BTreeMap<String, String>) -> url::Url {
     if params.is_empty() {
         return url;

@@ -24,7 +24,7 @@ const STALE: Duration = Duration::from_secs(3000);
 const PAGE_SIZE: usize = 40;
 const PAGES_MAX: usize = 4;
 
-/// Posts, and the age of the oldest reply that they come from.
+/// Posts, and the time at which the oldest of their pages was fetched.
 struct Posts {
     tweets: Vec<Tweet>,
     updated: Time,

@@ -19,7 +19,8 @@ wire::api_types! {
         /// Data about the user, which the user can read and change. Names and values may have 8 KiB in total.
         #[schemars(transform = PROFILE.on())]
         pub profile: BTreeMap<String, String>,
-        /// The `session_id` of a guest, who then keeps their id and profile. That session ends.
+        /// The `session_id` of a guest who is signing up. The guest keeps their id and profile, and the guest session
+        /// ends.
         #[schemars(transform = SHORT.on())]
         pub guest_session: String,
     }
@@ -55,7 +56,7 @@ wire::api_types! {
         pub user: Account,
         /// A bearer token that acts as the user, within the scopes of the token that made this call.
         pub access_token: String,
-        /// The end of the access token, in Unix seconds. It is at most 15 minutes away.
+        /// When the access token expires, in Unix seconds. This is at most 15 minutes from now.
         pub expires: i64,
         /// The secret that Refresh and Logout take. The session lasts seven days by default.
         pub session_id: String,

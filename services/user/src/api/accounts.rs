@@ -15,9 +15,9 @@ const USERNAME: Bound = given(256, "missing username");
 pub struct Account {
     /// The user's id.
     pub id: String,
-    /// It is in lower case and unique among your users.
+    /// The username. It is in lower case and unique among your users.
     pub username: String,
-    /// It is in lower case and unique among your users. It is empty for a guest.
+    /// The email address. It is in lower case and unique among your users. It is empty for a guest.
     pub email: String,
     /// The time of sign-up, in Unix seconds.
     pub created: i64,

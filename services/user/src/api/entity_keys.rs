@@ -6,7 +6,8 @@ pub const ALPHANUMERIC: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghij
 /// 128 bits in base 62.
 pub const KEY_CHARS: usize = 22;
 
-/// Returns the key of a user's entity. Tokens begin with this key, so they lead to their user without revealing the id.
+/// Returns the key of a user's entity. Tokens begin with this key, so the user can be found from a token that does not
+/// reveal the user's id.
 pub fn of_id(id: &str) -> String {
     let hash = Sha256::digest(id.trim());
     let number = u128::from_be_bytes(std::array::from_fn(|at| hash[at]));

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 
 pub(super) const IMPORTED_MAX: usize = 100;
-// These limits are far above those of a user, so that a value that is too long fails its user and not the whole call.
+// These limits are far above the real limits on a user's fields, so that a value that is too long fails only the import
+// of that user and not the whole call.
 const TEXT: Bound = Bound::bytes(0, 64 << 10);
 const PROFILE: Bound = Bound::entries(0, 1024).names(&Bound::chars(0, 1024)).each(&TEXT);
 

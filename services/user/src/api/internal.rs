@@ -28,17 +28,17 @@ pub struct Drawn {
     pub salt: String,
 }
 
-/// Reserve a new user's names, and create the user once both are granted.
+/// Reserve a new user's email address and username, and create the user once both reservations are granted.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InsertRequest {
     /// The user's id.
     #[schemars(transform = TEXT.on())]
     pub id: String,
-    /// The name in its stored form.
+    /// The username in its stored form.
     #[schemars(transform = TEXT.on())]
     pub username: String,
-    /// The name in its stored form.
+    /// The email address in its stored form.
     #[schemars(transform = TEXT.on())]
     pub email: String,
     /// The value that the caller gave.
@@ -49,7 +49,7 @@ pub struct InsertRequest {
     pub hash: String,
 }
 
-/// Find the user that has a name.
+/// Find the user who has a unique name, which is an email address or a username.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FindRequest {
@@ -58,7 +58,7 @@ pub struct FindRequest {
     pub name: String,
 }
 
-/// The entity to ask about a name.
+/// The result of looking up a user by a unique name, such as an email address.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Found {
     /// The key of the user's entity. If no user has the name, it is the name's own key, which holds no account.
@@ -87,8 +87,8 @@ pub struct ChallengeRequest {
     /// A name that the user must have. If it is empty, any user matches.
     #[schemars(transform = TEXT.on())]
     pub name: String,
-    /// The command does not read this. It ties the request id to one guess, so that replays cannot be uncounted
-    /// guesses.
+    /// The command does not read this field. It ties the request id to one password, so that a caller cannot reuse the
+    /// id to try other passwords without the failures being counted.
     #[schemars(transform = TEXT.on())]
     pub password: String,
 }
@@ -104,14 +104,14 @@ pub struct Challenge {
     pub salt: String,
 }
 
-/// Open a session, or count a failure.
+/// Open a session, or count a failed login.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AdmitRequest {
     /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// The stamp of the password that matched. It is empty if the password was wrong.
+    /// The `stamp` from the `Challenge` if the password matched, or empty if it was wrong.
     #[schemars(transform = TEXT.on())]
     pub stamp: String,
     /// A hash to replace an outdated one, or empty.
@@ -128,7 +128,8 @@ pub struct AdmitRequest {
     pub ip: String,
 }
 
-/// The result of a login. A failure is not an error here, because an error would roll back its count.
+/// The result of a login. A failed login is not returned as an error, because an error would roll back the update of
+/// the failure count.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Admitted {
     /// Whether the password is right.
@@ -144,7 +145,7 @@ pub struct RekeyRequest {
     /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// The stamp of the password that matched. It is empty if the password was wrong.
+    /// The `stamp` from the `Challenge` if the old password matched, or empty if it was wrong.
     #[schemars(transform = TEXT.on())]
     pub stamp: String,
     /// The hash of the new password.
@@ -174,7 +175,7 @@ pub struct Verdict {
     pub accepted: bool,
 }
 
-/// Count a mail to an address.
+/// Count a mail towards the rate limit of its recipient's address.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AllowRequest {
@@ -281,7 +282,7 @@ pub struct ClickRequest {
 }
 
 wire::api_types! {
-    /// Stop counting a mail that the provider did not accept.
+    /// Remove a mail that the provider did not accept from the count of the address's rate limit.
     pub struct RefundMailRequest {
         /// The key of the address's entity.
         #[schemars(transform = TEXT.on())]
@@ -298,7 +299,7 @@ wire::api_types! {
         pub token: String,
     }
 
-    /// Prove an address with a verification token that a signed-in user has just redeemed.
+    /// Record that a signed-in user owns their email address, given a verification token that they have just redeemed.
     pub struct ProveRequest {
         /// The token.
         #[schemars(transform = TEXT.on())]

@@ -10,7 +10,7 @@ const LONG: Bound = Bound::bytes(0, 2048);
 const URLS: Bound = Bound::items(0, 16).each(&URL);
 
 wire::api_types! {
-    /// A provider, with what its discovery document says and our credentials there.
+    /// A provider's endpoints from its discovery document, and the application's credentials for that provider.
     pub struct OidcClient {
         /// The provider's issuer URL.
         #[schemars(transform = TEXT.on())]
@@ -64,11 +64,11 @@ wire::api_types! {
         /// The provider's name.
         #[schemars(transform = TEXT.on())]
         pub name: String,
-        /// What is stored.
+        /// The provider's endpoints and credentials.
         pub client: OidcClient,
     }
 
-    /// Check that a sign-in was started here by the holder of this verifier.
+    /// Check that this service started the sign-in, and that it did so for the holder of this PKCE verifier.
     pub struct CheckStateRequest {
         /// The value that the caller gave.
         #[schemars(transform = STATE.on())]
@@ -114,11 +114,11 @@ wire::api_types! {
         /// The key of the sign-in's entity.
         #[schemars(transform = TEXT.on())]
         pub attempt: String,
-        /// What the provider said.
+        /// The identity that the provider returned.
         pub identity: Identity,
     }
 
-    /// Find the user that has a name. The key is empty if there is none.
+    /// Find the user who has a unique name, such as an email address. The returned key is empty if no user has it.
     pub struct ResolveRequest {
         /// The key of the name's entity.
         #[schemars(transform = TEXT.on())]
@@ -138,12 +138,12 @@ wire::api_types! {
         pub profile: BTreeMap<String, String>,
     }
 
-    /// Give an identity to the user who has verified its address.
+    /// Link a provider identity to the user who has verified the same email address.
     pub struct LinkRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
         pub key: String,
-        /// What the provider said.
+        /// The identity that the provider returned.
         pub identity: Identity,
         /// The handle of the session that the caller presented.
         #[schemars(transform = TEXT.on())]
@@ -158,7 +158,7 @@ wire::api_types! {
         /// The identity's name.
         #[schemars(transform = TEXT.on())]
         pub name: String,
-        /// The key of the sign-in's entity. Each opens one session.
+        /// The key of the sign-in's entity. A sign-in can open only one session.
         #[schemars(transform = TEXT.on())]
         pub attempt: String,
         /// The code of the second factor.

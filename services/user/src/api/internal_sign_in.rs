@@ -12,7 +12,7 @@ const ID: Bound = Bound::bytes(0, 256);
 const LONG: Bound = Bound::bytes(0, 2048);
 
 wire::api_types! {
-    /// Move the end of a session, unless it is over.
+    /// Change the expiry time of a session, unless the session has already ended.
     pub struct SetSessionEndRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
@@ -27,7 +27,8 @@ wire::api_types! {
         pub from_now: bool,
     }
 
-    /// Ask the settings to give the account's length to a session that a command has opened.
+    /// Ask the `settings` entity to apply the account's configured session length to a session that a command has
+    /// opened.
     pub struct SessionOpenedRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
@@ -54,7 +55,7 @@ wire::api_types! {
         pub device: String,
     }
 
-    /// Give an address to a guest. It is not accepted unless the session is a guest's.
+    /// Turn a guest into a regular user with an email address. Nothing changes unless the session belongs to a guest.
     pub struct UpgradeGuestRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
@@ -93,14 +94,14 @@ wire::api_types! {
         pub session: String,
     }
 
-    /// Ask the settings to announce a deletion on the account's topic.
+    /// Ask the `settings` entity to publish a user's deletion on the account's `deletion_topic`.
     pub struct UserDeletedRequest {
         /// The user's id.
         #[schemars(transform = TEXT.on())]
         pub id: String,
     }
 
-    /// Count a mail to an address, and make the token of its sign-in link.
+    /// Count a mail towards the address's rate limit, and create the token for a sign-in link.
     pub struct IssueLinkRequest {
         /// The key of the address's entity.
         #[schemars(transform = TEXT.on())]
@@ -145,7 +146,7 @@ wire::api_types! {
         pub link: String,
     }
 
-    /// Open a session for the owner of a mailbox.
+    /// Open a session for a user who has followed a sign-in link that was mailed to them.
     pub struct AdmitByLinkRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
@@ -153,7 +154,7 @@ wire::api_types! {
         /// The key of the address's entity.
         #[schemars(transform = TEXT.on())]
         pub name: String,
-        /// The digest of the token. Each opens one session.
+        /// The digest of the link's token. A link can open only one session.
         #[schemars(transform = TEXT.on())]
         pub link: String,
         /// The handle of the session that the caller presented.
@@ -167,7 +168,7 @@ wire::api_types! {
         pub device: String,
     }
 
-    /// Give an identity to the user who has a recent session.
+    /// Link a provider identity to a signed-in user. Their session must have begun within the last 10 minutes.
     pub struct LinkToSessionRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
@@ -175,22 +176,22 @@ wire::api_types! {
         /// The handle of the session that the caller presented.
         #[schemars(transform = TEXT.on())]
         pub session: String,
-        /// What the provider said.
+        /// The identity that the provider returned.
         pub identity: Identity,
     }
 
-    /// Answer a browser that brings a provider's form.
+    /// Handle the form that a browser posts after the user has signed in with Apple.
     pub struct CallbackRequest {
-        /// The form's field of this name.
+        /// The `state` field of the form.
         #[schemars(transform = TEXT.on())]
         pub state: String,
-        /// The form's field of this name.
+        /// The `code` field of the form.
         #[schemars(transform = LONG.on())]
         pub code: String,
-        /// The form's field of this name.
+        /// The `error` field of the form.
         #[schemars(transform = TEXT.on())]
         pub error: String,
-        /// The form's field of this name, which is JSON with the person's name.
+        /// The `user` field of the form, which is JSON with the person's name.
         #[schemars(transform = LONG.on())]
         pub user: String,
     }

@@ -39,7 +39,8 @@ pub struct SendVerificationEmailRequest {
 
 /// Verify an address with the token from its link. This uses up the token.
 ///
-/// Called with the user's own access token, it also proves the address for the rules of databases.
+/// If it is called with the user's own access token, it also proves that the user owns the address, so that database
+/// access rules can use the address.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct VerifyEmailRequest {

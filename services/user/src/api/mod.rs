@@ -180,7 +180,7 @@ pub const MAIL_NOT_SENT: Reason = Reason { code: 502, word: "mail_not_sent" };
 pub const SESSION_ENDED: Reason = Reason::unauthorized("session_ended");
 /// The access token is damaged, or was issued by another account or cluster.
 pub const BAD_ACCESS_TOKEN: Reason = Reason::unauthorized("bad_access_token");
-/// A profile that an end user sets may have 8 KiB.
+/// A profile that an end user sets is larger than 8 KiB.
 pub const PROFILE_TOO_LARGE: Reason = Reason::bad_request("profile_too_large");
 /// The call needs a verified email address.
 pub const EMAIL_NOT_VERIFIED: Reason = Reason::forbidden("email_not_verified");

@@ -58,8 +58,9 @@ wire::api_types! {
         /// For OAuth 2.0, the scopes to ask for.
         #[schemars(transform = SCOPES.on())]
         pub scopes: Vec<String>,
-        /// For OAuth 2.0, where that JSON has `sub`, `email`, `email_verified`, `name` and `picture` if it names them
-        /// differently, such as `{"sub":"data.id"}`. `sub` must be an id that never changes.
+        /// For OAuth 2.0, the paths of `sub`, `email`, `email_verified`, `name` and `picture` in the reply from
+        /// `userinfo_url`, if it names them differently, such as `{"sub":"data.id"}`. `sub` must be an id that never
+        /// changes.
         #[schemars(transform = CLAIMS.on())]
         pub claims: BTreeMap<String, String>,
         /// For Apple, the id of your developer team.
@@ -156,8 +157,8 @@ wire::api_types! {
         /// The user's device, which ListSessions shows.
         #[schemars(transform = SHORT.on())]
         pub device: String,
-        /// The current session. It is needed to link a provider to a user who has a password. A guest keeps their id by
-        /// it.
+        /// The current session. It is needed to link a provider to a user who has a password. A guest who passes it
+        /// keeps their user id.
         #[schemars(transform = SHORT.on())]
         pub session_id: String,
     }

@@ -73,7 +73,7 @@ pub struct LoginRequest {
 /// The user is logged in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LoginResponse {
-    /// The new session. A user has at most 100, and the oldest ends to make room.
+    /// The new session. A user can have at most 100 sessions. Beyond that, the oldest one is ended.
     pub session: Session,
 }
 

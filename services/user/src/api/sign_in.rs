@@ -12,12 +12,12 @@ const IDENTITY: Bound = given(64, "missing id");
 wire::api_types! {
     /// What end users may do, and how long their sessions last. Everything is off by default.
     pub struct SignInOptions {
-        /// Whether visitors may call SignInAsGuest. Rules treat a guest as a user who is signed in.
+        /// Whether visitors may call SignInAsGuest. Access rules treat a guest as a user who is signed in.
         pub guests: bool,
-        /// The pages to which SendSignInLink may send users. Magic links from a page are off while it is empty.
+        /// The pages to which SendSignInLink may send users. If the list is empty, SendSignInLink is disabled.
         #[schemars(transform = URLS.on())]
         pub magic_link_urls: Vec<String>,
-        /// Whether users may link, list and unlink providers, including those that know them by another address.
+        /// Whether users may link, list and unlink providers, even if they use another email address at the provider.
         pub linking: bool,
         /// Whether users may call Delete for their own id.
         pub self_deletion: bool,
@@ -82,14 +82,15 @@ wire::api_types! {
         /// The user's device, which ListSessions shows.
         #[schemars(transform = SHORT.on())]
         pub device: String,
-        /// The current session. A guest keeps their id by it, and a user who signed in with a password keeps that.
+        /// The current session. A guest who passes it keeps their user id, and a user who opened it with a password
+        /// keeps that password.
         #[schemars(transform = SHORT.on())]
         pub session_id: String,
     }
 
     /// Finish a StartOidc by linking the provider to a signed-in user. It needs the option `linking`.
     ///
-    /// The user must have verified their address. The provider may know them by another one.
+    /// The user must have verified their email address. They may use a different address at the provider.
     pub struct LinkProviderRequest {
         /// The query parameter `state` with which the browser returned.
         #[schemars(transform = STATE.on())]

@@ -54,7 +54,8 @@ pub async fn refresh(cx: Cx, caller: EndUser, req: RefreshRequest) -> Result<Sig
     }
 }
 
-/// Gives the account's length to a session that a command has just opened, and returns an access token for it.
+/// Applies the account's configured session length to a session that a command has just opened, and returns an access
+/// token for the session.
 pub async fn grant_for_new(cx: &Cx, caller: EndUser, session: Session) -> Result<SignInResponse> {
     grant_for(cx, caller, options::with_length(cx, session).await?.id).await
 }

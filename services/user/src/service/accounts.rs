@@ -123,7 +123,7 @@ fn names_of(account: &Account) -> Vec<String> {
     email.into_iter().chain([keys::of_username(&account.username)]).collect()
 }
 
-/// Limits the storage that anybody can take by signing up.
+/// Limits the size of a profile that an end user sets, because anybody can sign up and so use storage.
 pub fn check_own_profile(profile: &BTreeMap<String, String>) -> Result<()> {
     let bytes: usize = profile.iter().map(|(name, value)| name.len() + value.len()).sum();
     if bytes > OWN_PROFILE_BYTES_MAX {

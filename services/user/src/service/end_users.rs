@@ -159,7 +159,7 @@ async fn unlink_provider(cx: Cx, user: EndUser, req: UnlinkProviderRequest) -> R
     inner::call(&cx, req).await
 }
 
-/// While the option is off, every end user gets the error that earlier releases gave.
+/// While the option `self_deletion` is off, every end user gets the same error as in releases without that option.
 async fn delete(cx: Cx, user: EndUser, req: DeleteRequest) -> Result<Done> {
     if !options::load(&cx).await?.self_deletion {
         return Err(CLOSED.because("user.Delete is closed to end users while the sign-in option self_deletion is off"));

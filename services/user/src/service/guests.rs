@@ -1,4 +1,4 @@
-//! Guests: users who have no email address and no password, and whose only way in is their one session.
+//! Guests: users who have no email address and no password, and who can access their account only through one session.
 //!
 //! A guest who signs up keeps their id. That ends the guest's session, because it may have been copied, or planted in
 //! somebody else's browser. A guest is never merged with an existing user.
@@ -11,7 +11,7 @@ use sdk::{EndUser, Format};
 use service_support_common::inner;
 use std::time::Duration;
 
-/// A guest is deleted this long after the end that their session was given.
+/// A guest is deleted this long after the expiry time of their session.
 const KEPT: Duration = Duration::from_secs(30 * 86_400);
 const TIMER: &str = "guest";
 
@@ -60,7 +60,8 @@ pub fn expire(tx: &mut Tx, _: ExpireGuestRequest) -> Result<Done> {
 /// Signs up the guest who has this session, and returns the key of their entity. It returns `None` if the session is
 /// not a guest's, and the caller then creates a user with `new_id`.
 ///
-/// The call has a request id of its own, so that the handler's other calls keep their positions.
+/// The call has a request id of its own. A handler's calls are deduplicated by their position in its sequence of calls,
+/// and this optional call must not shift the others.
 pub async fn try_upgrade(cx: &Cx, session_id: &str, new_id: &str, req: UpgradeGuestRequest) -> Result<Option<String>> {
     if session_id.is_empty() || !cx.is_active(Format::V5) {
         return Ok(None);
@@ -78,7 +79,8 @@ pub fn upgrade(tx: &mut Tx, req: UpgradeGuestRequest) -> Result<Verdict> {
     let UpgradeGuestRequest { email, username, profile, hash, .. } = req;
     let mut merged = guest.profile.clone();
     merged.extend(profile.clone());
-    // A guest's own entries must not fail a sign-in through a provider, so that provider's entries are dropped instead.
+    // If the merged profile is too large, drop the provider's entries, so that a sign-in through a provider does not
+    // fail because of what the guest has stored.
     let profile = match accounts::check_own_profile(&merged) {
         Err(_) if hash.is_empty() => Default::default(),
         checked => checked.map(|()| profile)?,
@@ -88,7 +90,7 @@ pub fn upgrade(tx: &mut Tx, req: UpgradeGuestRequest) -> Result<Verdict> {
     Ok(Verdict { accepted: true })
 }
 
-/// Completes a guest's sign-up once the names are granted.
+/// Completes a guest's sign-up once their new email address and username are reserved.
 pub fn upgraded(tx: &mut Tx, change: accounts::Change, hash: String) -> Result<()> {
     let mut account = accounts::need(tx)?;
     account.email = change.email.unwrap_or_default();

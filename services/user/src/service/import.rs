@@ -1,4 +1,4 @@
-//! Imports users from another system. An import only creates users. It never changes one, and never joins two.
+//! Imports users from another system. An import only creates users. It never changes or merges existing users.
 
 use super::accounts::{self, ACCOUNT, Pending};
 use super::{email, hashes, keys};
@@ -10,7 +10,8 @@ use std::collections::BTreeSet;
 /// How far in the future `created` may be. The other system's clock or time zone may differ.
 const CLOCK_SKEW_SECS: i64 = 86_400;
 
-/// The digest of the address with which the user was imported. A repeated import recognises them by it after a change.
+/// The digest of the email address with which the user was imported. It lets a repeated import recognise the user even
+/// if their address has changed since.
 pub static IMPORTED: Row<String> = Row::new("imported");
 
 pub async fn import(cx: Cx, req: ImportRequest) -> Result<ImportResponse> {
@@ -40,7 +41,7 @@ pub async fn import(cx: Cx, req: ImportRequest) -> Result<ImportResponse> {
             Err(error) if [ID_TAKEN, EMAIL_TAKEN, USERNAME_TAKEN, BAD_CREATED].iter().any(|own| error.is(own)) => {
                 *result = failed(result.clone(), error);
             }
-            // Other users of the call may have been created.
+            // The outcome is unknown, because other users in this import may have been created.
             Err(error) => return Err(inner::as_own(error).with_outcome(wire::Outcome::Unknown)),
         }
     }
@@ -67,7 +68,8 @@ fn prepare(user: ImportedUser, id: String, derived_id: &str) -> Result<InsertImp
     Ok(InsertImportedRequest { id, email, username, password_hash, verified, created, suspended, profile })
 }
 
-/// The users of one call are created concurrently. This lets the first of two with the same id or name win.
+/// Fails if an earlier user in this import has the same id, email address or username. The users are created
+/// concurrently, so without this check either of the two could win.
 fn check_first_of_its_names(user: &InsertImportedRequest, seen: &mut BTreeSet<String>) -> Result<()> {
     let names = [
         (keys::of_id(&user.id), ID_TAKEN, "id"),
@@ -75,14 +77,14 @@ fn check_first_of_its_names(user: &InsertImportedRequest, seen: &mut BTreeSet<St
         (keys::of_username(&user.username), USERNAME_TAKEN, "username"),
     ];
     if let Some((_, reason, field)) = names.iter().find(|(name, ..)| seen.contains(name)) {
-        return Err(reason.because(format!("{field}: an earlier user of this import has the same")));
+        return Err(reason.because(format!("{field}: an earlier user in this import has the same value")));
     }
     seen.extend(names.map(|(name, ..)| name));
     Ok(())
 }
 
-/// This is a command because only a command has the account's key, which moves with the account to another cluster or
-/// name. A repeated import therefore derives the same ids there.
+/// This is a command because only a command can use the account's secret key. That key is kept when the account is
+/// moved to another cluster or renamed, so a repeated import still derives the same ids.
 pub fn derive_ids(tx: &mut Tx, req: DeriveIdsRequest) -> Result<DerivedIds> {
     let derive = |address: &String| {
         let hash = tx.keyed_digest(format!("imported user {address}").as_bytes());
@@ -97,7 +99,7 @@ pub fn insert(tx: &mut Tx, req: InsertImportedRequest) -> Result<Verdict> {
     if let Some(existing) = tx.get(&ACCOUNT)? {
         return match digest(&existing.email) == address || tx.get(&IMPORTED)? == Some(address) {
             true => Ok(Verdict { accepted: false }),
-            false => Err(ID_TAKEN.because("id: a user with another email address has it")),
+            false => Err(ID_TAKEN.because("id: is taken by a user with another email address")),
         };
     }
     if !(0..=now + CLOCK_SKEW_SECS).contains(&created) {
@@ -110,7 +112,7 @@ pub fn insert(tx: &mut Tx, req: InsertImportedRequest) -> Result<Verdict> {
     Ok(Verdict { accepted: true })
 }
 
-/// Records that the user was imported. It runs once their names are granted.
+/// Records that the user was imported. It runs once their email address and username are reserved.
 pub fn mark(tx: &mut Tx, account: &Account) -> Result<()> {
     tx.put(&IMPORTED, &digest(&account.email))
 }

@@ -1,7 +1,7 @@
-//! Magic links that a page asks for. They sign the owner of a mailbox in, and create the user if there is none.
+//! Magic links that a web page requests. A link signs in its recipient, and creates the user if there is none.
 //!
-//! A link is stored in the entity of its address, so a known and an unknown address get the same reply in the same
-//! time. Its token is the address in Base64, a dot and a secret.
+//! A link is stored in the entity of its email address, so a known and an unknown address get the same reply in the
+//! same time. Its token is the address in Base64, a dot and a secret.
 
 use super::mails::{self, MAILS};
 use super::oidc::identities::FINISHED;
@@ -63,8 +63,8 @@ pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInWithLinkRequest) -> Res
     let name = email::key(&address_of(&token).ok_or_else(not_valid)?);
     let (link, session) = (keys::digest(&token), keys::digest(&session_id));
     let checked = inner::call(&cx, CheckLinkRequest { name: name.clone(), link: link.clone() }).await?;
-    // A guest must have asked for the link. Otherwise anybody could send a guest a link for their own address, and so
-    // take over the guest's data.
+    // A guest is signed up only if their own session asked for the link. Otherwise an attacker could send a guest a
+    // link for the attacker's address, and so take over the guest's data.
     let guest = if checked.session == session { session_id.as_str() } else { "" };
     let key = user_of(&cx, checked, guest).await?;
     let admit = AdmitByLinkRequest { key, name: name.clone(), link: link.clone(), session, code, device };
@@ -78,7 +78,8 @@ fn address_of(token: &str) -> Option<String> {
     email::parse_new(&address).ok()
 }
 
-/// Returns the key of the user who has the link's address. If there is none, a guest or a new user gets it.
+/// Returns the key of the user who has the link's address. If no user has it, the address is given to the guest, or
+/// else to a new user.
 async fn user_of(cx: &Cx, link: CheckedLink, guest_session_id: &str) -> Result<String> {
     let CheckedLink { email, key, new_id, .. } = link;
     if !key.is_empty() {

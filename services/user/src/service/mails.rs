@@ -107,7 +107,8 @@ async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest,
     deliver(cx, destination, mail, key, issued, fill).await
 }
 
-/// Sends a mail that has been counted, and records the result in the entity `key`, which issued its token.
+/// Sends a mail that has been counted towards the rate limit, and records the result in the entity `key`, which issued
+/// the mail's token.
 pub async fn deliver(
     cx: &Cx,
     destination: Destination<'_>,

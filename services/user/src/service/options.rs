@@ -1,7 +1,8 @@
 //! The account's sign-in options, which are stored in the entity `settings`.
 //!
-//! A command on a user's entity cannot read them. A handler therefore opens a session for seven days and then moves its
-//! end, before anybody has seen its id. A command sends a message to the settings instead.
+//! A command on a user's entity cannot read them, so it opens every session for seven days. The calling handler then
+//! applies the configured session length before it returns the session's id. A command that is not called by a handler
+//! sends a message to `settings` instead, which applies the length.
 
 use super::{keys, oidc, sessions};
 use crate::api::{entity_keys::of_token, internal_sign_in::*, *};
@@ -44,7 +45,7 @@ pub fn require(is_on: bool, name: &str) -> Result<()> {
     if is_on { Ok(()) } else { Err(NOT_ENABLED.because(format!("the account's sign-in option {name} is off"))) }
 }
 
-/// Gives a new session the account's length.
+/// Applies the account's configured session length to a new session.
 pub async fn with_length(cx: &Cx, session: Session) -> Result<Session> {
     let seconds = load(cx).await?.session_seconds;
     if seconds == 0 {
@@ -54,7 +55,7 @@ pub async fn with_length(cx: &Cx, session: Session) -> Result<Session> {
     Ok(Session { expires: session.created + seconds, ..session })
 }
 
-/// Extends a session if the account's sessions slide, and returns whether they do.
+/// Extends a session if the option `sliding_sessions` is on, and returns whether it is on.
 pub async fn slide(cx: &Cx, session_id: &str) -> Result<bool> {
     let SignInOptions { sliding_sessions, session_seconds, .. } = load(cx).await?;
     if sliding_sessions {
@@ -65,8 +66,8 @@ pub async fn slide(cx: &Cx, session_id: &str) -> Result<bool> {
     Ok(sliding_sessions)
 }
 
-/// The call has a request id of its own. Within one `step` of time it therefore writes once, and a retry of the outer
-/// call is not refused because the options have changed.
+/// Changes a session's expiry time. The call has a request id of its own, so it writes only once in each time interval
+/// `step`, and a retry of the outer call is not refused if the options have changed in the meantime.
 async fn move_end(cx: &Cx, session_id: &str, seconds: i64, step: Option<i64>) -> Result<Done> {
     let session = keys::digest(session_id);
     let cx = cx.under(&format!(" session {session} {seconds} {}", step.unwrap_or(-1)));

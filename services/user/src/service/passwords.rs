@@ -134,8 +134,9 @@ fn salt(tx: &mut Tx) -> String {
     draw::code(tx, keys::ALPHANUMERIC, 22)
 }
 
-/// The id is random, and a retry gets it from the stored reply. The entity's key would not do, because it is derived
-/// from the request id: whoever repeated that after the reply had expired would get an earlier user's id.
+/// Generates a user id and a salt. The id is random, and a retry gets it from the stored reply. It must not be the
+/// entity's key, which is derived from the request id: a caller who reused a request id after its stored reply had
+/// expired would get an earlier user's id.
 pub fn draw(tx: &mut Tx, _: DrawRequest) -> Result<Drawn> {
     Ok(Drawn { id: tx.new_id(), salt: salt(tx) })
 }
@@ -202,7 +203,7 @@ pub fn replace(tx: &mut Tx, hash: String) -> Result<Verdict> {
     Ok(Verdict { accepted: true })
 }
 
-/// Returns whether the user has a password. One whom a provider created has none.
+/// Returns whether the user has a password. A user who signed up through a provider has none.
 pub fn exists(rows: &impl Read) -> Result<bool> {
     Ok(rows.get(&PASSWORD)?.is_some_and(|password| !password.hash.is_empty()))
 }

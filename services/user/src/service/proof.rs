@@ -1,10 +1,10 @@
-//! Whether a user has proved that their email address is theirs. Rules see only a proved address.
+//! Whether a user has proved that their email address is theirs. Database access rules see only a proved address.
 //!
 //! Anybody can sign up under another person's address, and a mail scanner can then set `verified`. What a rule grants
-//! goes to the account, so a proof must show that the owner of the mailbox also controls the ways into the account:
+//! goes to the account, so a proof must show that the owner of the mailbox also controls every way to sign in:
 //!
 //! - A password reset proves the address, because it replaces the password and ends all sessions.
-//! - A mailed token or a provider proves it in a session that the password opened, or if there is no password.
+//! - A mailed token or a provider proves it in a session that was opened with the password, or if there is no password.
 //! - Otherwise a magic link from a page proves it by removing the password, the providers and all sessions.
 
 use super::oidc::{identities, linking};
@@ -13,9 +13,10 @@ use crate::api::{internal::ProveRequest, *};
 use sdk::Format;
 use sdk::prelude::*;
 
-/// It is missing until the address is proved or changed at format 5. Read it through [`current`].
+/// Whether the user's address is proved. The row is missing until the address is proved or changed while format 5 is
+/// active, so read it through [`current`].
 pub static PROOF: Row<Proof> = Row::new("proof");
-/// The sessions that the password has opened from format 5 on. It is unknown what opened an earlier session.
+/// The sessions that were opened with the password since format 5. For earlier sessions the sign-in method is unknown.
 pub static WITH_PASSWORD: Table<String, ()> = Table::new("sessions_with_password").expiring();
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,8 +28,9 @@ pub enum Proof {
     First,
 }
 
-/// A change of address before format 5 left no row. A user who has an identity from that time therefore counts as
-/// changed, unless their address has been verified since the moment of their sign-up.
+/// Returns the stored state, or infers it. A change of address before format 5 left no row. If the user linked an
+/// identity before format 5, their address therefore counts as changed, unless it was verified at the moment of
+/// sign-up.
 fn current(tx: &Tx) -> Result<Proof> {
     if let Some(proof) = tx.get(&PROOF)? {
         return Ok(proof);
@@ -76,8 +78,8 @@ pub fn has_changed(tx: &Tx) -> Result<bool> {
     Ok(current(tx)? == Proof::Changed)
 }
 
-/// Proves the address for the owner of its mailbox, who holds the session `handle` or none. If somebody else may have a
-/// way into the account, all ways are removed.
+/// Marks the address as proved for a caller who owns its mailbox. `handle` names their session, if they have one. If
+/// somebody else may have access to the account, this removes its password, providers and sessions.
 pub fn hand_to_mailbox_owner(tx: &mut Tx, handle: &str) -> Result<()> {
     mailbox_shown(tx, handle)?;
     if is_proved(tx)? {
@@ -98,7 +100,8 @@ pub fn mailbox_shown(tx: &mut Tx, handle: &str) -> Result<()> {
     if controls_account { set(tx, Proof::Proved) } else { Ok(()) }
 }
 
-/// Records a session that the password has just opened. A proved user needs the row too, since their address may change.
+/// Records a session that was just opened with the password. This is needed even if the address is already proved,
+/// because the address may change.
 pub fn opened_with_password(tx: &mut Tx, session: &Session) -> Result<()> {
     if !tx.is_active(Format::V5) {
         return Ok(());

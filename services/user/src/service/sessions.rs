@@ -7,7 +7,7 @@ use sdk::prelude::*;
 
 /// The length of a session, unless the account's options set another.
 pub const LIFETIME_SECS: i64 = 7 * 86_400;
-/// A session may change the ways into the account, or delete it, for this long after it began.
+/// For this long after a session began, it may be used to change the user's sign-in methods or to delete the user.
 pub const RECENT_SECS: i64 = 10 * 60;
 pub const SESSIONS_MAX: usize = 100;
 const ID_CHARS: usize = 128;
@@ -47,7 +47,8 @@ pub fn set_end(tx: &mut Tx, req: SetSessionEndRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-/// Fails unless the session began within the last 10 minutes. Sliding does not move its start.
+/// Fails unless the session began within the last 10 minutes. Extending a sliding session does not change its start
+/// time.
 pub fn check_recent(rows: &impl Read, handle: &str) -> Result<()> {
     let login = rows.get_at(&SESSIONS, &handle.to_owned())?.ok_or_else(ended)?;
     if login.created >= accounts::now_secs(rows) - RECENT_SECS { Ok(()) } else { Err(not_recent()) }

@@ -54,7 +54,7 @@ pub fn set(tx: &mut Tx, req: SetMailTemplateRequest) -> Result<Done> {
         if !has_token {
             return Err(BAD_MAIL.because(format!("text_content: must contain {}", known.placeholder)));
         }
-        // An older node would mail the placeholder itself.
+        // A node that predates format 5 would mail the token's placeholder without replacing it.
         if !tx.is_active(sdk::Format::V5) {
             return Err(needs_format_5(&format!("text_content: {} without the link", mails::TOKEN)));
         }

@@ -128,7 +128,7 @@ pub fn mark_verified(tx: &mut Tx) -> Result<()> {
 }
 
 /// Answers a visit to a verification link. The visit does not use up the token, because mail scanners fetch links
-/// before the recipient does. The redirect comes from the token's row and never from the link, which would be an open
+/// before the recipient does. The redirect URL comes from the token's row. Taking it from the link would allow an open
 /// redirect.
 pub fn click(tx: &mut Tx, req: ClickRequest) -> Result<Served> {
     match tx.get_at(&VERIFICATIONS, &keys::digest(&req.token))? {

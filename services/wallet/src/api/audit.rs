@@ -12,17 +12,17 @@ const NUMBER: Bound = Bound::range(0, i64::MAX);
 const SIGNED_AMOUNT: Bound = Bound::range(-i64::MAX, i64::MAX);
 
 api_types! {
-    /// Find the account's transfers that lost a step, and repair or report each.
+    /// Find the account's transfers that were left incomplete by a loss of writes, and repair or report each.
     pub struct AuditLostWritesRequest {
         /// The number of groups that own entities.
         pub groups: u16,
-        /// The groups that may have lost their last writes. If it is empty, they are unknown.
+        /// The groups that may have lost their last writes. An empty list means that any group may be affected.
         #[schemars(transform = GROUPS.on())]
         pub lost: Vec<u16>,
         /// The groups that have lost all of their rows at some time.
         #[schemars(transform = GROUPS.on())]
         pub emptied: Vec<u16>,
-        /// Whether to only list the transfers that have one half.
+        /// Whether to repair nothing, and only list the transfers whose debit or credit is missing.
         pub dry_run: bool,
     }
 
@@ -32,7 +32,7 @@ api_types! {
         pub findings: Vec<Finding>,
     }
 
-    /// A transfer that lost a step.
+    /// A transfer that was left incomplete by a loss of writes.
     pub struct Finding {
         /// An id that is the same in every audit.
         pub id: String,
@@ -52,7 +52,8 @@ api_types! {
         pub from: u64,
     }
 
-    /// A page of halves, and what shows whether the wallet's history is complete.
+    /// A page of a wallet's transfer halves (debits and credits), and the times that show whether its history is
+    /// complete.
     pub struct HalvesResponse {
         /// The halves, oldest first.
         pub halves: Vec<Half>,
@@ -94,7 +95,7 @@ api_types! {
         pub remedy: Option<Remedy>,
     }
 
-    /// Wait until the messages that are on their way along a path of wallets have arrived.
+    /// Pass a message through a chain of wallets, to wait until all earlier messages between them have arrived.
     pub struct FlushRequest {
         /// The id of the first wallet.
         #[schemars(transform = ID.on())]
@@ -126,14 +127,14 @@ api_types! {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Remedy {
-    /// The payer ends a transfer that has arrived.
+    /// The payer marks a transfer that has arrived as finished.
     #[default]
     Finish,
     /// The payer takes back the amount of a transfer in flight that will never arrive.
     Refund,
     /// The payer sends the amount of a finished transfer again.
     Resend,
-    /// The payee gives up an amount that no wallet has paid.
+    /// The payee's credit is reversed, because no wallet was debited for it.
     Reverse,
     /// The other half is lost, and the operator must correct the balances.
     Report,

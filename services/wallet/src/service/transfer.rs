@@ -7,8 +7,9 @@
 //! | payer | `Finish` | Removes the record, and stores the result under the caller's idempotency key |
 //! | payer | `Refund` | After a refusal, credits the amount again and removes the record and the key |
 //!
-//! The caller's reply waits for the last step. Until then the payer keeps room for the amount and cannot be deleted,
-//! because a refund must never fail. A payee may be deleted at any time, and transfers to it are then refunded.
+//! The caller's reply waits for the last step. A refund must never fail, so until then the payer cannot be deleted, and
+//! its balance must leave room for a refund without overflowing. A payee may be deleted at any time, and transfers to
+//! it are then refunded.
 //!
 //! A repeat under the same idempotency key is refused with 409 while the first transfer is in flight, and writes
 //! nothing. After a refund the key is free again, as after any other refusal.

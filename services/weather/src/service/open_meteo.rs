@@ -78,7 +78,8 @@ pub fn present(point: LatLng) -> ProviderRequest {
     request(point).query("current", current).cache(Duration::from_secs(600), STALE)
 }
 
-/// Returns the request whose reply is an [`Outlook`]. It has a spare day, so that it stays complete after midnight.
+/// Returns the request whose reply is an [`Outlook`]. It asks for one extra day, so that a cached reply is still
+/// complete after midnight.
 pub fn outlook(point: LatLng) -> ProviderRequest {
     let daily = "temperature_2m_max,temperature_2m_min,precipitation_probability_max,weather_code,sunrise,sunset,\
                  wind_speed_10m_max";

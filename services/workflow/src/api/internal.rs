@@ -10,7 +10,7 @@ api_types! {
     /// The empty reply of an internal endpoint.
     pub struct Done {}
 
-    /// What starts the runs of a workflow.
+    /// The schedule and the topic that start a workflow's runs.
     pub struct Triggers {
         /// The schedule, if any.
         pub schedule: String,
@@ -38,7 +38,7 @@ api_types! {
         /// The new topic.
         #[schemars(transform = TOPIC.on())]
         pub topic: Option<String>,
-        /// The position at which a new topic is joined.
+        /// The position in the new topic after which events start runs.
         #[schemars(transform = POSITION.on())]
         pub position: u64,
     }
@@ -60,7 +60,7 @@ api_types! {
         pub why: String,
     }
 
-    /// Stores how far the events of the topic have started their runs.
+    /// Stores the position of the last event in the topic for which a run was started.
     pub struct AdvanceRequest {
         /// The name of the workflow.
         #[schemars(transform = NAME.on())]
@@ -76,7 +76,7 @@ api_types! {
         pub to: u64,
     }
 
-    /// Starts the run for one time of a schedule.
+    /// Starts the run for one scheduled time.
     pub struct FireRequest {
         /// The name of the workflow.
         #[schemars(transform = NAME.on())]

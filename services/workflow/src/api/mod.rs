@@ -62,7 +62,7 @@ const ANY_ID: Bound = Bound::bytes(0, 256);
 const SIGNAL: Bound = Bound::bytes(1, 128);
 const WORD: Bound = Bound::bytes(0, 128);
 const TEXT: Bound = Bound::bytes(0, 1024);
-/// It leaves room for the suffix of the dead-letter topic.
+/// The limit on a topic's name. It leaves room for the suffix `.dead` of the dead-letter topic.
 const TOPIC: Bound = Bound::bytes(0, 250);
 const VALUE: Bound = Bound::bytes(0, VALUE_BYTES_MAX);
 const SOURCE: Bound = Bound::bytes(0, 2 << 20);
@@ -106,7 +106,8 @@ api_types! {
         /// `js`, which is the default, or `ts`.
         #[schemars(transform = WORD.on())]
         pub runtime: String,
-        /// The only export to deploy. A schedule or a topic needs it if the script exports several workflows.
+        /// The name of the one exported workflow to deploy. It is required for setting a schedule or a topic if the
+        /// script exports several workflows.
         #[schemars(transform = ANY_NAME.on(), regex(pattern = NAME_PATTERN))]
         pub name: String,
         /// Environment variables. `secret:KEY` stands for a secret, and an empty value removes a variable.
@@ -255,7 +256,8 @@ api_types! {
         /// The run's id.
         #[schemars(transform = ID.on())]
         pub id: String,
-        /// Repeat the failed step even if it may run only once, is a week old, or later steps reacted to its failure.
+        /// Repeat the failed step even if that is unsafe: it may run only once, it is a week old, or later steps have
+        /// already handled its failure.
         pub force: bool,
         /// What the server knows about the call.
         #[serde(skip_serializing_if = "Context::is_empty")]

@@ -12,7 +12,7 @@ use service_support_common::inner::{self, as_own};
 const TOPIC_SCOPE: &str = "event:Consume";
 
 pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
-    // A retry needs no stored reply, because it finds that nothing changes.
+    // A retried deploy needs no stored replies, because deploying the same code again changes nothing.
     let cx = &fresh(&cx);
     let DeployRequest { source, runtime, name, env_vars, scopes, timeout, memory, schedule, topic, context } = req;
     let is_set = |trigger: &Option<String>| trigger.as_ref().is_some_and(|text| !text.is_empty());
@@ -39,7 +39,8 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
     let mut workflows = vec![];
     for change in changes {
         let set = set.clone().name(triggers_of(&change.entity).name);
-        // A topic is removed before the new code can see its events, and a trigger is added once there is code.
+        // Remove a topic before storing the new code, so that this code never sees its events. Add triggers only after
+        // the code is stored.
         if set.topic.as_deref() == Some("") {
             inner::call(cx, set.clone().schedule(None)).await?;
         }
@@ -74,7 +75,7 @@ pub async fn delete(cx: Cx, DeleteWorkflowRequest { name }: DeleteWorkflowReques
     inner::call(&cx, class).await.map(|_| DeleteResponse {})
 }
 
-/// Returns a context for calls that differ between the attempts of a handler (P12).
+/// Returns a context with a random request id, for calls that may differ between the attempts of a handler (P12).
 fn fresh(cx: &Cx) -> Cx {
     cx.under(&format!(" deploy {}", sdk::hex(&cx.node_context().random::<16>())))
 }

@@ -26,12 +26,12 @@ pub fn add(service: Service) -> Service {
         )
         .example("Start a run", start(first()), StartResponse { id: first(), started: true, status: running() })
         .example(
-            "Show what it waits for",
+            "Show what a run is waiting for",
             StatusRequest { name: name(), id: first() },
             status.steps(vec![wait.started(Some(Time(0)))]),
         )
         .example(
-            "Send it a signal",
+            "Send a signal to a run",
             SignalRequest::default().name(name()).id(first()).signal("approval".into()).value(Json(json!("no"))),
             SignalResponse {},
         )

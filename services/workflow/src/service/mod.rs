@@ -51,7 +51,7 @@ pub fn service() -> Service {
     examples::add(service)
 }
 
-/// Calls the `actor` service about the workflow `name`, and words a missing class as a missing workflow.
+/// Calls the `actor` service for the workflow `name`, and converts `CLASS_NOT_FOUND` into `WORKFLOW_NOT_FOUND`.
 async fn call_actor<R: sdk::Request>(cx: &Cx, name: &str, request: R) -> Result<R::Response> {
     inner::call(cx, request).await.map_err(|error| match error.is(&service_actor::CLASS_NOT_FOUND) {
         true => WORKFLOW_NOT_FOUND.because(format!("the workflow {name} is not deployed")),

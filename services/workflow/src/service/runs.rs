@@ -15,7 +15,7 @@ fn message(name: String, id: String, method: &str, context: Context) -> CallRunR
     CallRunRequest::default().name(name).id(id).method(method.into()).context(context)
 }
 
-/// `field` is the caller's name for the message's value.
+/// Sends a message to a run. An error about the message's value is reworded to name the request field `field`.
 async fn send(cx: &Cx, message: CallRunRequest, field: &str) -> Result<RunReply> {
     call_actor(cx, &message.name.clone(), message).await.map_err(|error| match error.detail.strip_prefix("args:") {
         Some(rule) => Error { detail: format!("{field}:{rule}"), ..error.clone() },

@@ -22,16 +22,19 @@ pub static TRIGGERS: Row<Triggers> = Row::new("triggers");
 const SCHEDULE: &str = "schedule";
 /// The name of the topic's timer and job.
 const EVENTS: &str = "events";
-/// The timer that watches the topic again. An import or a lost group can leave the topic without its watcher.
+/// The name of the timer that renews the workflow's subscription to its topic. The subscription can be missing after an
+/// account import, or after a Raft group has lost its data.
 const REWATCH: &str = "rewatch";
 const REWATCH_AFTER: Duration = Duration::from_secs(3600);
 /// The most events that one job starts runs for.
 const BATCH_MAX: usize = 32;
 /// The delay before the next try if a run could not be started.
 const BLOCKED_WAIT: Duration = Duration::from_secs(3);
-/// The delay in a suspended account. It is long, because an export needs the account's timers to stand still.
+/// The delay before the next try if the account is suspended. It is long, because an account can only be exported while
+/// none of its timers fires.
 const SUSPENDED_WAIT: Duration = Duration::from_secs(300);
-/// After this time a run is started even in a suspended or full account, so that its job or event does not expire first.
+/// After this delay a run is started even if the account is suspended or over its storage quota, so that the run's job
+/// or event does not expire first.
 const WAIT_MAX: Duration = Duration::from_secs(3 * 86_400);
 
 pub fn read(view: &View, _: ReadTriggersRequest) -> Result<Triggers> {
@@ -67,14 +70,15 @@ fn set_tick(tx: &mut Tx, due: Option<Time>) -> Result<()> {
     }
 }
 
-/// All times that were missed while the cluster was down are merged into one run, that of the latest.
+/// Starts the job for a scheduled run. If several scheduled times were missed while the cluster was down, only the
+/// latest one gets a run.
 pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
     let Ok(schedule) = Schedule::parse(&tx.get_or_default(&TRIGGERS)?.schedule) else { return Ok(Done {}) };
     let due = tx.fired().unwrap_or(tx.now());
     let missed = schedule.missed(due, tx.now());
     set_tick(tx, missed.next)?;
     let fire = FireRequest { name: req.name, time: missed.latest.unwrap_or(due) };
-    // These waits add up to four days. The next time replaces the job.
+    // These retry delays add up to four days. The job of the next scheduled time replaces this one.
     let waits: Vec<_> = std::iter::successors(Some(BLOCKED_WAIT), |wait| Some(*wait + *wait / 10)).take(99).collect();
     tx.start(SCHEDULE, fire, Retry::after(&waits)).map(|_| Done {})
 }
@@ -124,7 +128,7 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
         }
         to += 1;
     }
-    // A repeated job may find more events, so this call must not be taken for that of the first attempt.
+    // A repeated job may find more events, so each attempt makes this call under its own request id.
     let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
     cx.call(AdvanceRequest { name, topic, from: after, to }).await.map(drop)
 }
@@ -139,7 +143,8 @@ pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
     tx.put(&TRIGGERS, &triggers).map(|()| Done {})
 }
 
-/// The request id also covers a run that has finished and expired before the job is repeated.
+/// Starts a run under a fixed request id, so that a repeated job does not start it again even if the run has finished
+/// and expired in the meantime.
 async fn start(job: &Job, name: &str, id: String, input: Json) -> Result<()> {
     let cx = job.under(&format!(" start {name} {id}"));
     let context = Context { request_id: Invoker::Trigger.request_id(&id), ..Context::default() };

@@ -20,7 +20,7 @@ fn documented_examples_match_the_actual_responses() {
 }
 
 #[test]
-fn embed_reads_every_form_of_url_and_nothing_else() {
+fn embed_accepts_every_form_of_video_url_and_rejects_other_urls() {
     let sandbox = Sandbox::new(service());
     let embed = |url: &str| sandbox.call(EmbedRequest { url: url.replace("ID", "GWRWZu7Xs_-") });
     for (url, start) in [

@@ -1,4 +1,5 @@
-//! The examples of the sign-in options, of what they enable, and of an import. They follow Grace's sign-in.
+//! The examples of the sign-in options, of what they enable, and of an import. They run after the OpenID Connect
+//! examples, in which the user Grace signs in.
 
 use super::access::signed_in;
 use super::oidc::{GRACE_ID, ISSUER, NAME, SESSION, STATE, VERIFIER};

@@ -1,4 +1,4 @@
-//! The examples of mail templates. They follow those that sign up `ada@example.com`.
+//! The examples of mail templates. They run after the examples that sign up `ada@example.com`.
 
 use crate::api::*;
 use sdk::Service;
@@ -9,7 +9,7 @@ pub fn add(service: Service) -> Service {
     let verification = template("verification", "Welcome", "Verify your address: $micro_verification_link");
     let reset = template("password_reset", "Your code", "Open https://example.com/reset#$code");
     service
-        .example("Write the verification mail", set(verification.clone()), Done {})
+        .example("Set the verification template", set(verification.clone()), Done {})
         .example("Link the reset mail to your page", set(reset.clone()), Done {})
         .example(
             "List the templates",

@@ -3,7 +3,7 @@
 //! Apple's client secret is a token that the application signs with its private key. Apple also returns the code in a
 //! form that the browser posts, which a static page cannot receive. The form therefore goes to [`CALLBACK`], which
 //! redirects to the page with the usual query. The person's name is only in that form, and only at the first sign-in,
-//! so it travels on at the end of the code.
+//! so the redirect appends it to the code.
 
 use super::{form, presets, providers, state};
 use crate::api::{internal_oidc::OidcClient, internal_sign_in::CallbackRequest, *};
@@ -15,7 +15,8 @@ use sdk::prelude::*;
 use sdk::public::{PublicRequest, Route, Served};
 use serde_json::{Value, json};
 
-/// The ingress accepts a form on the route of this name. No app's id has an underscore, so it hides no app's host.
+/// The route to which the browser posts Apple's form. The HTTP server accepts forms on the route with this name. App
+/// ids contain no underscore, so the name cannot collide with an app's host name.
 pub static CALLBACK: Route = Route::owned("sign_in");
 const NAME_SEPARATOR: char = '~';
 const SECRET_LIFETIME_SECS: i64 = 300;
@@ -46,8 +47,8 @@ pub fn callback_request(visit: &PublicRequest) -> Result<CallbackRequest> {
     Ok(CallbackRequest { state, code, error, user })
 }
 
-/// Redirects only to a page that the provider lists. That page finishes the sign-in only if it has the state's
-/// verifier.
+/// Redirects only to one of the provider's `redirect_urls`. That page can finish the sign-in only if it has the PKCE
+/// verifier that belongs to the `state`.
 pub fn callback(view: &View, req: CallbackRequest) -> Result<Served> {
     let not_ours = || BAD_STATE.because("state: does not belong to a sign-in with Apple");
     let client = providers::get(view, state::provider_of(&req.state))?.filter(|client| client.preset == presets::APPLE);

@@ -1,4 +1,5 @@
-//! The requests to a provider. An account chose its URLs, so they pass the address guard.
+//! The requests to a provider. Its URLs are chosen by an account, so they go through the guard that blocks private
+//! network addresses.
 
 use super::id_token::{self, Expected};
 use super::{apple, escape, form, identities, presets, state};
@@ -37,7 +38,7 @@ pub async fn redeem(cx: &Cx, started: &Started, req: &FinishOidcRequest) -> Resu
     if !cx.is_active(sdk::Format::V5) {
         return Ok(identity);
     }
-    // An OpenID Connect provider sends these only if it was asked to, but the others always do.
+    // An OpenID Connect provider sends the name and picture only on request, but other providers always send them.
     let is_wanted = client.profile || (client.preset.is_empty() && !client.jwks_uri.is_empty());
     let field = |name: &str| {
         let value = claims[name].as_str().filter(|value| (1..=PROFILE_VALUE_BYTES_MAX).contains(&value.len()))?;
@@ -54,7 +55,7 @@ fn now_secs(cx: &Cx) -> i64 {
 async fn tokens(cx: &Cx, started: &Started, req: &FinishOidcRequest) -> Result<Value> {
     let client = &started.client;
     let ask = |posts_secret| send(cx, token_request(started, req, posts_secret, now_secs(cx)));
-    // The second code is GitHub's.
+    // `bad_verification_code` is the error code that GitHub uses.
     let is_bad_code = |body: &Value| body["error"] == "invalid_grant" || body["error"] == "bad_verification_code";
     let (mut status, mut tokens) = ask(client.posts_secret).await.map_err(failed("token endpoint"))?;
     // Without a discovery document, only trying shows whether a provider takes the secret in a header or in the body.

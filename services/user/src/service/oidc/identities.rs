@@ -24,7 +24,7 @@ pub static DETAILS: Table<String, LinkedProvider> = Table::new("identity_details
 /// The sign-ins and magic links that have opened a session. Each is kept until its `state` or token expires.
 pub static FINISHED: Table<String, ()> = Table::new("oidc_finished").expiring();
 
-/// An issuer contains no space, so different identities have different names.
+/// Returns the unique name of an identity. An issuer contains no space, so different identities have different names.
 pub fn name(issuer: &str, subject: &str) -> String {
     format!("{KEY_PREFIX}{}", keys::digest(&format!("{issuer} {subject}")))
 }
@@ -42,7 +42,8 @@ pub fn link(tx: &mut Tx, req: LinkRequest) -> Result<Done> {
             "a user has this email address and a password: sign in with the password first, and then with the provider",
         ));
     }
-    // The same holds for whoever had the account before its address was changed.
+    // The user must also be signed in after a change of address, because whoever made that change may not own the new
+    // address.
     if proof::has_changed(tx)? && sessions::end_of(tx, &req.session)?.is_none() {
         return Err(EMAIL_TAKEN
             .because("a user has changed to this email address: sign in as that user first, or reset the password"));

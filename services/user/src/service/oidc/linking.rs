@@ -1,7 +1,9 @@
-//! Lets a signed-in user link a provider that may know them by another address, and list and unlink their providers.
+//! Lets a signed-in user link a provider at which they may use another email address, and list and unlink their
+//! providers.
 //!
-//! A linked provider is a lasting way into the account. Linking therefore needs the session's secret and not only an
-//! access token, a session that began minutes ago, and a verified address. A password reset undoes it.
+//! A linked provider gives lasting access to the account. Linking therefore needs the session's secret and not only an
+//! access token, a session that began minutes ago, and a verified address. A password reset unlinks the providers at
+//! which the user has another address.
 
 use super::identities::{self, DETAILS, IDENTITIES_MAX, KEY_PREFIX};
 use crate::api::{entity_keys::of_token, internal::Found, internal_oidc::*, internal_sign_in::*, *};

@@ -50,8 +50,8 @@ async fn identify(cx: &Cx, req: &FinishOidcRequest) -> Result<(Identity, String,
     Ok((identity, attempt, id))
 }
 
-/// Returns the key of the identity's user. A new identity is linked to the user with its address. If there is none, the
-/// guest who has the session gets the address, or else a new user with `new_id`.
+/// Returns the key of the identity's user. A new identity is linked to the user who has its email address. If no user
+/// has that address, it is given to the guest who has the session, or else to a new user with `new_id`.
 async fn user_of(cx: &Cx, identity: &Identity, new_id: String, session_id: &str) -> Result<String> {
     let Found { key } = inner::call(cx, ResolveRequest { name: identity.name.clone() }).await?;
     if !key.is_empty() {

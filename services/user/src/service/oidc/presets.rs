@@ -1,5 +1,5 @@
-//! The providers that depart from OpenID Connect. Their endpoints follow from the issuer, so setting one sends no
-//! request.
+//! Presets for providers that deviate from OpenID Connect. Their endpoints are derived from the issuer, so setting
+//! such a provider sends no request.
 //!
 //! | Preset | How it differs |
 //! |---|---|

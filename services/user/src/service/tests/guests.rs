@@ -42,7 +42,8 @@ fn a_guest_keeps_their_id_and_profile_but_not_their_session_when_they_sign_up() 
     refused(refresh(&on, &first.session_id), SESSION_ENDED);
     refused(read(&on, "", &first.user.username, ""), NOT_FOUND);
 
-    // Neither a user's session, nor a guess that begins with a guest's key, changes an existing user.
+    // Signing up with a regular user's session, or with a forged session id that begins with a guest's key, creates a
+    // new user.
     let guessed = format!("{}{}", &second.session_id[..22], "a".repeat(106));
     for (email, session_id) in [("b@example.com", &ada.session_id), ("c@example.com", &guessed)] {
         let id = sign_up(&on, email, "", session_id).unwrap().user.id;
@@ -142,7 +143,7 @@ fn a_user_who_has_both_the_password_and_the_mailbox_keeps_the_password() {
 }
 
 #[test]
-fn a_link_does_not_pass_a_second_factor_or_a_suspension() {
+fn a_link_does_not_bypass_a_second_factor_or_a_suspension() {
     let on = enabled();
     let app = on.call(EnrollTotpRequest { user_id: "1".into(), issuer: String::new() }).unwrap();
     on.call(VerifyTotpRequest { user_id: "1".into(), code: logins::app_code(&app.secret, 1) }).unwrap();

@@ -36,7 +36,7 @@ fn an_import_keeps_ids_hashes_and_dates_and_a_repeat_changes_nothing() {
 }
 
 #[test]
-fn each_bad_user_fails_alone_and_nobody_is_joined_or_changed() {
+fn invalid_users_fail_individually_and_no_user_is_merged_or_changed() {
     let on = with_joe(service());
     let cases = [
         (user("1", "other@example.com"), "id_taken"),

@@ -93,7 +93,7 @@ fn a_reset_keeps_only_the_providers_that_have_the_users_address() {
 }
 
 #[test]
-fn a_guest_keeps_their_id_through_a_provider_unless_the_person_has_a_user() {
+fn a_guest_who_signs_in_through_a_provider_keeps_their_id_unless_already_registered() {
     let (on, provider, _) = with_joe_signed_in();
     let (first, second) = (guest(&on), guest(&on));
     let finish = |guest: &SignInResponse, claims| {

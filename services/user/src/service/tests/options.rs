@@ -13,7 +13,7 @@ fn delete_as(on: &Sandbox, user: &EndUser, id: &str) -> Result<Done> {
 }
 
 #[test]
-fn end_users_gain_nothing_until_the_account_turns_it_on() {
+fn optional_sign_in_features_are_refused_until_the_account_enables_them() {
     let on = with_joe(service());
     enable(&on.account("other"), everything());
     let joe = signed_in_joe(&on);
@@ -53,7 +53,7 @@ fn options_are_read_back_as_they_were_set() {
 }
 
 #[test]
-fn before_format_5_nothing_new_is_accepted_and_the_rest_works() {
+fn before_format_5_its_features_are_refused_and_older_features_work() {
     let on = Sandbox::new(service());
     on.set_format(Format::V4);
     let github = SetOidcProviderRequest::default().name("github".into()).preset("github".into()).client_id("a".into());
@@ -80,7 +80,7 @@ fn before_format_5_nothing_new_is_accepted_and_the_rest_works() {
 }
 
 #[test]
-fn every_kind_of_session_has_the_accounts_length() {
+fn every_kind_of_session_has_the_configured_length() {
     let on = with_joe(service());
     let older = login(&on, "joe", PASSWORD).unwrap();
     enable(&on, everything().sliding_sessions(false).session_seconds(600));
@@ -106,7 +106,7 @@ fn a_sliding_session_lasts_its_length_from_the_last_renewal() {
         refresh(&on, &used.id).unwrap();
     }
     assert!(!is_alive(&on, &unused));
-    // Renewals do not make the session recent, and within an hour only the first one writes.
+    // A renewal does not count as a recent sign-in, and only the first renewal within an hour writes anything.
     let joe = authenticate(&on, &refresh(&on, &used.id).unwrap().access_token).unwrap();
     refused(delete_as(&on, &joe, "1"), SIGN_IN_AGAIN);
     on.advance(secs(2));
@@ -118,7 +118,7 @@ fn a_sliding_session_lasts_its_length_from_the_last_renewal() {
 }
 
 #[test]
-fn a_session_that_slides_does_not_come_to_count_as_opened_by_the_password() {
+fn extending_a_magic_link_session_does_not_mark_it_as_opened_with_the_password() {
     let on = with_joe(service());
     enable(&on, everything());
     let by_link = redeem(&on, &magic_token(&on), "").unwrap();

@@ -157,7 +157,7 @@ fn microsoft_admits_the_chosen_tenants_and_trusts_an_address_only_with_xms_edov(
 }
 
 #[test]
-fn apples_form_leads_back_to_the_page_with_the_code_and_the_name() {
+fn the_apple_callback_redirects_to_the_page_with_the_code_and_the_name() {
     let (on, provider) = (Sandbox::new(service()), Provider::new());
     let (url, finish) = start(&on, apple());
     assert!(url.starts_with("https://appleid.apple.com/auth/authorize?response_type=code&scope=name%20email&"));

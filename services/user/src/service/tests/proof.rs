@@ -1,4 +1,4 @@
-//! Which ways of verifying an address prove it for rules, and which do not.
+//! Tests which ways of verifying an email address also count as proof of ownership for database access rules.
 
 use super::oidc::{sign_in_with, visit, with_provider};
 use super::oidc_provider::Provider;
@@ -21,7 +21,7 @@ fn reset(on: &Sandbox) {
 }
 
 #[test]
-fn a_token_proves_the_address_only_in_a_session_that_the_password_opened() {
+fn a_token_proves_the_address_only_in_a_session_opened_with_the_password() {
     let on = with_joe(service());
     on.call(imported("2", "ada", "ada@example.com")).unwrap();
     let joe = sign_in(&on, PASSWORD).unwrap().access_token;
@@ -66,8 +66,8 @@ fn a_magic_link_proves_the_first_address_of_a_user_without_a_password() {
     }
 }
 
-/// Returns a sandbox at format 5 with a user who signed up through a provider at format 4. Their address was `first`,
-/// and has been Joe's since before the upgrade.
+/// Returns a sandbox at format 5 with a user who signed up through a provider at format 4. They signed up with the
+/// address `first`, and changed it to `JOE` before the upgrade.
 fn upgraded_with_provider_user(first: &str) -> (Sandbox, Arc<Provider>, SignInResponse) {
     let (on, provider) = with_provider();
     on.set_format(Format::V4);
@@ -123,7 +123,7 @@ fn a_session_from_before_format_5_does_not_count_as_opened_by_the_password() {
 }
 
 #[test]
-fn a_session_that_the_password_opened_still_counts_after_sliding_and_a_change_of_address() {
+fn a_password_session_can_still_prove_the_address_after_a_renewal_and_a_change_of_address() {
     let on = with_joe(service());
     enable(&on, everything());
     reset(&on);

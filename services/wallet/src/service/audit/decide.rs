@@ -122,8 +122,8 @@ impl Transfer {
         let half = own.half.as_ref()?;
         let (id, other_id) = ends(half);
         let deleted = other.deleted_after(half, other_id, context);
-        // The operator may have corrected the balances by hand: after a report, or after a loss under an older release,
-        // whose manual said to do so.
+        // Do not move money if the operator may have corrected the balances by hand. That is possible after an audit
+        // has reported the transfer, or after a loss under an older release, whose manual told operators to do so.
         let is_reported = half.remedy.is_some_and(is_report);
         let may_move_money = is_of_format_5(half) && !context.request.lost.is_empty();
         let is_recent = half.created.plus(UNCERTAIN_WITHIN) >= context.newest;
@@ -142,7 +142,7 @@ impl Transfer {
         Some(RepairRequest { id: id.into(), half: half.clone(), remedy })
     }
 
-    /// Describes the transfer if it has only one half, before any remedy.
+    /// Describes the transfer for a dry run, if its debit or its credit is missing.
     pub fn preview(&self, context: &Context) -> Option<Finding> {
         let RepairRequest { half, remedy, .. } = self.decide(context)?;
         let state = match remedy {

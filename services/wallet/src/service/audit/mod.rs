@@ -1,14 +1,14 @@
 //! The audit of transfers after groups have lost their last writes (P31). The runtime calls it for each account.
 //!
-//! A transfer has two *halves*: the payer's debit and the payee's credit. Each group goes back to a moment of its own,
+//! A transfer has two *halves*: the payer's debit and the payee's credit. Each group rolls back to a different time,
 //! so either half, or a message between them, can be lost while the rest survives. Transfers go on during the audit,
 //! which therefore has these steps:
 //!
 //! 1. Read all wallets, and keep the transfers that are in flight or do not add up to 0.
 //! 2. Read both wallets of each of those again, and keep the transfers that `decide.rs` has a remedy for.
 //! 3. Send a message from the payer to the payee and back. Messages keep their order, so any step of the transfer that
-//!    was still on its way has happened when this one returns.
-//! 4. Read both wallets once more. If the transfer has not moved since step 2, nothing but a repair will move it.
+//!    was still on its way has happened when this message returns.
+//! 4. Read both wallets once more. If the transfer has not changed since step 2, it is stuck and needs a repair.
 //!
 //! The remedy is a command of the wallet whose half survived. That command records it in the same commit, and does
 //! nothing if the transfer has changed there. An audit can therefore be interrupted, repeated or run twice at once.

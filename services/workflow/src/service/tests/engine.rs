@@ -1,4 +1,4 @@
-//! Stand-ins for the engine and the gateway.
+//! Fakes of the JavaScript engine and of the gateway through which scripts call services.
 //!
 //! A script is a JSON list of stages, and a stage is a list of steps that run in parallel, in the form in which the
 //! prelude reports them. A step makes its `calls` to the gateway, and returns its `result` or its name. The workflow
@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 type Hook = Box<dyn FnOnce() + Send>;
 
-/// What the steps have done, and what goes wrong next.
+/// What the steps have done so far, and the faults to inject next.
 #[derive(Default)]
 pub struct State {
     /// The name of each step that has begun.

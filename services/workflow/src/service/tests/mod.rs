@@ -1,4 +1,5 @@
-//! Tests in the sandbox, beside the real `actor` and `event` services. The prelude is tested on real nodes.
+//! Tests in the sandbox, with the real `actor` and `event` services. The JavaScript side of workflows (the prelude) is
+//! tested on real nodes.
 
 mod engine;
 mod runs;
@@ -82,7 +83,7 @@ impl Test {
         self.actors.advance(Duration::ZERO);
     }
 
-    /// Does what is due, and returns the run.
+    /// Runs the timers and jobs that are due, and returns the run's status.
     fn run(&self) -> StatusResponse {
         self.advance(Duration::ZERO);
         self.find().unwrap()
@@ -142,7 +143,7 @@ fn lost_reply() -> Error {
 }
 
 #[test]
-fn the_examples_are_right() {
+fn documented_examples_match_the_responses() {
     Test::empty().workflows.run_examples();
 }
 
@@ -157,7 +158,7 @@ fn nothing_is_stored_before_format_5() {
 }
 
 #[test]
-fn the_actor_service_neither_shows_nor_reaches_workflows() {
+fn workflows_cannot_be_listed_or_called_through_the_actor_service() {
     use service_actor as actor;
     let test = Test::started(json!([[wait("go", None)]]));
     assert_eq!(test.actors.call(actor::ClassesRequest::default()).unwrap().classes, []);
@@ -170,7 +171,7 @@ fn the_actor_service_neither_shows_nor_reaches_workflows() {
         let error = endpoint.check(&(endpoint.request_from_json)(request).unwrap()).unwrap_err();
         assert!(error.detail.starts_with("class"), "{}: {error}", endpoint.name);
     }
-    // Nor can an actor's message.
+    // A message from an actor cannot reach a workflow either.
     let send = actor::Outgoing::default().class("workflow:flow".into()).key(ID.into()).method("cancel".into());
     let apply = actor::ApplyRequest::default().outcomes(vec![actor::Outcome::default().sends(vec![send])]);
     assert_eq!(test.actors.call(apply.entity("Other/a".into())).unwrap_err().code, 400);

@@ -17,7 +17,7 @@ fn a_run_starts_once_and_is_kept_for_30_days_after_it_has_finished() {
     test.advance(DAY);
     test.actors.sweep().unwrap();
     assert_eq!(test.actors.row_count(), deployed);
-    // The new run's calls must not be taken for repetitions.
+    // The new run reuses the id, but its calls must not be deduplicated against those of the expired run.
     assert!(test.start(ID, json!({"keep_seconds": 60})).started);
     assert_eq!((test.shown().as_str(), test.effects().as_str()), ("completed, charge completed 1", "Debit Debit"));
     test.advance(59 * SECOND);
@@ -59,7 +59,7 @@ fn early_signals_wait_and_are_used_once_in_order() {
 }
 
 #[test]
-fn unused_signals_are_limited_but_never_keep_out_an_awaited_one() {
+fn stored_signals_are_limited_but_an_awaited_signal_is_always_accepted() {
     let (test, large) = (Test::started(json!([[wait("go", None)]])), json!("x".repeat(50 << 10)));
     for _ in 0..2 {
         test.signal("other", large.clone()).unwrap();
@@ -90,7 +90,7 @@ fn a_refused_message_leaves_no_run_behind() {
 fn sleeps_and_timeouts_end_on_time_without_running_anything_meanwhile() {
     let sleep = json!({"kind": "sleep", "name": "30d", "seconds": 30 * 86_400});
     let test = Test::started(json!([[sleep], [wait("go", Some(60))]]));
-    // An invocation would use this up.
+    // Any invocation of the script would consume this failure, so the test can tell that there was none.
     test.world.lock().failures.push(Failure::Threw("woken".into()));
     test.advance(30 * DAY - SECOND);
     assert_eq!(test.shown(), "running, 30d waiting 0");
@@ -115,7 +115,7 @@ fn a_cancelled_run_begins_no_step() {
 }
 
 #[test]
-fn a_step_that_a_cancellation_races_is_recorded() {
+fn a_step_that_is_running_when_its_run_is_cancelled_is_recorded() {
     let test = Test::started(json!([[step("charge", &["Debit"])], [step("ship", &["Ship"])]]));
     let racer = test.clone();
     test.world.lock().meanwhile = Some(Box::new(move || {

@@ -1,4 +1,4 @@
-//! Attempts, retries, interruptions, deploys under running work, and limits.
+//! Tests of attempts, retries, interruptions, deploys during a run, and limits.
 
 use super::*;
 use service_support_guest::engine::{Failure, MEMORY_IN_USE};
@@ -27,7 +27,7 @@ fn a_call_whose_reply_is_lost_takes_effect_once() {
 }
 
 #[test]
-fn a_refusal_that_a_step_has_answered_with_another_write_stays() {
+fn a_refused_call_is_not_retried_if_its_step_went_on_to_make_another_write() {
     let test = Test::started(json!([[step("pay", &["Optional", "Fallback", "Notify"])]]));
     test.fail("Optional", refusal(), 1);
     test.fail("Notify", refusal(), 1);
@@ -114,7 +114,7 @@ fn a_retry_repeats_only_the_steps_at_which_the_run_failed() {
 }
 
 #[test]
-fn a_step_that_was_refunded_is_not_retried() {
+fn a_failed_step_is_not_retried_after_a_later_step_has_compensated_for_it() {
     let test = Test::started(json!([[with(step("ship", &["Ship"]), "caught", "rethrown")], [step("refund", &[])]]));
     exhaust(&test, "Ship");
     assert_eq!(test.shown(), "failed, ship failed 3, refund completed 1");
@@ -135,12 +135,12 @@ fn a_step_is_not_repeated_once_its_request_ids_may_have_expired() {
 }
 
 #[test]
-fn a_deploy_can_add_reorder_and_remove_steps_under_a_run() {
+fn a_deploy_can_add_reorder_and_remove_steps_during_a_run() {
     let test = Test::started(json!([[step("a", &[])], [step("b", &[])], [wait("go", None)], [step("c", &[])]]));
     test.run();
     test.deploy(json!([[step("b", &[])], [step("a", &[])], [wait("go", None)], [step("c", &[]), step("gone", &[])]]));
     test.signal("go", json!(1)).unwrap();
-    // The attempts of `c` and `gone` have been started, but have not begun.
+    // The steps `c` and `gone` are scheduled, but their code has not begun to run.
     test.deploy(json!([[step("b", &[])], [step("new", &[])], [wait("go", None)], [step("c", &[])]]));
     assert_eq!((test.run().result.0, test.begun().as_str()), (json!(["b", "new", 1, "c"]), "a b new c"));
     assert!(test.shown().ends_with("c completed 1, gone cancelled 0, new completed 1"), "{}", test.shown());
