@@ -11,7 +11,8 @@ pub const WORKER: &str = "--wasm-worker";
 pub const COMPILER: &str = "--wasm-compiler";
 /// The maximum size of a message from the worker. It is limited because the node does not trust the worker.
 pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
-/// The most requests of one guest that wait for a reply. Each stream can have a read, a write and its closing.
+/// The maximum number of requests that one guest may have waiting for a reply. Each stream can have three: a read, a
+/// write and a close.
 pub const REQUESTS_MAX: usize = 128;
 
 /// A message from the node. The worker ends each `Load` and `Run` with one `Done` of the same `id`.
@@ -67,7 +68,7 @@ pub enum Request {
     Pause(Pause),
 }
 
-/// The reply to a [`Request`]. That to a [`HostCall`] has only the response.
+/// The reply to a [`Request`]. In the reply to a [`HostCall`], only the field `response` is used.
 pub type Reply = Result<StreamReply, wire::Error>;
 
 impl Request {

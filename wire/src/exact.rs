@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn only_free_json_keeps_big_integers_and_only_in_format_4() {
+    fn only_free_form_json_keeps_big_integers_and_only_from_format_4_on() {
         let properties = json!({"free": {"type": "object", "additionalProperties": true}, "typed": {"type": "number"}});
         let schema = Coercer::of(&json!({"type": "object", "properties": properties}));
         for (active, kept) in [(Format::V3, json!(2.5e19)), (Format::V4, json!(integer(BIG)))] {

@@ -112,7 +112,7 @@ impl FromStr for Formats {
         let number = |text: &str| text.parse().map(Format).map_err(|why| format!("{text:?} is not a format: {why}"));
         let (oldest, newest) = text.split_once('-').unwrap_or((text, text));
         let formats = Formats { oldest: number(oldest)?, newest: number(newest)? };
-        if formats.oldest > formats.newest { Err(format!("{text}: the older one comes first")) } else { Ok(formats) }
+        if formats.oldest > formats.newest { Err(format!("{text}: put the older format first")) } else { Ok(formats) }
     }
 }
 

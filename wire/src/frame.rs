@@ -38,7 +38,7 @@ pub enum Kind {
     Credit = 8,
     /// The caller no longer wants the reply.
     Cancel = 9,
-    /// The stream is open, and its reader will miss nothing from now on.
+    /// The stream is open, and its reader will receive every item from now on.
     Live = 10,
 }
 
@@ -71,7 +71,7 @@ pub struct Frame {
 /// A violation of the protocol, after which the connection must be closed.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    #[error("frame of {0} bytes; at most {FRAME_BYTES_MAX} are taken")]
+    #[error("frame of {0} bytes; at most {FRAME_BYTES_MAX} are allowed")]
     TooLong(usize),
     #[error("frame of {0} bytes is shorter than its header")]
     TooShort(usize),

@@ -48,7 +48,7 @@ pub const CHROMIUM: Package = Package {
     present: || on_path("chromium") || is_set("CHROMIUM"),
 };
 
-const PEER: &str = "is measured beside us; Debian also starts one of its own on the usual port, which is left alone";
+const PEER: &str = "is compared with Commons; Debian also starts an instance on the usual port, which is left alone";
 pub const REDIS: Package = Package { name: "redis-server", why: PEER, present: || on_path("redis-server") };
 pub const IPROUTE: Package =
     Package { name: "iproute2", why: "sets up the network namespace of Restate", present: || on_path("ip") };
@@ -71,7 +71,7 @@ pub fn install(packages: &[Package]) -> Result<()> {
     let line = format!("apt-get update && apt-get install -y {}", packages.join(" "));
     if !on_path("apt-get") {
         bail!(
-            "this system has no apt-get: install the counterparts of {} by its own means, then run this again",
+            "this system has no apt-get: install the equivalents of {} with its package manager, then run this again",
             packages.join(", ")
         );
     }

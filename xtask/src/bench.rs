@@ -34,13 +34,13 @@ fn install_peers() -> Result<Vec<PathBuf>> {
     Ok(directories)
 }
 
-/// Runs the same load on our nodes alone, under `perf`.
+/// Runs the benchmark's load under `perf`, against Commons only.
 pub fn profile(args: &[String]) -> Result<()> {
     apt::install(&[apt::PERF])?;
     measure([args, &["--profile".into(), paths::target().join("profile").display().to_string()]].concat(), Vec::new())
 }
 
-/// `path` holds directories to search for the peers first.
+/// `path` lists the directories that are searched first for the programs of the comparison systems.
 pub fn measure(mut args: Vec<String>, mut path: Vec<PathBuf>) -> Result<()> {
     let node = match args.iter().position(|arg| arg == "--binary") {
         Some(at) => {
@@ -49,7 +49,7 @@ pub fn measure(mut args: Vec<String>, mut path: Vec<PathBuf>) -> Result<()> {
             node
         }
         None => {
-            eprintln!("measuring the release build; pass `--binary` the binary of `cargo xtask dist` to measure that");
+            eprintln!("measuring the release build; to measure the one from `cargo xtask dist`, use `--binary FILE`");
             cargo::build(Profile::Release, "commons")?
         }
     };

@@ -8,8 +8,8 @@ use tests::faults::FastForward;
 use tests::http::Http;
 use tests::{Setup, Verb};
 
-/// The tests check this long before and after each time limit. Real time passes too, so the margin must be longer than
-/// their calls take.
+/// How long before and after each time limit the tests make their checks. Real time passes too, so the margin must be
+/// longer than the tests' calls take.
 const MARGIN: Duration = Duration::from_secs(15);
 
 #[tokio::test]

@@ -20,7 +20,7 @@ async fn a_damaged_node_is_rebuilt_only_when_the_cluster_can_spare_it() -> Resul
     for row in &rows {
         cluster.http(2).call("/v1/cache/Set", row).await?.done()?;
     }
-    // A read on this node waits until it has applied the rows, and a stop writes them to a table.
+    // A read on this node waits until the node has applied the rows. Stopping it then flushes them to a table file.
     cluster.http(2).call("/v1/cache/Get", &json!({"key": "2"})).await?.done()?;
     cluster.nodes[2].stop().await?;
     cluster.nodes[1].stop().await?;

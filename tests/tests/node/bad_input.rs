@@ -84,7 +84,7 @@ async fn state(node: &Node) -> Result<Value> {
         .skip(1)
         .map(|group| group["applied"].as_u64().context("an applied index"))
         .sum::<Result<_>>()?;
-    // A destructive call gets its entry before it runs, so also when the service then refuses it.
+    // A destructive call is added to the audit log before it runs, even if the service then refuses it.
     let audit = node.caller().registry("Audit", json!({"limit": 500})).await?;
     let applied = commits - audit["entries"].as_array().context("entries")?.len() as u64;
     Ok(json!({"keys": keys, "accounts": accounts, "transactions": transactions, "applied": applied}))
@@ -107,7 +107,7 @@ async fn wrote<T, F: Future<Output = Result<T>>>(
     Ok(state(node).await? != *before)
 }
 
-/// Starts a node and wakes its shards, so that any later write must come from a call.
+/// Starts a node and makes the first calls to its shards, so that no later write comes from a shard starting up.
 async fn node_with_awake_shards() -> Result<Node> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").arg("--outbound=off").start().await?;
     // The request ids of a session expire after ten minutes, which would be a write during a slow test.
@@ -307,7 +307,7 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
             let lacks_provider = absent.iter().any(|reason| error["reason"] == *reason);
             ensure!(known || is_absent || lacks_provider, "{path} {body:?}: {error}");
             ensure!(error["reason"].as_str().is_some_and(|reason| !reason.is_empty()), "{path} {body:?}: {error}");
-            // The original catalogue used other ids for these services' own errors, and clients may match on those ids.
+            // M3O used other ids for these services' own errors, and clients may match on those ids.
             let has_own_ids =
                 error["source"] == "service" && ["dns", "geocoding", "routing"].contains(&&*endpoint.service);
             ensure!(has_own_ids || error["id"] == endpoint.id(), "{path} {body:?}: {error}");

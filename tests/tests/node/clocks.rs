@@ -45,7 +45,7 @@ async fn time_advances_after_a_start_with_the_clock_ahead_and_the_doctors_remedi
     ensure!(doctor.code == Some(1) && doctor.out.contains(problem), "{doctor:?}");
     ensure!(node.said().contains(problem) && node.said().contains("commons export"), "{}", node.said());
 
-    // The first remedy is a new cluster.
+    // The first remedy that `commons doctor` suggests is to move the data to a new cluster.
     http.call("/v1/cron/Pause", &json!({"id": "j"})).await?.done()?;
     let (export, new) = (node.path("export").display().to_string(), Setup::new(Verb::Start)?.start().await?);
     for (node, verb) in [(&node, "export"), (&new, "import")] {

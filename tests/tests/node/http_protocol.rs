@@ -90,8 +90,8 @@ async fn expect_100_continue_gets_a_continue_or_an_early_error() -> Result<()> {
 #[tokio::test]
 async fn http_2_with_many_streams_on_one_connection() -> Result<()> {
     let node = node().await?;
-    // Use the same window as hyper's clients. With h2's default of 64 KiB, a hundred small unread frames count as an
-    // attack.
+    // Use the same flow-control window as hyper's clients. With the default of 64 KiB, h2 treats a hundred small unread
+    // frames as an attack.
     let mut builder = h2::client::Builder::new();
     builder.initial_connection_window_size(5 << 20);
     let (client, connection) = builder.handshake(TcpStream::connect(node.http()).await?).await?;

@@ -1,4 +1,4 @@
-//! A default that a release changes stays as it was in a cluster that an earlier release founded.
+//! When a release changes the default of a setting, a cluster that an earlier release created keeps the old default.
 
 use anyhow::Result;
 use serde_json::json;

@@ -8,8 +8,8 @@ use tests::{Node, Setup, Verb};
 
 /// Runs the clients and returns everything that their users saw, by client and step.
 async fn seen_by_users_of(node: &Node) -> Result<Value> {
-    // Read the variable at run time, because clones share a target directory and this test may have been built in
-    // another.
+    // Read the variable at run time, because checkouts share a target directory and another one may have built this
+    // test.
     let crate_dir = std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo says it");
     let folder = Path::new(&crate_dir).join("clients/npm");
     let (address, token) = (format!("http://{}/", node.http()), node.token().unwrap_or_default());
@@ -72,7 +72,7 @@ fn check(name: &str, seen: &Value) {
     replied_like(seen, "cache get", |reply| {
         (&reply["key"], &reply["value"], &reply["ttl"]) == (&json!(key), &json!("a\n\"b\" ✓"), &json!("3600"))
     });
-    // Beyond 2^53, where a double would be off by one.
+    // The counter goes beyond 2^53, where a double would be off by one.
     let counted = |value: &str| json!({"key": format!("{name} n"), "value": value});
     replied(seen, "cache increment", counted("9007199254740992"));
     replied(seen, "cache increment text", counted("9007199254740997"));

@@ -1,5 +1,5 @@
-//! Tests the parts of `user` and the change feeds that the `Sandbox` cannot: request ids, the node's flags, a mail
-//! provider, browsers, files and sizes.
+//! Tests the parts of `user` and the change feeds that cannot be tested in the `Sandbox`: request ids, the node's
+//! flags, a mail provider, browsers, files and size limits.
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};

@@ -10,7 +10,7 @@ use tests::http::Http;
 use tests::{Node, Setup, Verb, cli, wait};
 use wire::Kind;
 
-/// The examples that begin with these words are left out, so that each service ends with some data.
+/// The examples of endpoints whose names begin with these words are not run, so that each service ends with some data.
 const REMOVALS: [&str; 6] = ["Delete", "Drop", "Truncate", "Remove", "Logout", "Clear"];
 
 /// The path and the body of a call that only reads.

@@ -65,7 +65,8 @@ impl Site {
         Ok(())
     }
 
-    /// Starts a restore of `shop`, and returns once that has suspended the account. It then waits for running calls.
+    /// Starts a restore of `shop`, and returns once the account is suspended. At that point the restore is waiting for
+    /// running calls to finish.
     async fn begin_restore(&self) -> Result<Child> {
         let mut command = Command::new(binary::commons()?);
         command.args(self.args("restore --account shop --replace")).env("COMMONS_CONFIG", "/dev/null");
@@ -121,7 +122,8 @@ async fn a_restored_account_has_its_data_and_its_timers_wait_until_it_is_resumed
     site.refuses("--account shop", "was deleted")?;
     operator.new_account("empty").await?;
     site.refuses("--account shop --as empty", "account empty exists")?;
-    // The original account's last calls fail from now on, and the restored one finds a new receiver.
+    // Replace the listener, so that the original account's last callbacks fail and are not mistaken for callbacks of
+    // the restored account.
     let address = receiver.local_addr()?;
     drop(receiver);
     let receiver = TcpListener::bind(address).await?;
@@ -181,7 +183,7 @@ async fn an_interrupted_restore_says_so_and_can_be_repeated_and_other_accounts_s
     ensure!(told.contains("the restore of account shop has not finished") && told.contains(point), "{told}");
     ensure!(ran.err.contains(&format!("{at} --replace")), "{ran:?}");
     site.refuses("--account shop", "--replace")?;
-    // The newest point now lies within the interrupted restore.
+    // After this backup, the newest restore point is from a time when the account's restore was unfinished.
     site.back_up()?;
     site.refuses("--account shop --replace", &at)?;
     site.restore(&format!("--account shop --replace {at}"))?;
@@ -196,7 +198,7 @@ async fn an_interrupted_restore_says_so_and_can_be_repeated_and_other_accounts_s
 }
 
 #[tokio::test]
-async fn a_spread_table_is_restored_with_its_indexes_rules_and_limits_and_repeats_no_version() -> Result<()> {
+async fn a_table_spread_over_groups_is_restored_with_indexes_rules_and_limits_and_reuses_no_version() -> Result<()> {
     let site = Site::start().await?;
     let shop = &site.shop;
     let db = async |endpoint: &str, table: &str, mut body: Value| {
@@ -231,7 +233,7 @@ async fn a_spread_table_is_restored_with_its_indexes_rules_and_limits_and_repeat
     site.back_up()?;
     db("Truncate", "orders", json!({})).await?;
     let lost = number(&db("Create", "orders", json!({"record": {"id": "lost"}})).await?["version"])?;
-    // The second table is what an interrupted restore of `orders` leaves.
+    // The second name is that of the temporary table that an interrupted restore of `orders` leaves behind.
     for table in ["notes", "restoring_1c168adb00d208e4_0"] {
         db("Create", table, json!({"record": {"id": "n"}})).await?;
     }
@@ -269,7 +271,7 @@ async fn a_database_is_restored_with_its_schema_and_an_interrupted_restore_can_b
     create("main2/stock", json!({"id": "later"})).await?;
 
     site.refuses("--account shop --database Main", "--replace")?;
-    // This leaves the database `copy` as an interrupted restore does.
+    // Put the database `copy` into the state in which an interrupted restore would leave it.
     let begin = json!({"account": "shop", "endpoint": "db.BeginDatabaseRestore", "request": {"database": "copy"}});
     call(&site.node.caller(), "_/RestoreStep", begin).await?;
     ensure!(count("copy/orders").await.is_err_and(|why| why.to_string().contains("restoring")));

@@ -126,8 +126,8 @@ async fn invalid_frame_lengths_close_the_connection() -> Result<()> {
     serves(&node, &before).await
 }
 
-/// Sends each endpoint its own schema hash with bytes that do not decode. The result is a typed error, and the
-/// connection stays open.
+/// Calls each endpoint with the correct schema hash and a body that does not decode. The result is a typed error, and
+/// the connection stays open.
 #[tokio::test]
 async fn bodies_that_do_not_decode_get_typed_errors() -> Result<()> {
     let node = node().await?;

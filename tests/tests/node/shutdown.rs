@@ -9,7 +9,7 @@ const SOON: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn a_stopping_node_fails_its_polled_health_check_but_keeps_serving() -> Result<()> {
-    // An empty variable counts as unset, which undoes the harness's delay of zero.
+    // The test harness sets the shutdown delay to zero. An empty variable counts as unset, which restores the default.
     let mut node = Setup::new(Verb::Start)?.env("COMMONS_SHUTDOWN_DELAY", "").start().await?;
     let http = node.caller();
     for _ in 0..2 {

@@ -1,4 +1,5 @@
-//! The workers of the three clients share waiting jobs, keep a job that outlasts `ack_wait`, and report a failure.
+//! Tests the job workers of the Rust, JavaScript and Python clients. They must share the waiting jobs, extend the
+//! deadline of a job that outlasts `ack_wait`, and report a job that fails.
 
 use anyhow::{Context, Result, bail};
 use client::Job;
@@ -19,7 +20,7 @@ async fn rust_workers_share_jobs_and_extend_their_deadlines() -> Result<()> {
     let events: Vec<_> = (0..6).map(|n| json!({"message": {"n": n}})).collect();
     client.call_json("event", "PublishBatch", &json!({"topic": "jobs", "events": events})).await?;
 
-    // The first three jobs pass only if each has a worker of its own.
+    // The first three jobs wait for each other, so they finish only if each has a worker of its own.
     let (together, seen) = (&Barrier::new(3), &Mutex::new(vec![]));
     let handle = |job: Job| async move {
         let run = (job.message["n"].as_u64().unwrap(), job.attempt);

@@ -30,7 +30,7 @@ pub struct Call {
     pub started: Instant,
     /// What the guest sees in place of the real clock and randomness, if it is being tested.
     pub simulated: Option<Simulated>,
-    /// The memory of all guests together.
+    /// The limit on the memory of all guests together.
     pub shared_memory_bytes: u64,
     /// The memory that the engine needs for itself, which the guest gets on top of its limit.
     pub engine_bytes: usize,
@@ -95,7 +95,7 @@ impl Call {
         self.time_left().map(drop)
     }
 
-    /// Gives up the call's share of the cores and the memory, for a store that outlives it.
+    /// Releases the call's share of the cores and the memory. This is needed when its wasmtime store is kept for reuse.
     pub fn end(&mut self) {
         self.running = None;
     }

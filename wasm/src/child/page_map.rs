@@ -7,18 +7,18 @@ use std::os::unix::fs::FileExt;
 use std::sync::OnceLock;
 
 pub const PAGE_BYTES: usize = 4096;
-/// The flags of a page that is in memory and is a page of a file. A write to a private mapping clears the second one.
+/// The flags "present in memory" and "backed by a file". A write to a page of a private mapping clears the second.
 const PRESENT_IN_FILE: u64 = 1 << 63 | 1 << 61;
 
 static PAGE_MAP: OnceLock<Option<File>> = OnceLock::new();
 
-/// Opens the page map, which a confined process can no longer do.
+/// Opens the page map. Call this before the process is confined, because it cannot open the file afterwards.
 pub fn open() {
     PAGE_MAP.get_or_init(|| File::open("/proc/self/pagemap").ok().filter(|_| rustix::param::page_size() == PAGE_BYTES));
 }
 
-/// Returns for each page of a private mapping whether it is certain that nothing has written to it. Without a page map,
-/// nothing is certain.
+/// Returns one flag for each page of a private mapping, which is true if the page has certainly not been written to. If
+/// the page map is not available, all flags are false.
 pub fn unwritten(mapping: &[u8]) -> Vec<bool> {
     let (address, mut entries) = (mapping.as_ptr().addr(), vec![[0; 8]; mapping.len() / PAGE_BYTES]);
     if let Some(Some(map)) = PAGE_MAP.get().filter(|_| address.is_multiple_of(PAGE_BYTES)) {

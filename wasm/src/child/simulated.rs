@@ -6,11 +6,11 @@ use service_support_guest::engine::lockstep::Start;
 use std::cell::Cell;
 use std::time::Duration;
 
-/// Each reading moves the clock by this much, so that a loop that waits for the clock ends.
+/// Each read of the clock advances it by this much, so that a loop that polls the clock eventually ends.
 const READING: Duration = Duration::from_micros(1);
 
 pub struct Simulated {
-    /// The times since 1970.
+    /// `started` and `now` are measured from the Unix epoch.
     started: Duration,
     now: Cell<Duration>,
     random: StdRng,

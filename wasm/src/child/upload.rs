@@ -1,4 +1,4 @@
-//! Reads a streamed request to its end, for a guest that takes its body whole.
+//! Reads a streamed request to its end, for a guest that needs the whole body at once.
 
 use super::call::{CANCEL_CHECKED_EVERY, Call};
 use crate::protocol::Request;
@@ -8,7 +8,7 @@ use std::sync::mpsc;
 use wasmtime::{Error, Result, bail};
 use wire::error::reasons::TOO_LARGE;
 
-/// The error that ends a call whose request is longer than so many bytes.
+/// The error that ends a call whose request is too long. It holds the limit in bytes.
 #[derive(Debug)]
 struct TooLarge(usize);
 
@@ -20,7 +20,7 @@ impl std::fmt::Display for TooLarge {
 
 impl std::error::Error for TooLarge {}
 
-/// Appends the rest of the request's body to its start.
+/// Reads the rest of the request's body and appends it to `body`, which holds the first part.
 pub fn read_rest(call: &Call, headers: &[Header], body: &mut Vec<u8>) -> Result<()> {
     let declared = headers.iter().find(|header| header.name == "content-length");
     let (declared, mut has_more) = (declared.and_then(|header| header.value.parse().ok()).unwrap_or(0), true);

@@ -96,7 +96,7 @@ impl Cache {
             _ => {
                 let status = output.status;
                 return Err(Failure::Limit(format!(
-                    "the compiler went over its time or memory, or crashed ({status})"
+                    "the compiler exceeded its time or memory limit, or crashed ({status})"
                 )));
             }
         }

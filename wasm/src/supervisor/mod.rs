@@ -72,7 +72,8 @@ impl Supervisor {
         let (delivery, lockstep) = (host.delivery(), host.lockstep().map(|lockstep| lockstep.start()));
         let slot = match delivery.is_some_and(|delivery| delivery.has_more) {
             true => self.slots.take_for_upload(&program.account, until).await?,
-            // A paused script keeps its slot, so waiting for one of its account's slots would never end.
+            // A script under a virtual clock keeps its slot while it is paused, so waiting for one of the account's
+            // slots might never end. Each such script is therefore counted as an account of its own.
             false if lockstep.is_some() => self.slots.take(&session.worker.new_id().to_string(), until).await?,
             false => self.slots.take(&program.account, until).await?,
         };

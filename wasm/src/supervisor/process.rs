@@ -150,7 +150,7 @@ impl<'a> Requests<'a> {
                 (Some(stream), host.stream(stream, call))
             }
             Request::Pause(pause) => {
-                let lockstep = host.lockstep().ok_or_else(|| Failure::Crashed("a guest paused unasked".into()))?;
+                let lockstep = host.lockstep().ok_or_else(|| Failure::Crashed("unexpected guest pause".into()))?;
                 let encode = |resume| wire::endpoint::encode(&resume).map(|body| StreamReply::piece(body, false));
                 (None, lockstep.pause(pause).map(encode).boxed())
             }

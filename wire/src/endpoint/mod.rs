@@ -118,7 +118,7 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     const BODY_BYTES_MAX: usize = BODY_BYTES_MAX;
     /// The name of the released endpoint that this one [extends](crate::extension).
     const EXTENDS: Option<&'static str> = None;
-    /// Whether this extension takes every JSON call of the released endpoint once its format is active.
+    /// Whether this extension handles every JSON call of the released endpoint once the extension's format is active.
     const REPLACES: bool = false;
     /// The format that must be active before this endpoint can be called.
     const SINCE: Format = if Self::EXTENDS.is_some() { Format::V4 } else { Format(0) };
@@ -129,7 +129,7 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     }
 }
 
-/// A gather whose results come in pages. The runtime handles the limit, the cursor and the merge.
+/// A [`Kind::Gather`] endpoint whose results come in pages. The runtime handles the limit, the cursor and the merge.
 pub trait Page: Request<Kind = kind::Gather> {
     /// The type of one result.
     type Item: Serialize + DeserializeOwned + Send + 'static;
@@ -205,7 +205,7 @@ pub struct Erased {
     pub replaces: bool,
     /// See [`Request::SINCE`].
     pub since: Format,
-    /// The page sizes of a gather.
+    /// The default and maximum page size of a [`Kind::Gather`] endpoint.
     pub limit: Option<Limit>,
     /// Returns the JSON Schema (draft 2020-12) of the request, including its doc comments.
     pub request: fn() -> Value,
@@ -270,7 +270,7 @@ impl Endpoint {
         Erased::of::<R>().shared()
     }
 
-    /// Returns the endpoint of a gather, including its page sizes.
+    /// Returns the [`Kind::Gather`] endpoint of the request type `R`, including its page sizes.
     pub fn paged<R: Page>() -> Endpoint {
         Erased { limit: Some(R::LIMIT), request: page_schema_of::<R>, ..Erased::of::<R>() }.shared()
     }
@@ -347,7 +347,7 @@ fn schema_of<T: JsonSchema>() -> Value {
     SchemaSettings::draft2020_12().into_generator().into_root_schema_for::<T>().to_value()
 }
 
-/// Adds two limits to a gather's schema: the page size from the endpoint table, and the longest possible cursor.
+/// Adds two limits to a paged request's schema: the page size from the endpoint table, and the longest possible cursor.
 fn page_schema_of<R: Page>() -> Value {
     let mut schema = schema_of::<R>();
     let bounds = [

@@ -79,8 +79,9 @@ impl Versions {
         self.select_for(request, active, false)
     }
 
-    /// Works like [`Versions::select`], for a caller that may accept a stale read. Only a query can serve one, so with
-    /// `stale_ok` a handler is chosen instead of a query only if the query cannot represent the request.
+    /// Works like [`Versions::select`], for a caller that may accept a stale read. Only a query endpoint can serve a
+    /// stale read. With `stale_ok`, a newer handler is therefore chosen over a query only if the query cannot represent
+    /// the request.
     pub fn select_for(
         &self,
         mut request: Value,

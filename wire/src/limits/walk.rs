@@ -177,7 +177,8 @@ type Count = fn(&Constraints, usize) -> Result<(), Box<CoercionError>>;
 /// The state for checking the elements of a list, map or struct.
 struct Parts<'a> {
     walker: Walker<'a>,
-    /// If the length was unknown at the start, the collection's walker and the length check to run at the end.
+    /// If the length was unknown at the start, this holds the collection's walker and the length check to run at the
+    /// end.
     uncounted: Option<(Walker<'a>, Count)>,
     /// The number of elements seen so far.
     n: usize,

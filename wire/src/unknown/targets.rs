@@ -8,7 +8,7 @@ use crate::names::{self, has, words};
 use crate::{Endpoint, Kind};
 use serde_json::Value;
 
-/// A field whose name ends in one of these words is a target or a guard on every endpoint.
+/// On every endpoint, a field whose name ends in one of these words is a target or a precondition, such as `version`.
 const TARGETS: &str = "id key path project table index query prefix topic channel group player namespace bucket \
     collection folder filter parent purpose upload location region category date version match";
 /// On an endpoint that reads stored data, every field is a filter except those that only shape the reply.
@@ -21,7 +21,7 @@ const TRACING: &str = "request req trace span correlation client idempotency tra
     external reference ref device app session";
 /// Words for a query, which callers also send to listings that have only specific filters.
 const QUERIES: &str = "query q filter where search";
-/// Words for "the thing itself", which callers put before `id` or use instead of it.
+/// Generic words for the object that a call acts on. Callers put them before `id` or use them instead of it.
 const THINGS: &str = "account record entity item doc document object row entry target job link message";
 /// Unknown objects with these names hold the caller's own data, and not misplaced fields of the request.
 const ANNOTATIONS: &str = "metadata meta context extra trace debug client";

@@ -39,7 +39,7 @@ pub fn run(wanted: &[String]) -> Result<()> {
         make(&dir).with_context(|| format!("data set {name}"))?;
     }
     eprintln!(
-        "data: done. Versions changed? Then say so in the NOTICE beside the files, and look at `git diff --stat`"
+        "data: done. If a version changed, update the NOTICE beside the files. Check `git diff --stat`"
     );
     Ok(())
 }

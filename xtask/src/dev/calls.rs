@@ -64,7 +64,7 @@ pub fn make(profile: Profile, http: SocketAddr, listen: SocketAddr, folder: Fold
         if output.status.code() != Some(call.exit) {
             wrong.push(format!("`{line}` ended with {}, not {}", output.status, call.exit));
         } else if folder == Folder::Fresh && !said.contains(call.says) {
-            wrong.push(format!("`{line}` did not say {:?}", call.says));
+            wrong.push(format!("`{line}` did not print {:?}", call.says));
         }
     }
     if !wrong.is_empty() {

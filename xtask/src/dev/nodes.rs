@@ -27,7 +27,7 @@ pub fn command(node: &Path, count: u16, data: &Path, http: SocketAddr, listen: S
         for (flag, first) in [("--http", http), ("--listen", listen)] {
             let address = successive(first, nth)?;
             if let Err(error) = TcpListener::bind(address) {
-                bail!("{address} cannot be listened on ({error}): stop what holds it, or choose another with {flag}");
+                bail!("cannot listen on {address} ({error}): free the port, or choose another address with {flag}");
             }
         }
     }
@@ -135,7 +135,7 @@ fn wait<T>(limit: Duration, mut ask: impl FnMut() -> Result<Option<T>>) -> Resul
         if started.elapsed() > limit {
             return Ok(None);
         }
-        // tidy: sleep because neither a port nor another process's exit tells us when it is ready
+        // tidy: sleep because nothing notifies us when a port opens or another process exits
         std::thread::sleep(POLL);
     }
 }

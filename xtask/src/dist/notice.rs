@@ -21,7 +21,7 @@ pub fn text() -> Result<String> {
             ["name", "version", "license", "manifest_path"].map(|field| package[field].as_str().unwrap_or_default());
         if linked.contains(&format!("|{name} v{version} ")) {
             writeln!(notice, "    {name} {version}: {licence}")?;
-            for text in licences(Path::new(manifest).parent().context("a manifest lies in a folder")?, DEPTH)? {
+            for text in licences(Path::new(manifest).parent().context("the manifest has no parent folder")?, DEPTH)? {
                 texts.entry(text).or_default().push(name);
             }
         }

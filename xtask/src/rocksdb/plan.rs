@@ -98,7 +98,7 @@ fn cpu_flags() -> &'static [&'static str] {
 fn locate(metadata: &Value, name: &str) -> Result<(String, PathBuf)> {
     let packages = metadata["packages"].as_array().context("cargo metadata without packages")?;
     let Some(found) = packages.iter().find(|package| package["name"] == name) else {
-        bail!("Cargo.lock has no {name}: was rocksdb's feature lz4 dropped? Then xtask/src/rocksdb/plan.rs must follow")
+        bail!("Cargo.lock has no {name}: if rocksdb's feature lz4 was dropped, update xtask/src/rocksdb/plan.rs")
     };
     let manifest = found["manifest_path"].as_str().context("a package without a manifest")?;
     let dir = Path::new(manifest).parent().context("a manifest without a folder")?;

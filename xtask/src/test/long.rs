@@ -50,7 +50,7 @@ pub fn upgrade() -> Result<()> {
     run_within(15, &mut drill::command(&["upgrade".into()])?)
 }
 
-/// Runs a cluster through 40 days of shifted clock. It runs alone, because it compares CPU times.
+/// Runs a cluster through 40 simulated days. No other test runs at the same time, because this one compares CPU times.
 pub fn forty_days() -> Result<()> {
     nextest::run(&cargo::build(Profile::Dev, "commons")?, &["--test", "full", "--no-capture"], &[FORTY_DAYS])
 }
@@ -61,7 +61,7 @@ pub fn release_tests() -> Result<()> {
     nextest::run(&cargo::build(Profile::Release, "commons")?, targets.as_flattened(), &["--skip", FORTY_DAYS])
 }
 
-/// Loads a million records, checks the rows that a page examines, and moves the replica under load.
+/// Loads a million records, checks how many rows a query reads for one page, and moves the replica under load.
 pub fn large_database() -> Result<()> {
     bench::measure(["dbsize", "--keys", "1000000", "--busy"].map(String::from).into(), Vec::new())
 }

@@ -25,7 +25,8 @@ pub fn run(names: &[String]) -> Result<()> {
     if names.is_empty() || names.iter().any(|name| name == "db") { result.and(json_schema_suite()) } else { result }
 }
 
-/// The suite has values other than records, so it is a unit test of `db`'s validator.
+/// Runs the official JSON Schema test suite. Not all of its values are records, so it runs as a unit test of `db`'s
+/// validator and not against a node.
 fn json_schema_suite() -> Result<()> {
     let inputs = std::env::var_os("COMMONS_TEST_INPUTS").map(std::path::absolute).transpose()?;
     let Some(inputs) = inputs.filter(|inputs| inputs.join(SCHEMA_SUITE).exists()) else {

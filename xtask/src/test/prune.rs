@@ -1,7 +1,7 @@
-//! Deletes what cargo leaves in the target directory and no later standard run needs.
+//! Deletes the files in cargo's target directory that no later standard test run needs.
 //!
 //! Cargo never deletes anything. Each new version, lock file or set of features leaves another copy of every test
-//! program, of up to 350 MB, and another incremental cache of every crate. Cargo rebuilds whatever it misses.
+//! program, of up to 350 MB, and another incremental cache of every crate. Cargo rebuilds anything that is missing.
 
 use crate::cargo::{self, Profile};
 use crate::{paths, process};

@@ -27,7 +27,8 @@ pub fn fmt() -> Result<()> {
 }
 
 pub fn clippy() -> Result<()> {
-    // `--all-targets` leaves out test targets with `test = false`, and makes cargo ignore `--test`, which selects them.
+    // Clippy runs twice. `--all-targets` omits test targets with `test = false`, and cargo ignores `--test`, which
+    // would select them, if both flags are given.
     let check = |targets: &[&str]| {
         let args = [&["clippy", "--workspace", "--keep-going"], targets, &["--", "-D", "warnings"]].concat();
         run_within(30, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
@@ -94,7 +95,7 @@ pub fn released() -> Result<()> {
     run_within(20, Command::new("python3").arg("tests/released/check.py").arg(node).current_dir(paths::root()))
 }
 
-/// Runs seeds of the consensus simulation. The tests of `simulations` run seeds of the other simulations.
+/// Runs the consensus simulation with 200 seeds. The other simulations are run by the tests of `simulations`.
 pub fn simulate() -> Result<()> {
     run_within(10, programs::simulator(Profile::Dev)?.args(["--world", "consensus", "--seeds", "200"]))
 }

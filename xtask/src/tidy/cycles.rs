@@ -34,7 +34,8 @@ pub fn between_modules(workspace: &Workspace) -> Vec<Finding> {
     findings
 }
 
-/// The files of each crate without its test modules, by the directory of its root. Excused crates are left out.
+/// The files of each crate without its test modules, by the directory of its root. A crate whose root file exempts it
+/// from this rule is left out.
 fn crates(workspace: &Workspace) -> BTreeMap<&str, Vec<Source<'_>>> {
     let roots: BTreeMap<&str, &File> = workspace.rust().filter_map(|file| Some((root_dir(file)?, file))).collect();
     let mut crates: BTreeMap<&str, Vec<Source>> = BTreeMap::new();

@@ -53,7 +53,7 @@ fn lines(
 }
 
 pub fn unfinished(workspace: &Workspace) -> Vec<Finding> {
-    let what = "unfinished: finish it, or answer with a typed error that says so";
+    let what = "unfinished code: finish it, or return a typed error that says it is not implemented";
     lines(
         workspace,
         "unfinished",
@@ -64,7 +64,7 @@ pub fn unfinished(workspace: &Workspace) -> Vec<Finding> {
 }
 
 pub fn sleeps(workspace: &Workspace) -> Vec<Finding> {
-    let what = "a sleep hides a race: wait for the thing itself, or say `// tidy: sleep because …`";
+    let what = "a sleep hides a race: wait for the condition instead, or add `// tidy: sleep because …`";
     // `clock.sleep(…)` is the injected clock; `fn sleep(` defines one.
     let sleeps = |line: &Line| {
         line.says("thread::sleep")
@@ -76,7 +76,7 @@ pub fn sleeps(workspace: &Workspace) -> Vec<Finding> {
 }
 
 pub fn hash_order(workspace: &Workspace) -> Vec<Finding> {
-    let what = "std's hash order differs in each run: BTreeMap or BTreeSet, or say `// tidy: order because …`";
+    let what = "std's hash order differs in each run: use BTreeMap or BTreeSet, or add `// tidy: order because …`";
     lines(
         workspace,
         "order",
@@ -87,7 +87,7 @@ pub fn hash_order(workspace: &Workspace) -> Vec<Finding> {
 }
 
 pub fn outside_world(workspace: &Workspace) -> Vec<Finding> {
-    let what = "clock, disk, network, threads and randomness must be arguments here, or simulations cannot replay";
+    let what = "inject the clock, disk, network, threads and randomness, so that simulations can replay this code";
     let pure = |file: &File| PURE.iter().any(|prefix| file.path.starts_with(prefix)) && file.path.contains("/src/");
     lines(workspace, "outside", what, pure, |line| !line.test && OUTSIDE.iter().any(|word| line.says(word)))
 }
@@ -115,7 +115,7 @@ pub fn biased_select(workspace: &Workspace) -> Vec<Finding> {
 pub fn named_only_at_home(workspace: &Workspace) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (name, layer, home) in WRAPPED {
-        let what = format!("only {home} names {name}: wrap what you need there");
+        let what = format!("only {home} may use {name}: add a wrapper there");
         let elsewhere = |file: &File| file.path.starts_with(layer) && !file.path.starts_with(home);
         let path = format!("{name}::");
         findings.extend(lines(workspace, "home", &what, elsewhere, |line| {
@@ -135,7 +135,7 @@ pub fn length(workspace: &Workspace) -> Vec<Finding> {
         Finding::new(
             &file.path,
             count,
-            format!("{count} lines, more than {LINES_MAX}: split it by meaning, or say `// tidy: long because …`"),
+            format!("{count} lines, more than {LINES_MAX}: split it by topic, or add `// tidy: long because …`"),
         )
     };
     workspace.rust().filter(long).map(what).collect()

@@ -41,7 +41,7 @@ impl Curves {
         Ok(Curves { curves: BTreeMap::new(), cpu_ms: total(cluster, cpu_ms)? })
     }
 
-    /// Adds a day to each curve. Sizes are the means of the nodes, and the CPU time is their sum.
+    /// Adds one day's value to each curve. Sizes are averaged over the nodes, and CPU time is summed over them.
     pub async fn measure(&mut self, cluster: &Cluster, shop: &Shop, calls: u64) -> Result<()> {
         let mean = |of: &dyn Fn(&Node) -> Result<f64>| total(cluster, of).map(|sum| sum / cluster.nodes.len() as f64);
         let is_blob = |path: &Path| path.extension().is_some_and(|extension| extension == "blob");

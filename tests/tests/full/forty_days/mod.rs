@@ -1,5 +1,5 @@
-//! Runs a shop on three nodes for 40 days of shifted clock. Its live data is constant from the second week on, so the
-//! disk space, the memory and the CPU time per call must level off.
+//! Runs a shop on three nodes for 40 simulated days. Its live data is constant from the second week on, so the disk
+//! space, the memory and the CPU time per call must level off.
 //!
 //! Each day has the same calls, and then the clocks jump by a day. The nodes are never restarted, so leaks add up.
 

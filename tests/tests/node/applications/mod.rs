@@ -1,14 +1,15 @@
-//! Checks that `commons test` finds the bugs that are planted in `tests/applications`, and what the object `t` does.
-//! The `full` tests run the correct applications under many more seeds.
+//! Checks that `commons test` finds the bugs that are planted in `tests/applications`, and tests the helper object `t`
+//! that it passes to each test. The `full` tests run the correct applications under many more seeds.
 
 use anyhow::{Context, Result, ensure};
 use tests::applications::{check_examples_pass, check_passes, corrected, path, results, run};
 
 const SEEDS: u32 = 5;
-/// The project whose tests use every member of `t`.
+/// The project whose tests use every member of the helper object `t`.
 const HARNESS: &str = "tests/tests/node/applications/harness";
 
-/// `causes` are what the timeline must show, so that the test has failed because of the planted bug.
+/// Checks that the project `name` fails with `message`, and passes once it is corrected. The failure's timeline must
+/// show `causes` in order, which proves that the planted bug caused it.
 fn check_finds(name: &str, message: &str, causes: &[&str]) -> Result<()> {
     let project = path("tests/applications").join(name);
     let found = results(&project, &["--seeds", "200"])?.remove(0);
@@ -60,7 +61,7 @@ fn the_examples_pass_their_tests() -> Result<()> {
 }
 
 #[test]
-fn the_members_of_t_work_as_the_guide_says() -> Result<()> {
+fn the_test_helper_object_works_as_the_guide_says() -> Result<()> {
     for result in results(&path(HARNESS), &["passing.test.js", "--seeds", "2"])? {
         ensure!(result["failure"].is_null(), "{result:#}");
     }

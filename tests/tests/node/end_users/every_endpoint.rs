@@ -37,7 +37,7 @@ const PIXEL: &str = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mN
 const FILE: &str = "private/victim/a.png";
 const TEAM_FILE: &str = "teams/victim/a.png";
 
-/// A class whose open methods serve only the user who is named by the key.
+/// An actor class. End users may call its `open` methods only on the actor whose key is their own user id.
 const DIARY: &str = "export class Diary {
   static open = ['read', 'watch'];
   watch() { if (this.user.id !== this.key) throw new Refusal('not_yours'); return true; }
@@ -169,7 +169,7 @@ fn values(endpoint: &Endpoint, field: &str) -> Vec<Value> {
         "database" => vec![json!("app")],
         "group_by" => vec![json!([]), json!(["text"])],
         "writes" if endpoint.name == "Transact" => transaction_writes(),
-        // These checks hold only if the victim's records are hidden.
+        // These transaction preconditions hold only if the victim's records are hidden from the caller.
         "checks" => vec![
             json!([]),
             json!([{"table": "ruled", "id": "victim", "version": 0}]),

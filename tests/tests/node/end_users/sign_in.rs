@@ -1,4 +1,5 @@
-//! Tests guests, magic links and imports where they meet rules, retries, a restart and a restored export.
+//! Tests guests, magic links and imported users in combination with access rules, retries, a restart and a restored
+//! export.
 
 use super::{PASSWORD, call, node, page, reason, with_token};
 use anyhow::{Context, Result};
@@ -31,7 +32,7 @@ async fn texts(user: &Http) -> Result<Vec<Value>> {
 }
 
 #[tokio::test]
-async fn a_guest_keeps_their_records_and_gets_what_is_shared_with_an_address_only_by_proving_it() -> Result<()> {
+async fn a_guest_keeps_their_records_and_sees_shared_ones_only_after_verifying_their_email() -> Result<()> {
     let mut node = node().await?;
     let operator = node.caller();
     let rules = json!({"read": "owner == $user or shared == $user.email", "create": "owner == $user"});

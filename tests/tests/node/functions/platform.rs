@@ -1,10 +1,10 @@
-//! Tests the web platform that scripts have, and TypeScript's namespaces.
+//! Tests the web platform APIs that scripts can use, and TypeScript's namespaces.
 
 use super::node;
 use anyhow::Result;
 use serde_json::{Value, json};
 
-/// Each of these must throw an error that says so, because an answer would be wrong.
+/// Each of these calls must throw a "not supported" error, because any result that it returned would be wrong.
 const UNSUPPORTED: &str = r#"
 const now = new Date();
 exports.attempt = () => Promise.all([
@@ -20,7 +20,7 @@ exports.attempt = () => Promise.all([
     () => crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "secp256k1" }, true, ["sign"]),
 ].map((work) => Promise.resolve().then(work).then(String, String))).then((errors) => ({ errors }))"#;
 
-/// The standards refuse each step of this script, but releases ran it.
+/// This script uses the web APIs in ways that the standards forbid. Earlier releases ran it, so it must keep working.
 const RELEASED: &str = r#"export default { async fetch(request) {
     const key = await crypto.subtle.importKey("raw", new Uint8Array(1), { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
     const isValid = await crypto.subtle.verify("HMAC", key, await crypto.subtle.sign("HMAC", key, request.body), request.body);
@@ -50,7 +50,7 @@ export const spaces = () => {
 }";
 
 #[tokio::test]
-async fn scripts_get_the_answers_of_nodejs_or_an_error() -> Result<()> {
+async fn platform_apis_give_the_same_results_as_nodejs_or_throw() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     http.deploy("observe", include_str!("platform.js"), json!({})).await?;

@@ -110,7 +110,8 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     assert!(later.iter().zip(&first).all(|(later, first)| later != first), "{later:?}");
     assert_eq!(balance(&owner, "").await?, "93");
 
-    // A request id whose reply has expired does not overwrite the record that it created.
+    // Reusing a request id after its stored reply has expired does not overwrite the record that the first call
+    // created.
     for (create, field, list) in CREATES {
         let path = format!("/v1/{create}");
         let error = owner.call_once(&path, &json!({ field: "replacement" }), create).await?.json()?;

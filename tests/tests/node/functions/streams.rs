@@ -1,4 +1,5 @@
-//! Tests streamed bodies, `commons.stream`, the options of `fetch`, and responses that leave before the function ends.
+//! Tests streamed bodies, `commons.stream`, the options of `fetch`, and responses that are sent before the function
+//! ends.
 
 use super::{SOON, assert_error, node};
 use anyhow::{Context, Result};
@@ -31,7 +32,7 @@ async fn publish(http: &Http, topic: &str, n: u32) -> Result<()> {
 }
 
 #[tokio::test]
-async fn bodies_are_relayed_as_they_arrive_in_less_memory_than_they_have() -> Result<()> {
+async fn bodies_are_relayed_as_they_arrive_and_may_exceed_the_memory_limit() -> Result<()> {
     let (node, other) = tokio::try_join!(node(), node())?;
     tokio::try_join!(deploy(&node, &other, json!({"memory": 16})), deploy(&other, &other, json!({"memory": 16})))?;
     let http = node.caller();
@@ -59,7 +60,7 @@ async fn bodies_are_relayed_as_they_arrive_in_less_memory_than_they_have() -> Re
     http.invoke("flow", json!({"route": "unawaited"})).await?;
     assert_eq!(other.caller().call("/v1/cache/Get", &json!({"key": "fetches"})).await?.done()?["value"], "20");
 
-    // A retried upload is recognised by its start, however it is framed.
+    // A retried upload is recognised by the start of its body, with or without chunked encoding.
     let upload = "a".repeat(2 << 20);
     let head = "PUT /fn/flow/counted HTTP/1.1\r\nHost: a\r\nConnection: close\r\nIdempotency-Key: k\r\n";
     let whole = |body: &str| format!("{head}Content-Length: {}\r\n\r\n{body}", body.len());
@@ -71,7 +72,7 @@ async fn bodies_are_relayed_as_they_arrive_in_less_memory_than_they_have() -> Re
 }
 
 #[tokio::test]
-async fn the_limits_hold_for_streams_and_a_failed_one_is_cut_off() -> Result<()> {
+async fn limits_apply_to_streams_and_a_failed_stream_is_aborted() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     deploy(&node, &node, json!({"memory": 16})).await?;
@@ -99,7 +100,7 @@ async fn the_limits_hold_for_streams_and_a_failed_one_is_cut_off() -> Result<()>
 }
 
 #[tokio::test]
-async fn a_response_leaves_early_only_with_the_option_and_only_a_whole_one_is_stored() -> Result<()> {
+async fn only_respond_early_sends_a_response_early_and_streamed_responses_are_not_stored() -> Result<()> {
     let node = node().await?;
     let (http, none) = (node.caller(), json!({}));
     assert_eq!(deploy(&node, &node, json!({"respond_early": true})).await?["respond_early"], true);
@@ -110,7 +111,8 @@ async fn a_response_leaves_early_only_with_the_option_and_only_a_whole_one_is_st
     let ticket = async || http.call_once("/fn/flow/ticket", &none, "two").await?.done();
     assert_ne!(ticket().await?, ticket().await?);
 
-    // `Call` waits with the option, and the public URL without it.
+    // `function.Call` waits for the function to end even with `respond_early`. The public URL waits once that option is
+    // turned off.
     let call = json!({"name": "flow", "request": {"route": "later"}});
     for (path, body, runs) in [("/v1/function/Call", &call, 2), ("/fn/flow/later", &none, 3)] {
         http.call("/v1/cache/Delete", &json!({"key": "waiting"})).await?.done()?;
@@ -153,7 +155,7 @@ async fn a_handler_with_req_and_res_gets_whole_bodies_and_its_status_reaches_the
 }
 
 #[tokio::test]
-async fn a_slow_top_level_shares_nothing_between_calls_and_traces_name_the_sources() -> Result<()> {
+async fn slow_top_level_code_shares_no_state_between_calls_and_stack_traces_use_source_maps() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     let set = async |value: &str| http.call("/v1/secret/Set", &json!({"key": "k", "value": value})).await?.done();

@@ -1,4 +1,4 @@
-//! Tests `commons.transaction`, whose code the JavaScript client shares.
+//! Tests `commons.transaction`, which shares its code with the JavaScript client.
 
 use super::{assert_error, node};
 use anyhow::Result;
@@ -29,7 +29,7 @@ async fn a_transaction_runs_again_after_a_conflict_and_never_commits_twice() -> 
         let request = json!({"table": "inn/guests", "query": format!("room == {room}")});
         anyhow::Ok(inn.call("/v1/db/Count", &request).await?.done()?["count"].take())
     };
-    // An error that comes from an outdated read is not the transaction's result.
+    // If the callback throws after an outdated read, the transaction runs again instead of returning that error.
     for request in [json!({"room": 1}), json!({"room": 2, "throws_at": 0})] {
         assert_eq!(inn.invoke("book", request).await?, json!({"attempts": 2, "seen": 1}));
     }

@@ -5,10 +5,10 @@ use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 
 #[tokio::test]
-async fn each_workflow_ends_as_its_table_says() -> Result<()> {
+async fn each_workflow_ends_with_its_expected_result() -> Result<()> {
     let (node, carrier) = (node().await?, TcpListener::bind("127.0.0.1:0").await?);
     let env_vars = json!({ "CARRIER": format!("http://{}/", carrier.local_addr()?) });
-    // The carrier reads each request, and closes its connection without an answer.
+    // `carrier` is a mock HTTP server that reads each request and closes the connection without answering.
     tokio::spawn(async move {
         while let Ok((mut connection, _)) = carrier.accept().await {
             let _ = connection.read(&mut [0; 4096]).await;

@@ -1,4 +1,4 @@
-//! An app gets the addresses and the token that are valid in its account.
+//! Tests that a push gives an app the URLs and the publishable token that are valid in the app's account.
 
 use super::*;
 
@@ -12,7 +12,8 @@ async fn an_app_gets_only_real_addresses_and_a_token_of_its_own_account() -> Res
     project.write("site/index.html", "<h1>Shop</h1>")?;
     project.done("push")?;
 
-    // A token without the scope `account` can push, unless the note was copied from another account.
+    // A push records the app's publishable token in a secret, called a note. A token without the scope `account` can
+    // push, unless that note was copied from another account.
     let weak = Project { http: node.caller().new_token("staging", &["*"]).await?, ..project.clone() };
     assert_eq!(weak.done("push")?, "");
     let key = project.call("secret.List", json!({})).await?["keys"][0].take();

@@ -42,7 +42,7 @@ async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeati
         assert_has(&other.refused("push")?, &["the project \"a\" has run 10-fails", "2 mistakes"]);
     }
 
-    // Neither an edit nor a new name of the project runs a migration again.
+    // Neither editing a migration nor renaming the project makes the migration run again.
     project.write("commons.toml", "name = \"b\"")?;
     assert_eq!(project.done("push")?, "");
     project.write("migrations/9-steps.js", credit(1000, ""))?;

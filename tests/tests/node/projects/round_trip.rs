@@ -1,4 +1,4 @@
-//! What is pushed can be pulled, and pushed elsewhere.
+//! Tests that a pushed project can be pulled and then pushed to another account.
 
 use super::*;
 use std::process::Stdio;
@@ -17,7 +17,8 @@ fn contents(folder: &std::path::Path) -> Result<Vec<(PathBuf, Vec<u8>)>> {
     all.map(|(path, content)| Ok((path.strip_prefix(folder)?.into(), content))).collect()
 }
 
-/// Returns the version of each secret, and so of each note, and those of the deployments.
+/// Returns the number of tokens, and the versions of the secrets and deployments. The secrets include those in which a
+/// push records what it has done.
 async fn versions(project: &Project) -> Result<Vec<Value>> {
     let mut versions =
         vec![project.call("account.ListTokens", json!({})).await?["tokens"].as_array().map(Vec::len).into()];
@@ -38,7 +39,7 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
             project.call("secret.Set", json!({ "key": key, "value": value })).await?;
         }
     }
-    // Notepad saves a file like this.
+    // Use a byte order mark and CRLF line endings, as Notepad does.
     first.write("commons.toml", format!("\u{feff}{}", include_str!("everything.toml").replace('\n', "\r\n")))?;
     first.write("greet.ts", "export default (): object => ({ text: process.env.GREETING })")?;
     first.write("counter.js", "export class Counter { state = { n: 0 }; add() { return ++this.state.n } }")?;
@@ -87,7 +88,7 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
     assert_eq!(page.call("/v1/db/Read", &json!({ "table": "logs" })).await?.code, 200);
     assert_eq!(page.call("/v1/secret/List", &json!({})).await?.code, 403);
 
-    // A secret that the push has handed to a service must be handed over again when it changes.
+    // When a secret changes, the next push must update the entries whose services were given its old value.
     second.call("secret.Set", json!({ "key": "bearer", "value": "Bearer other" })).await?;
     let pushed = second.done("push")?;
     assert_has(&pushed, &["update providers.github", "update schedules.yearly"]);
@@ -96,7 +97,7 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
 }
 
 #[tokio::test]
-async fn a_pull_only_names_the_values_that_may_be_secret() -> Result<()> {
+async fn a_pull_writes_references_instead_of_values_that_may_be_secret() -> Result<()> {
     let node = node().await?;
     let (first, second) = (Project::new(&node, "first").await?, Project::new(&node, "second").await?);
     first
@@ -119,7 +120,8 @@ async fn a_pull_only_names_the_values_that_may_be_secret() -> Result<()> {
     let names = ["functions/pay/KEY", "schedules/job/callback", "providers/github/client_secret"];
     assert_has(&elsewhere.refused("push")?, &names);
 
-    // The function keeps its value through a change. The provider and the job would lose theirs, so they are refused.
+    // The function keeps its secret value when it is updated. The provider and the job would lose theirs, so changes to
+    // them are refused.
     first.write("commons.toml", text.replace("[functions.pay]", "[functions.pay]\ntimeout = 3"))?;
     assert_eq!(first.done("push")?.split(" http").next(), Some("update functions.pay"));
     assert_eq!(first.call("function.Call", json!({ "name": "pay" })).await?["response"]["key"], "hidden");
@@ -133,7 +135,7 @@ async fn a_pull_only_names_the_values_that_may_be_secret() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_watch_follows_edits_past_a_mistake_and_runs_no_migration() -> Result<()> {
+async fn watch_mode_keeps_pushing_edits_after_an_error_and_runs_no_migration() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "watched").await?;
     project.done("init")?;

@@ -1,4 +1,4 @@
-//! What a push must not change or remove.
+//! Tests what `commons push` must not change or remove.
 
 use super::*;
 
@@ -55,7 +55,7 @@ async fn every_mistake_is_named_by_its_line_before_anything_changes() -> Result<
         assert_has(&whole.refused("push")?, &["would publish the whole project"]);
     }
 
-    // A token that could make only the first change makes none.
+    // If the token's scopes allow only the first of two changes, the push makes neither.
     let weak = node.caller().new_token("mistaken", &["db", "secret", "space:read"]).await?;
     let weak = Project { http: weak, ..project.beside("weak") };
     weak.write("commons.toml", "[tables.fine]\n[files.\"a/\"]\nread = \"anybody\"")?;
@@ -93,7 +93,7 @@ callback = "http://127.0.0.1:9/"
 "#;
 
 #[tokio::test]
-async fn only_prune_removes_and_only_what_the_project_pushed_and_never_data() -> Result<()> {
+async fn removal_needs_prune_and_spares_data_and_entries_that_the_project_did_not_push() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "pruned").await?;
     let other = project.beside("other");
@@ -148,7 +148,8 @@ async fn only_prune_removes_and_only_what_the_project_pushed_and_never_data() ->
     assert!(again.starts_with("keep topics.jobs.groups.busy") && !again.contains("remove "), "{again}");
     assert_eq!(other.done("push --prune")?, "");
 
-    // A pulled file also names a program's database. Pushing it unchanged does not make it the project's.
+    // A pulled `commons.toml` also lists databases that a program created. Pushing such an entry unchanged does not
+    // make the project its owner.
     project.call("db.SetSchema", json!({ "database": "tenant", "tables": { "t": {} } })).await?;
     project.write("commons.toml", "name = \"third\"\n[databases.tenant.tables.t]")?;
     assert_eq!(project.done("push")?, "");
@@ -159,7 +160,7 @@ async fn only_prune_removes_and_only_what_the_project_pushed_and_never_data() ->
 }
 
 #[tokio::test]
-async fn a_push_undoes_changes_by_hand_and_reports_an_index_that_fails() -> Result<()> {
+async fn a_push_undoes_manual_changes_and_reports_an_index_that_cannot_be_built() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "drifted").await?;
     project.write("code.js", "export default () => ({})")?;

@@ -12,8 +12,8 @@ use service_support_guest::http::HttpResponse;
 use std::sync::Arc;
 use wasmtime::{AsContextMut, Caller, Instance, Linker, Memory, Result, bail, format_err};
 
-/// The operations whose result depends only on their arguments or on the environment variables. A top level that uses any
-/// other runs again for each call.
+/// The operations whose result depends only on their arguments or on the environment variables. If a script's top-level
+/// code uses any other operation, it gets no snapshot and runs again for each call.
 const REPEATABLE: [&str; 8] = ["env", "encode", "decode", "encoding", "url", "crypto", "zone", "locale"];
 /// The maximum number of random bytes in one call, as in the Web Crypto standard.
 const RANDOM_BYTES_MAX: usize = 65_536;
@@ -69,7 +69,7 @@ pub enum Returned {
 }
 
 impl Session {
-    /// Returns the session of the same instance without anything of a call.
+    /// Returns a session for the same instance, without the state of the last call.
     pub fn cleared(&self) -> Session {
         Session { instance: self.instance, scratch: self.scratch, entries: self.entries, ..Session::default() }
     }

@@ -10,9 +10,10 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use wasmtime::{Result, Store, Val};
 
-/// The most instances that are kept.
+/// The maximum number of idle instances.
 const IDLE_MAX: usize = 16;
-/// A reset may have to compare the whole memory, so for a larger one it can be slower than a new instance.
+/// An instance with more memory than this is not reused. A reset may have to compare the whole memory with the
+/// snapshot, which can then be slower than creating a new instance.
 const MEMORY_BYTES_MAX: usize = 8 << 20;
 
 /// The idle instances, oldest first.

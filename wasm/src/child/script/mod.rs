@@ -31,13 +31,15 @@ use wasmtime::{AsContextMut, InstancePre, Memory, Module, Result, Store, ensure,
 /// How much of its 1 MiB stack QuickJS lets a script use.
 const STACK_BYTES: u32 = 512 << 10;
 const FULFILLED: u32 = 1;
-/// How much a call may allocate before QuickJS first looks for cycles, which makes it copy the whole snapshot.
+/// How much a call may allocate before QuickJS first collects reference cycles. A collection causes the whole
+/// copy-on-write snapshot to be copied.
 const GC_AFTER_BYTES: u32 = 4 << 20;
-/// The free memory in a snapshot. An instance whose memory need not grow can be used again.
+/// The free heap space to include in a snapshot, because an instance can be reused only if its memory has not grown.
 const ROOM_BYTES: u32 = 256 << 10;
-/// A top level that is quicker than this is not worth a snapshot.
+/// A script whose top-level code runs faster than this is not worth a snapshot.
 const SNAPSHOT_FROM: Duration = Duration::from_micros(500);
-/// The same for the first run of a script, which page faults slow down. Taking a snapshot takes about this long.
+/// The threshold for a snapshot on a script's first run, which page faults slow down. Taking a snapshot takes about
+/// this long.
 const FIRST_SNAPSHOT_FROM: Duration = Duration::from_millis(10);
 /// What is put before a CommonJS script.
 const WRAPPER: &str = "(function (exports, module, require) {";
@@ -56,7 +58,7 @@ pub struct QuickJs {
 /// A compiled script.
 pub struct Script {
     quickjs: Arc<QuickJs>,
-    /// Its key among the top levels.
+    /// The script's key in the caches of snapshots and idle instances.
     id: u64,
     bytecode: Vec<u8>,
     source_map: Option<Arc<SourceMap>>,
@@ -197,8 +199,8 @@ impl Script {
         })
     }
 
-    /// Runs the top level as far as it gets without waiting, and keeps the result if it would be the same each time. The
-    /// instance has not seen the request yet.
+    /// Runs the script's top-level code as far as it gets without waiting, and takes a snapshot if the code is slow and
+    /// its result would be the same each time. The instance has not seen the request yet.
     fn run_top_level(&self, vm: &mut Vm) -> Result<()> {
         let started = Instant::now();
         let evaluated = vm.value_from("qjs_eval_bytecode", &self.bytecode)?;
@@ -211,7 +213,7 @@ impl Script {
             return Ok(());
         }
         prepare_for_snapshot(vm)?;
-        // Without a snapshot, later calls are only slower.
+        // A failure to take the snapshot is ignored, because it only makes later calls slower.
         if let Ok(snapshot) = Snapshot::of(vm.memory().0) {
             let session = &vm.store.data().extra;
             let env = session.invocation.as_ref().filter(|_| session.has_read_env).map(|one| one.env.clone());

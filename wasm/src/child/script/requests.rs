@@ -15,7 +15,7 @@ use wire::Bytes;
 
 type Pairs = Vec<(String, String)>;
 
-/// A request as the prelude writes it. The body, the JSON or the piece comes beside it.
+/// A request as the prelude encodes it. Its payload (an HTTP body, JSON or a chunk of a stream) is passed separately.
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Operation {
@@ -35,13 +35,13 @@ enum Operation {
 }
 
 pub struct Requests {
-    /// Each reply comes with the ticket that the prelude chose for its request.
+    /// Each reply comes with a ticket: the number by which the prelude identifies the request.
     sender: mpsc::Sender<(u32, Reply)>,
     replies: mpsc::Receiver<(u32, Reply)>,
     /// The number of requests whose replies the prelude has not yet taken.
     in_flight: usize,
     written_bytes: usize,
-    /// The requests of a script in lockstep that its next pause will carry.
+    /// Under the virtual clock of `commons test`, requests are collected here and sent when the script next pauses.
     unsent: Vec<(u32, lockstep::Request)>,
 }
 
@@ -123,7 +123,8 @@ impl Requests {
         Ok(Some(numbered))
     }
 
-    /// Works like [`Requests::receive`], but lets the host of a script in lockstep do the waiting.
+    /// Works like [`Requests::receive`] for a script under a virtual clock. The script pauses, and the host decides how
+    /// much time passes and which reply it gets.
     fn pause(&mut self, call: &Call, clock: &Simulated, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
         let pause = Pause { requests: std::mem::take(&mut self.unsent), timeout, logs: call.log.take() };
         self.send(call, 0, Request::Pause(pause))?;

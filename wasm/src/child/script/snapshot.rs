@@ -1,9 +1,9 @@
 //! Snapshots of QuickJS's memory, from which new instances start.
 //!
-//! Besides the prelude's, there is at most one for each script, taken after its top level. It is kept only if the top
-//! level saw neither the time, nor random bytes, nor anything outside its sandbox. If it read the environment variables,
-//! the snapshot serves only calls that have the very same ones, with their secrets resolved. A call therefore starts in
-//! exactly the state that it would have reached by itself.
+//! Besides the prelude's snapshot, there is at most one for each script, taken after the script's top-level code has
+//! run. It is kept only if that code did not read the time, random bytes or anything outside its sandbox. If the code
+//! read the environment variables, the snapshot serves only calls whose variables are identical once their secrets are
+//! resolved. A call therefore starts in exactly the state that it would have reached without the snapshot.
 
 use crate::child::page_map::{self, PAGE_BYTES};
 use crate::lock;
@@ -111,7 +111,8 @@ impl Default for TopLevels {
 
 impl TopLevels {
     pub const ONE_BYTES_MAX: usize = 32 << 20;
-    /// Snapshots take twice this with their files. Each has several mebibytes, so this also limits the open files.
+    /// The maximum total size of the snapshots. Each is also stored in a file, which doubles the space used. A snapshot
+    /// has several mebibytes, so this also limits the number of open files.
     const ALL_BYTES_MAX: usize = 192 << 20;
 
     pub fn new_id(&self) -> u64 {
@@ -142,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reset_leaves_nothing_of_a_call() {
+    fn a_reset_undoes_every_change_to_the_memory() {
         let mut memory = [vec![0; STACK_END], vec![7; WASM_PAGE_BYTES]].concat();
         let (snapshot, original) = (Snapshot::of(&memory).unwrap(), memory.clone());
         for at in [0, STACK_END - 1, STACK_END, original.len() - 1] {

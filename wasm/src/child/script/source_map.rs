@@ -6,11 +6,11 @@ use serde::Deserialize;
 use std::sync::OnceLock;
 
 const COMMENT: &str = "//# sourceMappingURL=data:application/json";
-/// Longer names of sources are not used, so that a text cannot grow without bound.
+/// Source file names longer than this are not used, so that a rewritten stack trace cannot grow without bound.
 const NAME_BYTES_MAX: usize = 256;
 
 pub struct SourceMap {
-    /// How the positions in the script begin, such as `function.js:`.
+    /// The text with which a position in the script begins in a stack trace, such as `function.js:`.
     prefix: String,
     /// How many columns the engine has put before the script's first line.
     shift: u32,

@@ -79,8 +79,8 @@ fn expand(key: &hkdf::Prk, info: &[u8], length: usize) -> Option<Vec<u8>> {
     Some(output)
 }
 
-/// Continues one block of PBKDF2 from its last HMAC and the XOR of all so far, and returns the new values of both.
-/// ring's own function cannot stop between iterations.
+/// Runs more PBKDF2 iterations on one block. It takes the last HMAC and the XOR of all HMACs so far, and returns the
+/// new values of both. ring's own function cannot stop between iterations.
 fn iterate(key: &hmac::Key, last: &[u8], sum: &[u8], iterations: usize) -> Option<Vec<u8>> {
     let length = key.algorithm().digest_algorithm().output_len();
     if iterations > ITERATIONS_MAX || sum.len() != length {
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn work_that_would_hold_the_thread_is_refused() {
+    fn work_that_would_block_the_thread_too_long_is_refused() {
         assert_eq!(run("pbkdf2", "SHA-256", ITERATIONS_MAX + 1, &[b"a", b"b", &[0; 32]]), None);
         assert_eq!(run("digest", "SHA-256", 0, &[&vec![0; INPUT_BYTES_MAX + 1]]), None);
         assert_eq!(run("hkdf", "SHA-256", 8000, &[b"a", b"b", &vec![0; 1 << 20]]), None);

@@ -64,7 +64,8 @@ fn signature(scheme: impl SignatureScheme, key: &Key, hashed: &[u8], given: &[u8
     }
 }
 
-/// Tests one candidate. The prelude searches, because the crate's own search cannot stop at the call's time limit.
+/// Tests whether one candidate is prime. The search loop is in the prelude, because the search of `crypto_primes`
+/// cannot stop at the call's time limit.
 pub fn is_prime(candidate: &[u8]) -> Option<bool> {
     Some(crypto_primes::is_prime(crypto_primes::Flavor::Any, &number(candidate, PRIME_BYTES_MAX)?))
 }
