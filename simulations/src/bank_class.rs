@@ -1,5 +1,5 @@
-//! The class of the actors' bank, as the engine's stand-in and the simulated workers run it. An account records in its
-//! state any promise that it sees broken.
+//! The actor class of a bank account. Both the mock script engine and the simulated workers run it. An account records
+//! in its state any violated guarantee that it observes.
 
 use crate::run::RunState;
 use sdk::Json;
@@ -17,7 +17,7 @@ pub const CLASS: &str = "Account";
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Account {
     pub balance: i64,
-    /// The number of the last message to each account, and from each sender.
+    /// The sequence number of the last message sent to each account. `received` has the same for each sender.
     sent: BTreeMap<String, u64>,
     received: BTreeMap<String, u64>,
     /// The calls to `wallet` that have no reply yet.
@@ -28,13 +28,13 @@ pub struct Account {
     pub old_code: Option<String>,
 }
 
-/// Answers a request to the engine. The script's text is the number of its version.
+/// Answers a request in place of the script engine. The script's source, `code`, is just its version number.
 pub async fn answer(run: &RunState, code: &[u8], request: Value) -> Result<HttpResponse, Failure> {
     let Ok(turn) = serde_json::from_value::<Turn>(request) else {
         let classes = json!([{"name": CLASS, "methods": [], "open": [], "state_version": 1}]);
         return Ok(HttpResponse::json(200, classes.to_string()));
     };
-    // A slow turn lets the runner on another node race with this one.
+    // Some turns are slow, so that a runner on another node has time to race with this one.
     let ms = if run.is_faulty() && run.between(0, 24) == 0 { run.between(0, 3000) } else { run.between(0, 20) };
     // tidy: sleep because running a script takes virtual time
     tokio::time::sleep(Duration::from_millis(ms)).await;

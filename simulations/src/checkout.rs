@@ -1,5 +1,5 @@
-//! A checkout workflow, as the engine's stand-in replays it. The script's text is the number of its version, and odd
-//! versions have one step more.
+//! A checkout workflow, which the mock script engine replays. The script's source is just its version number, and odd
+//! versions have one extra step.
 
 use crate::run::RunState;
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ pub fn carrier(order: &str) -> String {
     format!("https://carrier.example/{order}")
 }
 
-/// Answers a request to the engine.
+/// Answers a request in place of the script engine.
 pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host) -> Result<HttpResponse, Failure> {
     if request.is_null() {
         let workflows = json!([{"name": NAME, "methods": [], "open": [], "state_version": 1}]);
@@ -42,7 +42,8 @@ pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host
         };
         break;
     }
-    // A slow script lets its node be lost after a step's effect, or lets the runner on another node race with it.
+    // Sometimes delay the response. This leaves time for the node to crash after a step has taken effect, or for a
+    // runner on another node to race with this one.
     let ms = if run.is_faulty() && run.between(0, 2) == 0 { run.between(0, 2000) } else { run.between(0, 20) };
     // tidy: sleep because running a script takes virtual time
     tokio::time::sleep(Duration::from_millis(ms)).await;

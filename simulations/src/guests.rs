@@ -22,7 +22,7 @@ pub const PAY: &str = "pay";
 /// Reads the cache key [`COUNT`] and writes the next number, so a second attempt can write something else.
 pub const COUNT: &str = "count";
 
-/// Returns the resources of a node whose router will be in `router`.
+/// Returns a node's resources. `router` is where the node's router will be stored once it has started.
 pub fn resources(run_state: Arc<RunState>, router: Weak<OnceLock<Router>>, services: &[Service]) -> Resources {
     let (resources, endpoints) = (Resources::default(), services.iter().flat_map(Service::endpoints));
     let endpoints = endpoints.filter(|endpoint| ["cache", "wallet"].contains(&endpoint.service)).cloned().collect();

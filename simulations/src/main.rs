@@ -154,11 +154,11 @@ fn many(world: &World, threads: usize, from: u64, count: u64, time: Option<Durat
         loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
             let over = time.is_some_and(|time| began.elapsed() >= time);
-            if over || seed - from >= count || sum.lock().expect("no seed panics here").failed.len() >= FAILURES_MAX {
+            if over || seed - from >= count || sum.lock().expect("lock not poisoned").failed.len() >= FAILURES_MAX {
                 return;
             }
             let ran = (world.run)(seed, false);
-            let mut sum = sum.lock().expect("no seed panics here");
+            let mut sum = sum.lock().expect("lock not poisoned");
             match ran {
                 Ok(ran) => sum.count(seed, ran),
                 Err(why) => {
@@ -176,7 +176,7 @@ fn many(world: &World, threads: usize, from: u64, count: u64, time: Option<Durat
     std::thread::scope(|scope| {
         (0..threads).for_each(|_| drop(scope.spawn(work)));
     });
-    let mut sum = std::mem::take(&mut *sum.lock().expect("no seed panics here"));
+    let mut sum = std::mem::take(&mut *sum.lock().expect("lock not poisoned"));
     println!("{}: {}, hash of all traces {:016x}", world.name, sum.progress(from, began.elapsed()), sum.hash);
     println!("{} covered: {}", world.name, sum.covered);
     if sum.failed.is_empty() {

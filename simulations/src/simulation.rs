@@ -20,13 +20,13 @@ use std::time::Duration;
 ///     .clients(3, |run| async move {
 ///         let client = run.client("acme");
 ///         while run.goes_on() {
-///             // client.call(…).await, until the cluster has answered for certain
+///             // Call the service here. `client.call(…).await` retries until the outcome is known.
 ///             run.pause(50).await;
 ///         }
 ///         Ok(())
 ///     })
 ///     .invariant(|run| async move {
-///         // Asked while faults go on, and once more when all is quiet: Err(why) fails the test.
+///         // This runs during the faults, and once more after the clients end. Err(why) fails the test.
 ///         Ok(())
 ///     })
 ///     .seeds(20)
@@ -94,7 +94,7 @@ impl Simulation {
     /// prints its trace.
     pub fn check(self) {
         let asked = std::env::var("SEED").ok();
-        let only = asked.map(|seed| seed.parse::<u64>().unwrap_or_else(|_| panic!("SEED={seed} is no number")));
+        let only = asked.map(|seed| seed.parse::<u64>().unwrap_or_else(|_| panic!("SEED={seed} is not a number")));
         let (from, to) = only.map_or((0, self.seeds), |seed| (seed, seed + 1));
         let (mut calls, mut passed) = (0, Duration::ZERO);
         for seed in from..to {
@@ -106,10 +106,10 @@ impl Simulation {
                     passed += Duration::from_millis(report.virtual_ms);
                 }
                 Err(why) => {
-                    panic!("seed {seed}: {why}\n{plan:?}\nSEED={seed} runs this world alone and tells what happens")
+                    panic!("seed {seed}: {why}\n{plan:?}\nSet SEED={seed} to run only this seed and print its trace")
                 }
             }
         }
-        println!("{} worlds held: {calls} calls in {} virtual seconds", to - from, passed.as_secs());
+        println!("{} seeds passed: {calls} calls in {} virtual seconds", to - from, passed.as_secs());
     }
 }

@@ -16,14 +16,14 @@ use wire::ids::{ClusterId, Index, NodeId, ReplicaId, Term};
 const REPLICAS: usize = 64;
 const ENTRY: usize = 200;
 const ROUND: Duration = Duration::from_millis(2500);
-/// Entries a replica keeps behind its last one.
+/// The number of newest entries that a replica keeps when it purges its log.
 const KEPT: u64 = 2000;
 
 fn main() {
     let folder = std::env::args().nth(1).unwrap_or_else(|| "log-bench".to_owned());
     println!("folder {folder}, {ENTRY} B entries, {REPLICAS} replicas, medians of 3 rounds of {ROUND:?}");
     println!(
-        "entries a batch | k entries/s | append p50, p99, p99.9, max (µs) | entries a sync | bytes a payload byte, zeroing"
+        "entries / batch | k entries/s | append p50, p99, p99.9, max (µs) | entries / sync | bytes / payload byte, zeroing"
     );
     for entries in [1, 16, 64, 256] {
         let mut rounds: Vec<Round> = (0..3).map(|seed| round(&folder, entries, seed)).collect();
@@ -45,7 +45,7 @@ fn main() {
     let _ = std::fs::remove_dir_all(folder);
 }
 
-/// What a start costs: everything is read and verified. Warm: the kernel still has it in memory.
+/// Measures how long opening the log takes, which reads and verifies all of it. The files are still in the page cache.
 fn reopen(folder: &str) {
     let _ = std::fs::remove_dir_all(folder);
     let open = || {

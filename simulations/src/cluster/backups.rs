@@ -36,14 +36,15 @@ pub type ArchiveTask = Arc<dyn Fn(Agent, GroupHandle) -> BoxFuture<'static, ()> 
 /// How the nodes of a world take backups.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Mode {
-    /// Disables the optimizations that only help a backup's cut to succeed: no proposal is held back, followers claim
-    /// to lead, and the requests between nodes are delayed. Fewer cuts succeed then, but those must still be correct.
+    /// Disables the optimizations that only make a backup's consistent snapshot more likely to succeed: no proposal is
+    /// held back, followers claim to lead, and the requests between nodes are delayed. Fewer snapshots succeed then,
+    /// but those that do must still be correct.
     pub unaided: bool,
     pub mutant: Option<Mutant>,
 }
 
 impl Mode {
-    /// Creates a node's backup agent, and installs its gates in `groups`.
+    /// Creates a node's backup agent, and wraps each of `groups` in a `Gate`, with which it can hold back proposals.
     pub fn agent(
         self,
         groups: &mut BTreeMap<GroupId, GroupEntry>,
@@ -109,8 +110,8 @@ impl Host for SimulatedHost {
     }
 }
 
-/// Makes every other replica claim to lead its group, so that a cut is spread over leaders and followers of several
-/// nodes. Meta's replicas are honest, because backups are recorded on its leader.
+/// Makes every second replica claim to lead its group, so that a backup reads from leaders and followers on several
+/// nodes. The meta group's replicas never pretend, because backups are recorded on its leader.
 struct Pretender(GroupEntry);
 
 impl Group for Pretender {

@@ -175,7 +175,8 @@ impl World {
             let slot = &self.living(machine).slots[&group];
             let Some(store) = slot.get().filter(|_| held) else { continue };
             let state = store.view(|rows| Ok(rows.state().clone())).map_err(|error| error.to_string())?;
-            // The floor falls only when a forced removal rolls the group back, which may happen while a read waits.
+            // The lowest index that a read may see decreases only when a forced removal rolls the group back, which may
+            // happen while the read waits.
             let floor = floor.min(self.checkers.reads.floor(group).max(Index(1)));
             self.checkers.reads.read(group, floor, state.applied, store.replica())?;
             self.counts.reads += 1;

@@ -218,7 +218,7 @@ impl World {
                 return Some(format!("machine {machine} does not know that its clock is off"));
             }
             if !off && self.is_clock_off(machine) && !self.starts_far_off(machine, &alive) {
-                return Some(format!("machine {machine} takes its clock for wrong, among those of {others:?}"));
+                return Some(format!("machine {machine} wrongly considers its clock off, compared with {others:?}"));
             }
             let Some(life) = self.machines[machine].life.as_ref().filter(|_| off && alive.len() > 2) else { continue };
             for (group, _) in life.handles.iter().filter(|(_, handle)| handle.leading().is_some()) {

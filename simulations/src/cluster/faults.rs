@@ -192,13 +192,13 @@ pub fn move_one(meta: &mut Meta, choice: u64) -> Result<(), String> {
     let here = |placed: &&Placement| placed.stage == ReplicaStage::Active && works(&placed.node);
     let here: Vec<Placement> = meta.topology.placed.iter().filter(here).copied().collect();
     if here.is_empty() {
-        return Err("what there is leaves".into());
+        return Err("every replica is leaving, or is on a node that is being drained or removed".into());
     }
     let moved = here[(choice % here.len() as u64) as usize];
     let free = |node: &NodeId| !meta.topology.of(moved.group).any(|placed| placed.node == *node);
     let mut nodes: Vec<NodeId> = meta.nodes.iter().map(|row| row.node).filter(free).filter(works).collect();
     if nodes.is_empty() {
-        return Err("every node has a replica of it".into());
+        return Err("every available node already has a replica of this group".into());
     }
     let to = nodes.remove((choice >> 32) as usize % nodes.len());
     move_to(meta, moved.replica, to)

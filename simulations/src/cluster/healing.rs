@@ -137,38 +137,38 @@ impl World {
             let life = machine.life.as_ref();
             if self.is_stranded(machine) {
                 if life.is_some_and(|life| life.handles.values().any(|handle| handle.leading().is_some())) {
-                    return Some(format!("machine {number} is in no registry, and leads"));
+                    return Some(format!("machine {number} is not registered, but leads a group"));
                 }
             } else if machine.removed
                 && (life.is_some() || machine.node.is_none_or(|node| !newest.removed.contains(&node)))
             {
-                return Some(format!("machine {number} ended, and {:?} was not removed or lives", machine.node));
+                return Some(format!("machine {number} exited, but {:?} was not removed or runs again", machine.node));
             }
         }
         if let Some(node) = newest.duties.iter().find(|(_, duty)| **duty == DesiredState::Leave).map(|(node, _)| node) {
-            return Some(format!("{node} is still to leave"));
+            return Some(format!("{node} has not left the cluster yet"));
         }
         if let Some(node) = newest.absent.keys().next() {
             return Some(format!("{node} is still recorded as absent"));
         }
         let mut after = newest.clone();
         if controller::plan(&mut after).is_err() || after != *newest {
-            return Some("not everything is where it should be".into());
+            return Some("the placement controller still has changes to make".into());
         }
         let placed = newest.topology.placed.iter().map(|placed| placed.replica).collect();
         if newest.active >= Format::V5 && newest.voters != Some(Voters { current: placed, next: None }) {
-            return Some(format!("the recorded voters are {:?} of {:?}", newest.voters, newest.topology.placed));
+            return Some(format!("voters {:?} do not match the placement {:?}", newest.voters, newest.topology.placed));
         }
         for (number, machine) in self.members() {
-            let Some(life) = &machine.life else { return Some(format!("machine {number} is no node")) };
+            let Some(life) = &machine.life else { return Some(format!("machine {number} is not running")) };
             if life.ready_loop.yields().any() {
-                return Some(format!("machine {number} yields: {:?}", life.ready_loop.yields().list()));
+                return Some(format!("machine {number} may not lead: {:?}", life.ready_loop.yields().list()));
             }
             if !life.member.registered {
                 return Some(format!("machine {number} is not registered"));
             }
             if machine.meta.as_ref().is_none_or(|meta| meta.version() < newest.version()) {
-                return Some(format!("machine {number} goes by an old meta"));
+                return Some(format!("machine {number} has outdated cluster metadata"));
             }
         }
         newest.topology.all().find_map(|group| self.unrest_of(group))
@@ -187,7 +187,7 @@ impl World {
             return Some(format!("{group} has {} replicas on {takes} nodes", here.len()));
         }
         if let Some(placed) = meta.topology.of(group).find(|placed| meta.duties.contains_key(&placed.node)) {
-            return Some(format!("{} is to hold nothing, and has {}", placed.node, placed.replica));
+            return Some(format!("{} is being drained or removed, but still holds {}", placed.node, placed.replica));
         }
         if view.conf.voters != here || !view.conf.learners.is_empty() || !view.conf.voters_outgoing.is_empty() {
             return Some(format!("{group} is {:?} and should be {here:?}; {:?}", view.conf, view.peers));
@@ -220,13 +220,13 @@ impl World {
                 let (from, to) = ([ROW], [ROW + 1]);
                 let rows = store.view(|rows| Ok(rows.scan(&from[..]..&to[..], Order::Ascending, usize::MAX)?));
                 let rows = rows.map_err(|error| error.to_string())?;
-                let model = self.checkers.history.model(*group).ok_or(format!("nobody applied anything of {group}"))?;
+                let model = self.checkers.history.model(*group).ok_or(format!("{group} has no applied entries"))?;
                 let should = model
                     .rows
                     .range(bytes::Bytes::from_static(&[ROW])..bytes::Bytes::from_static(&[ROW + 1]))
                     .map(|(k, v)| (k.clone(), v.clone()));
                 if rows != should.collect::<Vec<_>>() {
-                    return Err(format!("{} of {group} has other rows than its entries say", store.replica()));
+                    return Err(format!("the rows of {} of {group} do not match its log entries", store.replica()));
                 }
             }
         }

@@ -90,7 +90,7 @@ impl World {
             && lives(who)
         {
             return Err(format!(
-                "worker number {number} is given to machine {machine}, and life {} of machine {} has it",
+                "worker number {number} is given to machine {machine}, but incarnation {} of machine {} holds it",
                 who.1, who.0
             ));
         }

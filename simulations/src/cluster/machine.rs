@@ -98,7 +98,8 @@ impl World {
         });
         drop(life);
         self.hang_up(machine);
-        // Every third crash is a loss of power, after which the machine refuses nothing.
+        // Every third crash is a loss of power. The machine then stays silent instead of refusing connections, so the
+        // other nodes get no report that it is down.
         if !self.counts.crashes.is_multiple_of(3) {
             self.report_down(machine);
         }
@@ -127,7 +128,7 @@ impl World {
         self.trace
             .line(self.now, format_args!("machine {machine} starts as {node}, life {}", self.machines[machine].lives));
         if let Some((group, _)) = self.living(machine).handles.iter().find(|(_, handle)| leads(handle)) {
-            return Err(format!("{group} is led before it recovered"));
+            return Err(format!("the node leads {group} before its replica has recovered"));
         }
         let beats = [(Step::Tick, 1), (Step::Flush, 7), (Step::Beat, 3), (Step::Report, 50), (Step::Register, 11)];
         let more = [(Step::Controller, 90), (Step::Clocks, 2), (Step::Lease, 20)];

@@ -203,7 +203,7 @@ impl World {
         let Some(machine) = leader else { return false };
         self.update(machine, None, Box::new(change), Box::new(|_| MetaResponse::Meta(None)));
         // Poll the future for the first time here, because no event on this node would do that.
-        self.hear_amends(machine).expect("nothing is violated by asking");
+        self.hear_amends(machine).expect("starting a change violates no invariant");
         self.plan_parts(machine);
         true
     }

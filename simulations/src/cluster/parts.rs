@@ -20,7 +20,7 @@ const HASHED_EVERY: u64 = 8;
 
 impl World {
     pub(super) fn living(&mut self, machine: usize) -> &mut NodeProcess {
-        self.machines[machine].life.as_mut().expect("steps of a life come while it lasts")
+        self.machines[machine].life.as_mut().expect("steps run only while the node's process is running")
     }
 
     pub(super) fn plan_parts(&mut self, machine: usize) {
@@ -147,7 +147,7 @@ impl World {
     }
 
     pub(super) fn applied(&mut self, machine: usize) -> Result<(), String> {
-        let life = self.machines[machine].life.as_mut().expect("steps of a life come while it lasts");
+        let life = self.machines[machine].life.as_mut().expect("steps run only while the node's process is running");
         let mut jobs = life.applying.take().unwrap_or_default();
         for job in &jobs {
             match job {

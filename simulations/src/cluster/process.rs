@@ -94,7 +94,7 @@ impl NodeProcess {
             boot: node.0 << 32 | number,
             seed: plan.seed,
             window_bytes_max: plan.window_bytes_max,
-            // Every third seed has less room than its replicas' windows would take.
+            // For every third seed, the node's limit for all in-memory logs together is only that of one replica.
             all_windows_bytes_max: if plan.seed % 3 == 2 { plan.window_bytes_max } else { usize::MAX },
             held_bytes_max: plan.window_bytes_max * 4,
             archive_bytes_max: plan.window_bytes_max * 10,

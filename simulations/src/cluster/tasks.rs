@@ -113,7 +113,7 @@ pub fn runtime() -> Runtime {
     // With this interval the runtime runs every ready task before it polls its driver again, so a yield returns only
     // when no task is ready.
     builder.enable_time().start_paused(true).event_interval(1 << 20);
-    builder.build().expect("a runtime of one thread needs nothing")
+    builder.build().expect("building a single-threaded runtime cannot fail")
 }
 
 /// Advances the runtime's clock by `passed`, and runs all tasks that are ready.

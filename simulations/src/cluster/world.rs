@@ -212,7 +212,7 @@ impl World {
             faulty: plan.faulty_ms > 0,
             resting: false,
             recovery_mutant: None,
-            // A third of the random runs replace nodes during their faults.
+            // In a third of the random runs, the delay is so short that nodes are replaced during the fault phase.
             replace_after: Duration::from_secs(if plan.faulty_ms > 0 && plan.seed % 3 == 1 { 3 } else { 600 }),
             death_pm: if plan.seed % 4 == 2 { 200 } else { 0 },
             deaths: 0,

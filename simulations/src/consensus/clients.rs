@@ -210,7 +210,7 @@ impl World {
             }
             return Ok(());
         }
-        Err(format!("{ticket:?} is answered {outcome:?}, nobody asked"))
+        Err(format!("{ticket:?} got {outcome:?}, but no client is waiting for it"))
     }
 
     /// Forgets the tickets of a crashed node, because they will never be answered.

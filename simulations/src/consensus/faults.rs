@@ -55,7 +55,8 @@ impl World {
             Fault::Cut => self.partition_randomly(node),
             Fault::Blackout => (0..self.nodes.len()).for_each(|node| self.crash_for_a_while(node)),
         }
-        // After a pause or a partition these reports are wrong, which must be safe (P37).
+        // Sometimes report the node as down to the others. After a pause or a partition such a report is wrong, which
+        // must be safe (P37).
         if self.rng.chance(500) {
             for other in (0..self.nodes.len()).filter(|other| *other != node) {
                 if self.rng.chance(800) {

@@ -45,7 +45,7 @@ impl World {
         let Some(committed) = probe.and_then(|ticket| self.checkers.outcomes.place_of(group, ticket)) else {
             let ticket = self.write(node, group).ok_or("the leader is gone")?;
             probes.insert(group, ticket);
-            return Err("a first write is under way".into());
+            return Err("the test write has not been applied yet".into());
         };
         if !view.conf.voters_outgoing.is_empty() {
             return Err(format!("still joint: {:?}", view.conf));
@@ -53,7 +53,7 @@ impl World {
         for member in view.conf.voters.iter().chain(&view.conf.learners) {
             let home = self.homes[member];
             let place = self.place(home, group).filter(|place| place.replica == *member);
-            let Some(place) = place else { return Err(format!("{member} is a member and nowhere")) };
+            let Some(place) = place else { return Err(format!("{member} is a member, but no node holds it")) };
             if place.live.applied < committed {
                 return Err(format!("{member} has applied {} of {committed}", place.live.applied));
             }

@@ -58,10 +58,10 @@ impl World {
             Job::Flip { generation, applied, conf } => {
                 let Some(place) = self.nodes[node].places.get_mut(&group) else { return Ok(()) };
                 let Some(state) = place.staged.remove(&generation) else {
-                    return Err(format!("n{node} flips {group} to {generation:?}, which is not staged"));
+                    return Err(format!("n{node} installs snapshot {generation:?} of {group}, which is not staged"));
                 };
                 if (state.applied, state.term) != (applied.index, applied.term) || state.conf != conf {
-                    return Err(format!("n{node} flips {group} to {state:?}, told {applied:?} {conf:?}"));
+                    return Err(format!("n{node} installs {state:?} in {group}, but expected {applied:?} {conf:?}"));
                 }
                 self.installs += 1;
                 place.live = state.clone();

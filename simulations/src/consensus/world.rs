@@ -130,7 +130,7 @@ impl World {
         };
         world.bootstrap_groups();
         for node in 0..world.nodes.len() {
-            world.restart(node).expect("a founded node opens");
+            world.restart(node).expect("a newly bootstrapped node starts");
         }
         world
     }

@@ -26,11 +26,11 @@ impl Ids {
             }
         }
         if let Some(row) = meta.nodes.iter().find(|row| meta.removed.contains(&row.node)) {
-            return Err(format!("{} was removed, and is a node", row.node));
+            return Err(format!("{} was removed, but is still registered as a node", row.node));
         }
         if meta.version() > self.removed.0 {
             if let Some(back) = self.removed.1.difference(&meta.removed).next() {
-                return Err(format!("{back} was removed, and is not any more in meta {}", meta.version()));
+                return Err(format!("{back} was removed, but meta {} no longer lists it as removed", meta.version()));
             }
             self.removed = (meta.version(), meta.removed.clone());
         }
@@ -40,6 +40,6 @@ impl Ids {
     /// Checks that a replica is always opened on the same disk. `disk` is the machine and the number of its disk.
     pub fn opened(&mut self, replica: ReplicaId, disk: (usize, u64)) -> Result<(), String> {
         let first = *self.opened.entry(replica).or_insert(disk);
-        if first == disk { Ok(()) } else { Err(format!("{replica} is made on {disk:?} and was on {first:?}")) }
+        if first == disk { Ok(()) } else { Err(format!("{replica} was opened on {first:?}, then on {disk:?}")) }
     }
 }

@@ -59,11 +59,11 @@ impl History {
                 Some((t, w)) => Err(format!(
                     "{group} at {index}: {replica} applies {what:.60?} of {term}, and another applied {w:.60?} of {t}"
                 )),
-                None => Err(format!("{group} at {index}: {replica} applies again what the group was founded with")),
+                None => Err(format!("{group} at {index}: {replica} applies an entry from the group's bootstrap")),
             };
         }
         if index.0 != model.applied.0 + 1 {
-            return Err(format!("{group} at {index}: {replica} is ahead of all, who are at {}", model.applied));
+            return Err(format!("{group} at {index}: {replica} skips entries; the history ends at {}", model.applied));
         }
         model.applied = *index;
         self.entries.insert((group, *index), (*term, what.clone()));

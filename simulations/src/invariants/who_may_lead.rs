@@ -8,7 +8,7 @@ pub fn who_may_lead(meta: &Meta, orders: &Directives) -> Result<(), String> {
     for (group, to) in &orders.hand_over {
         let node = meta.topology.node_of(*group, *to);
         if let Some((node, duty)) = node.and_then(|node| Some((node, meta.duties.get(&node)?))) {
-            return Err(format!("{group} is to be led by {node}, of which {duty:?} is wanted"));
+            return Err(format!("the leadership of {group} is assigned to {node}, whose desired state is {duty:?}"));
         }
     }
     Ok(())

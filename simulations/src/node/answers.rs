@@ -98,7 +98,7 @@ impl World {
         let attempt = &self.attempts[&number];
         let service = super::process::service(shard.0);
         let Some((_, Run::Command(run))) = service.run(call.endpoint.name) else {
-            return Err(format!("{} is no command", call.endpoint.id()));
+            return Err(format!("{} is not a command", call.endpoint.id()));
         };
         let command = Command {
             account: call.account.clone(),

@@ -85,7 +85,7 @@ impl World {
             }
             Fault::TurnAway => {
                 let some = self.rng.between(1, 3) as u32;
-                *self.living().turned_away.lock().expect("nobody panics with it") = some;
+                *self.living().turned_away.lock().expect("lock not poisoned") = some;
             }
         }
         Ok(())

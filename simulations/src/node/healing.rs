@@ -74,11 +74,11 @@ impl World {
             let is_alarm = |token: &u64| call(*token).is_some_and(|call| matches!(call.kind, Kind::Alarm { .. }));
             let set: BTreeSet<u64> = items.into_iter().filter(is_alarm).collect();
             if let Some((token, times, _)) = rung.iter().find(|(_, times, early)| *times != 1 || *early) {
-                return Err(format!("the timer of call {token} rang {times} times, or early: {rung:?}"));
+                return Err(format!("the timer of call {token} fired {times} times, or fired early: {rung:?}"));
             }
             let rang: BTreeSet<u64> = rung.into_iter().map(|(token, ..)| token).collect();
             if rang != set {
-                return Err(format!("{account} {entity}: timers of {set:?} were set, those of {rang:?} rang"));
+                return Err(format!("{account} {entity}: the timers {set:?} were set, but {rang:?} fired"));
             }
         }
         Ok(())
@@ -161,7 +161,7 @@ impl World {
     ) -> Result<R::Response, String> {
         let body = wire::endpoint::encode(request).map_err(|error| error.to_string())?;
         let reply: Reply = self.ask(group, &Endpoint::of::<R>(), account, entity, &body, now)?;
-        let bytes = reply.map_err(|error| format!("a look at rows is refused: {error}"))?;
+        let bytes = reply.map_err(|error| format!("a query failed: {error}"))?;
         wire::endpoint::decode(&bytes).map_err(|error| error.to_string())
     }
 }

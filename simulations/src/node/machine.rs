@@ -74,7 +74,7 @@ impl World {
         let states = self.living().stores.values().map(|store| store.state().applied.0).collect::<Vec<_>>();
         self.trace.line(self.now, format_args!("life {number}, applied {states:?}"));
         if let Some((group, handle)) = self.living().groups.iter().find(|(_, handle)| handle.leading().is_some()) {
-            return Err(format!("{group} leads in {:?} before it recovered", handle.leading()));
+            return Err(format!("the node leads {group} in {:?} before its replica has recovered", handle.leading()));
         }
         let clock = self.moment().time.0;
         for call in self.calls.iter_mut().filter(|call| call.done.is_none()) {

@@ -98,7 +98,7 @@ impl World {
     pub(super) fn batch(&mut self, id: u64) -> Result<(), String> {
         let Some((batch, _)) = self.living().under_way.batches.get(&id) else { return Ok(()) };
         let batch = batch.clone();
-        let Some(shard) = shard_of(&batch) else { return Err(format!("a batch for {:?}", batch.to)) };
+        let Some(shard) = shard_of(&batch) else { return Err(format!("no shard for the batch to {:?}", batch.to)) };
         self.counts.parcels += 1;
         let line =
             format!("{:?} gets {} messages of {:?} from {}", batch.to, batch.messages.len(), batch.from, batch.first);

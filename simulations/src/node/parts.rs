@@ -19,7 +19,7 @@ const LOG_QUIET_MS: u64 = 200;
 
 impl World {
     pub(super) fn living(&mut self) -> &mut NodeProcess {
-        self.life.as_mut().expect("events of a life come while it lasts")
+        self.life.as_mut().expect("steps run only while the node's process is running")
     }
 
     pub(super) fn plan_parts(&mut self) {
@@ -93,7 +93,7 @@ impl World {
                 }
                 LoopJob::Apply(job) => life.apply_queue.push(job),
                 LoopJob::Flush(_) => flush = true,
-                LoopJob::Send { .. } | LoopJob::Snapshot(_) => return Err("a node alone sends to nobody".into()),
+                LoopJob::Send { .. } | LoopJob::Snapshot(_) => return Err("a single node tried to send data".into()),
             }
         }
         for (id, entries, purges) in lines {

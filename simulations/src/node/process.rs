@@ -195,7 +195,8 @@ impl NodeProcess {
             let mut driver = ShardDriver::new(place, post, random)
                 .with_mutants(Mutant::of_shards(plan.mutant))
                 .with_local_messages_max(crate::local_messages_max(plan.seed));
-            // Under every second seed, some shards have not yet learned of the format that their predecessors wrote.
+            // For every second seed, some shards start with an older format than their previous instances may have
+            // written.
             let lags = plan.seed % 2 == 1 && (self.number + self.shards_made).is_multiple_of(2);
             driver.set_format(if lags { wire::Format::V3 } else { wire::Formats::KNOWN.newest });
             self.hosts.insert(shard, driver);

@@ -21,10 +21,10 @@ impl Counter {
     /// Checks the reply `value` to a call that began at `floor` and added `by`, which is 0 for a read.
     pub fn told(&mut self, value: i64, by: i64, floor: i64) -> Result<(), Violation> {
         if value < floor + by {
-            return Err(format!("counts {by} to {value} after {floor} was known"));
+            return Err(format!("adding {by} returned {value}, but the counter had already reached {floor}"));
         }
         if by > 0 && self.steps.insert(value, by).is_some() {
-            return Err(format!("two calls counted to {value}"));
+            return Err(format!("two increments both returned {value}"));
         }
         self.highest = self.highest.max(value);
         Ok(())
@@ -35,10 +35,10 @@ impl Counter {
         let mut before = 0;
         for (value, by) in &self.steps {
             if value - by != before {
-                return Err(format!("a call counted {by} to {value}, and before it stood {before}"));
+                return Err(format!("adding {by} returned {value}, but the previous value was {before}"));
             }
             before = *value;
         }
-        if self.highest == before { Ok(()) } else { Err(format!("{before} was counted, {} was seen", self.highest)) }
+        if self.highest == before { Ok(()) } else { Err(format!("total is {before}, but a read saw {}", self.highest)) }
     }
 }

@@ -34,10 +34,10 @@ impl EntityHistory {
     /// Checks the length and hash in the reply to a call that began when the known length was `floor`.
     pub fn told(&mut self, len: u64, hash: u64, floor: u64) -> Result<(), String> {
         if len < floor {
-            return Err(format!("sees {len} items after {floor} were known"));
+            return Err(format!("sees {len} items, but {floor} had already been seen"));
         }
         match self.hashes.insert(len, hash) {
-            Some(other) if other != hash => Err(format!("{len} items are another history than somebody was told")),
+            Some(other) if other != hash => Err(format!("two replies have different hashes for the first {len} items")),
             _ => {
                 self.floor = self.floor.max(len);
                 Ok(())
@@ -54,11 +54,11 @@ impl EntityHistory {
         for (item, len) in seen.items.iter().zip(1..) {
             hash = chain(hash, *item);
             if self.hashes.get(&len).is_some_and(|told| *told != hash) {
-                return Err(format!("item {len} (call {item}) is another than somebody was told"));
+                return Err(format!("item {len} (call {item}) contradicts the hash in an earlier reply"));
             }
         }
         if hash != seen.hash {
-            return Err("the head is not of these items".into());
+            return Err("the hash in the head row does not match the items".into());
         }
         self.told(seen.len, seen.hash, floor)?;
         let known = self.longest.len().min(seen.items.len());

@@ -17,10 +17,10 @@ impl<Id: Ord + Debug> Ledger<Id> {
     /// Records that a write took effect at `index` on some replica.
     pub fn landed(&mut self, id: Id, index: Index) -> Result<(), Violation> {
         if self.never.contains(&id) {
-            return Err(format!("{id:?} has its effect at {index}, and somebody was told that it never will"));
+            return Err(format!("{id:?} took effect at {index}, but had been reported as not run"));
         }
         if let Some(first) = self.place_of(&id).filter(|first| *first != index) {
-            return Err(format!("{id:?} has its effect twice, at {first} and {index}"));
+            return Err(format!("{id:?} took effect twice, at {first} and {index}"));
         }
         self.landed.insert(id, index);
         Ok(())
@@ -28,13 +28,13 @@ impl<Id: Ord + Debug> Ledger<Id> {
 
     /// Checks a write that was acknowledged to its client, and returns its index.
     pub fn acknowledged(&self, id: &Id) -> Result<Index, Violation> {
-        self.place_of(id).ok_or_else(|| format!("{id:?} is acknowledged, and nobody applied it"))
+        self.place_of(id).ok_or_else(|| format!("{id:?} was acknowledged, but no replica applied it"))
     }
 
     /// Records that a write was reported to its client as not run.
     pub fn not_run(&mut self, id: Id) -> Result<(), Violation> {
         if let Some(index) = self.place_of(&id) {
-            return Err(format!("{id:?} is told not to have run, and did at {index}"));
+            return Err(format!("{id:?} was reported as not run, but took effect at {index}"));
         }
         self.never.insert(id);
         Ok(())

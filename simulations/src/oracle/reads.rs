@@ -35,7 +35,7 @@ impl ReadsNeverGoBack {
     pub fn read(&mut self, group: GroupId, floor: Index, state: Index, how: impl Display) -> Result<(), Violation> {
         self.served += 1;
         if state < floor {
-            return Err(format!("stale read: {group} shows {state} by {how}, {floor} was shown before it began"));
+            return Err(format!("stale read: {group} was read at {state} by {how}, but {floor} had been seen earlier"));
         }
         self.shown(group, state);
         Ok(())

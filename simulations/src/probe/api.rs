@@ -17,7 +17,7 @@ endpoints! { probe:
     Query   Rung(RungRequest)       -> Alarms,   key entity;
 }
 
-/// It always refuses; the detail tells length and hash.
+/// The error that `Refuse` always returns. Its detail holds the history's length and hash, and the group's time.
 pub const REFUSED: Reason = Reason::conflict("refused");
 
 macro_rules! requests {
@@ -30,40 +30,41 @@ macro_rules! requests {
 }
 
 requests! {
-    /// One more item.
+    /// Appends an item to the entity's history. The item is `token`, which identifies the call.
     AppendRequest { token: u64 }
     /// Writes an item, then refuses.
     RefuseRequest { token: u64 }
     /// Writes an item, then panics.
     ExplodeRequest { token: u64 }
-    /// One more item, and its mark in so many rows of so many bytes, instead of those before.
+    /// Appends an item, and replaces the rows of the previous fill with `rows` rows. Each holds `token` and `bytes`
+    /// bytes of padding.
     FillRequest { token: u64, rows: u32, bytes: u32 }
-    /// One more item, and a row that is there for so long.
+    /// Appends an item, and writes a row that expires after `ttl_ms`.
     LendRequest { token: u64, ttl_ms: u64 }
-    /// One more item, and a timer so far ahead.
+    /// Appends an item, and sets a timer that fires after `ms`.
     AlarmRequest { token: u64, ms: u64 }
-    /// The timer of an item.
+    /// The request that an item's timer sends when it fires.
     RingRequest { token: u64, due_ns: i64 }
-    /// Which timers rang.
+    /// Lists the timers that have fired.
     RungRequest {}
-    /// Reads, as a command without effects.
+    /// Reads the whole entity in a command that writes nothing.
     PeekRequest {}
-    /// Reads.
+    /// Reads the whole entity in a query.
     LookRequest {}
 }
 
-/// Where an item came to lie.
+/// The position of a new item in its entity's history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Position {
-    /// How many items there are with it.
+    /// The number of items, including the new one.
     pub len: u64,
-    /// Chained over all of them.
+    /// The chained hash of all items.
     pub hash: u64,
     /// The group's clock.
     pub now_ns: i64,
 }
 
-/// An entity, whole.
+/// The whole state of an entity.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Seen {
     pub len: u64,
@@ -71,10 +72,10 @@ pub struct Seen {
     pub now_ns: i64,
     /// Every item.
     pub items: Vec<u64>,
-    /// The marks in the rows of the last filling, without repetitions, and how many rows.
+    /// The distinct tokens in the rows that `Fill` wrote. `filled` is the number of those rows.
     pub filling: Vec<u64>,
     pub filled: u64,
-    /// What is lent and not due.
+    /// The tokens of the rows that `Lend` wrote and that have not expired.
     pub lent: Vec<u64>,
 }
 
@@ -82,6 +83,6 @@ pub struct Seen {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Alarms {
     pub items: Vec<u64>,
-    /// Token, how often, and whether ever before its time.
+    /// For each timer that fired: its token, how often it fired, and whether it ever fired early.
     pub rung: Vec<(u64, u64, bool)>,
 }

@@ -11,7 +11,7 @@ use commands::*;
 use sdk::Service;
 
 pub fn service() -> Service {
-    Service::new("probe", "What a shard does to an entity, seen from inside")
+    Service::new("probe", "Reports the history of each entity, for testing shards")
         .row(&HEAD)
         .table(&ITEMS)
         .table(&FILLING)

@@ -78,7 +78,7 @@ impl Socket for SimulatedSocket {
 
 pub fn measure(nodes: usize) -> Gossip {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
-    runtime.expect("a runtime of one thread needs nothing").block_on(async move {
+    runtime.expect("building a single-threaded runtime cannot fail").block_on(async move {
         let (net, mut all) = (Net::default(), Vec::new());
         for node in 0..nodes {
             all.push(start(&net, node).await);

@@ -20,7 +20,7 @@ pub fn run(folder: &Path) -> std::io::Result<()> {
     let gossiped: Vec<_> =
         NODES.iter().filter(|nodes| **nodes <= GOSSIP_NODES_MAX).map(|nodes| gossip::measure(*nodes)).collect();
     println!(
-        "| nodes | gossip a node | all know a new node | datagram | topology | replicas a node | replicas that one more node moves | one dies: groups without a leader | plan |"
+        "| nodes | gossip per node | until all know a new node | datagram | topology | replicas per node | replicas moved for a new node | groups that lose their leader with one node | plan |"
     );
     println!("|---:|---:|---:|---:|---:|---:|---:|---:|---:|");
     for (at, nodes) in NODES.iter().enumerate() {

@@ -44,7 +44,7 @@ pub fn measure(nodes: usize) -> Placement {
 }
 
 fn join(meta: &mut Meta) {
-    let node = controller::join(meta, Formats::KNOWN).expect("it knows the formats");
+    let node = controller::join(meta, Formats::KNOWN).expect("the new node supports the cluster's format");
     controller::register(meta, row(node.0)).expect("it was let in");
 }
 

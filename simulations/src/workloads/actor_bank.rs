@@ -1,6 +1,6 @@
 //! A bank whose accounts are actors, run by scripts that are redeployed or by workers that stall and die (P33 to P36).
-//! It keeps its sum, every retry is answered alike, each sender's messages arrive once and in order, and a message is
-//! never handled by code that is older than the last deploy before it.
+//! The total balance is preserved, every retry gets the same reply, each sender's messages arrive once and in order,
+//! and a message is never handled by code that is older than the last deploy before it.
 
 use super::{broken, sure};
 use crate::bank_class::{Account, CLASS, run_turn};
@@ -106,7 +106,8 @@ impl Bank {
         }
     }
 
-    /// Runs turns. During the faults it loses some, and commits some after their reservation has ended.
+    /// Acts as a worker that takes actor turns and commits them. During the faults it drops some turns, and commits
+    /// some after their reservation has expired.
     async fn work(&self) -> Result<(), String> {
         while !self.is_over.load(Relaxed) {
             let take = TakeRequest::default().class(CLASS.into()).wait(1);
@@ -124,7 +125,8 @@ impl Bank {
         Ok(())
     }
 
-    /// Waits until no money is on its way, and checks the accounts. A lost message makes it exceed its time limit.
+    /// Waits until no money is in transit, and checks the accounts. If a message was lost, the workload exceeds its
+    /// time limit here.
     async fn audit(&self, deposited: i64) -> Result<(), String> {
         let mut has_replayed = false;
         loop {
@@ -150,7 +152,7 @@ impl Bank {
             }
             sum += sure("a balance", self.client.call(wallet::BalanceRequest::default()).await)?.balance;
             for account in &accounts {
-                // A dead letter gives up its place in the order.
+                // A replayed dead letter arrives out of order, so the order is checked only if none was replayed.
                 let out_of_order = account.out_of_order.as_ref().filter(|_| !has_replayed && is_idle);
                 if let Some(why) = account.old_code.as_ref().or(out_of_order) {
                     return broken(why.clone());
@@ -159,8 +161,8 @@ impl Bank {
             if is_idle && sum == deposited && accounts.iter().all(|account| account.unanswered == 0) {
                 return Ok(());
             }
-            // A smaller sum may lack a message that is still in a channel. A larger one may count money twice that has
-            // moved between the reads, unless the bank stays idle.
+            // The sum may be too small because a message is still in transit. It may be too large because money moved
+            // between the reads and was counted twice, so that is a violation only if the accounts stay unchanged.
             if is_idle && sum > deposited && self.stays_idle(&accounts).await? {
                 return broken(format!("{deposited} was deposited, but the bank holds {sum}"));
             }

@@ -1,4 +1,4 @@
-//! Mutants of the `actor` service, one for each part of its promise. The bank or the checkouts must detect each.
+//! Mutants of the `actor` service, one for each of its guarantees. The bank or checkout workload must detect each.
 
 use crate::cluster::{Plan, Services, run_with};
 use crate::consensus::Trace;
@@ -14,16 +14,16 @@ fn found(mutant: Mutant) {
 fn found_in((services, workloads): (Services, Vec<Workload>), mutant: Mutant) {
     let run = |seed| run_with(Plan::of(seed), Trace::default(), &services, &workloads);
     let seed = hunt::found(mutant, 30, |seed| mutant.during(|| run(seed)).err());
-    run(seed).expect("clean with all rules on");
+    run(seed).expect("the seed passes without the mutant");
 }
 
 #[test]
-fn detects_a_turn_that_is_committed_after_another() {
+fn detects_a_stale_turn_that_is_committed() {
     found(Mutant::CommitStaleTurn);
 }
 
 #[test]
-fn detects_messages_that_are_sent_without_their_turn() {
+fn detects_messages_sent_by_a_turn_that_was_not_committed() {
     found(Mutant::SendWithoutCommit);
 }
 

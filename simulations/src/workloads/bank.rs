@@ -79,7 +79,7 @@ async fn work(run: &Run, teller: usize) -> Result<Vec<SentTransfer>, String> {
         let (from_id, astray) = (name(from), to_id == ASTRAY);
         let transfer = TransferRequest { from_id, to_id, amount, reference: reference.clone(), ..Default::default() };
         let told = match client.call(transfer).await {
-            Ok(_) if astray => return broken("money went to a wallet that is not there".into()),
+            Ok(_) if astray => return broken("money went to a wallet that does not exist".into()),
             Ok(_) => TransferOutcome::Done,
             Err(error) if error.is(&INVALID_ACCOUNT) && astray => TransferOutcome::CameBack,
             Err(error) if error.is(&INSUFFICIENT_CREDIT) || error.is(&TOO_MANY_TRANSFERS) => TransferOutcome::Refused,
@@ -125,7 +125,7 @@ async fn reconcile(client: &Client, sent: &[SentTransfer]) -> Result<(), String>
             let told = due.remove(reference).unwrap_or_default();
             if told != amounts {
                 return broken(format!(
-                    "w{wallet} has entries of {amounts:?} for {reference}, and {told:?} was told of"
+                    "w{wallet} has entries of {amounts:?} for {reference}, but the replies imply {told:?}"
                 ));
             }
         }
@@ -138,7 +138,7 @@ async fn reconcile(client: &Client, sent: &[SentTransfer]) -> Result<(), String>
         }
         total += balance;
     }
-    if total == WALLETS as i64 * EACH { Ok(()) } else { broken(format!("there are {total} units in all")) }
+    if total == WALLETS as i64 * EACH { Ok(()) } else { broken(format!("the wallets' total changed to {total}")) }
 }
 
 pub(super) async fn entries(client: &Client, wallet: &str) -> Result<Vec<Transaction>, String> {

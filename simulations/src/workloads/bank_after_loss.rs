@@ -132,7 +132,7 @@ async fn delete(client: &Client, id: String) -> Result<(), String> {
     }
     let mut deleted = client.call(DeleteRequest { id: id.clone() }).await;
     if deleted.as_ref().is_err_and(|error| error.is(&services::wallet::HAS_HOLDS)) {
-        // tidy: sleep because a follower whose clock is ahead may have left out a hold that was about to expire
+        // tidy: sleep because a follower whose clock is ahead may not have listed a hold that was about to expire
         tokio::time::sleep(CLOCKS_DIFFER_BY).await;
         deleted = client.call(DeleteRequest { id }).await;
     }

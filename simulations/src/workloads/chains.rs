@@ -18,7 +18,7 @@ endpoints! { chain:
     Query Look(LookRequest)                -> Progress, key entity;
 }
 
-/// Sends the next `count` numbers on their way, in one message.
+/// Sends the next `count` numbers along the chain, in one message.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 struct IssueRequest {
@@ -49,11 +49,11 @@ struct LookRequest {
     entity: String,
 }
 
-/// How far an entity has come.
+/// An entity's position in the sequence of numbers.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 struct Progress {
     next: u64,
-    /// How many numbers arrived out of turn.
+    /// How many numbers arrived out of order.
     misplaced: u64,
 }
 
@@ -94,7 +94,7 @@ async fn issue(run: &Run) -> std::result::Result<(), String> {
         let issued = sure("a chain", client.call(request).await)?;
         let arrived = sure("a look", client.call(LookRequest { entity: "end".into() }).await)?;
         if arrived.misplaced > 0 || arrived.next < issued.next {
-            return broken(format!("{} numbers were confirmed, and the end has {arrived:?}", issued.next));
+            return broken(format!("{} numbers were confirmed, but the last entity has {arrived:?}", issued.next));
         }
         run.pause(100).await;
     }

@@ -125,7 +125,7 @@ async fn follow(run: &Run, client: &Client) -> Result<(), String> {
             match (event.as_str(), note.version - version) {
                 ("delete", 0) => return Ok(()),
                 ("create" | "update", 1) => (after, version) = (position, note.version),
-                _ => return broken(format!("behind version {version} came the {event} of {}", note.version)),
+                _ => return broken(format!("the {event} of version {} came after version {version}", note.version)),
             }
         }
     }

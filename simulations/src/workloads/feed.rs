@@ -26,7 +26,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     let (last, read) = (last?, read?);
     let published = published.into_inner().unwrap_or_else(PoisonError::into_inner);
     if read.last().map(|(.., id)| id) != Some(&last) {
-        return broken("the last event came before others".into());
+        return broken("the event that was published last was not read last".into());
     }
     for (writer, ids) in published.iter().enumerate() {
         let of = read.iter().filter(|(by, ..)| *by == writer as u64);
@@ -66,7 +66,7 @@ async fn read(client: &Client, mut after: String) -> Result<Vec<(u64, u64, Strin
         while let Some(event) = events.next().await {
             let ConsumeResponse { id, message, gap, .. } = sure("the next event", event)?;
             if gap {
-                return broken(format!("events are missing behind {after}"));
+                return broken(format!("events are missing after {after}"));
             }
             let number = |name: &str| message.0.get(name).and_then(|value| value.as_u64()).unwrap_or(u64::MAX);
             let (writer, n) = (number("writer"), number("n"));

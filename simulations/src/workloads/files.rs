@@ -29,11 +29,11 @@ pub async fn pieces(run: Run) -> Result<(), String> {
     for n in (1..4).take_while(|_| run.goes_on()) {
         let ((), meanwhile) = try_join(put(&run, large(n)), get(&run)).await?;
         if meanwhile != large(n - 1) && meanwhile != large(n) {
-            return broken(format!("while file {n} is saved, neither it nor the one before is there whole"));
+            return broken(format!("a read during the save of version {n} returned neither it nor the previous one"));
         }
         run.pause(4000).await;
         if get(&run).await? != large(n) {
-            return broken(format!("file {n} was saved, and is not there whole"));
+            return broken(format!("version {n} was saved, but a read returned different content"));
         }
     }
     Ok(())
@@ -78,7 +78,7 @@ async fn look(run: &Run, floor: u64) -> Result<u64, String> {
     let found = get(run).await?;
     let n = found.split(' ').next().and_then(|word| word.parse().ok()).unwrap_or(u64::MAX);
     if n == u64::MAX || found != content(n) {
-        return broken(format!("a file of {} bytes is not whole: it begins with {:.20}", found.len(), found));
+        return broken(format!("a file of {} bytes is corrupt: it begins with {:.20}", found.len(), found));
     }
     if n < floor { broken(format!("reads file {n} after {floor} was saved")) } else { Ok(n) }
 }

@@ -108,7 +108,7 @@ async fn count(run: &Run, client: &Client) -> Result<(), String> {
         }
         let counted = sure("a read", client.call(cache::GetRequest { key: COUNT.into() }).await)?.value;
         if counted != n.to_string() {
-            return broken(format!("{n} invocations counted to {counted}"));
+            return broken(format!("after {n} invocations the counter is {counted}"));
         }
         run.pause(600).await;
     }

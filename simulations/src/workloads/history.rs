@@ -38,10 +38,10 @@ async fn work(run: &Run, history: &History) -> Result<(), String> {
         match run.between(0, 5) {
             0 => {
                 let Err(error) = client.call(RefuseRequest { entity: entity(), token }).await else {
-                    return broken("what always refuses did not".into());
+                    return broken("a call to Refuse succeeded, but it must always fail".into());
                 };
                 if !error.is(&REFUSED) {
-                    return broken(format!("a refusal came as {error}"));
+                    return broken(format!("Refuse returned an unexpected error: {error}"));
                 }
                 lock(&history.refused).insert(token);
             }
@@ -70,10 +70,10 @@ fn judge(history: &History, seen: &Seen) -> Result<(), String> {
     let floor = line.floor();
     line.whole(floor, seen)?;
     if let Some(token) = lock(&history.refused).iter().find(|token| line.has(**token)) {
-        return broken(format!("call {token} was refused, and is there"));
+        return broken(format!("call {token} was refused, but its item is in the history"));
     }
     match lock(&history.added).iter().find(|(len, token)| line.item(**len) != Some(**token)) {
-        Some((len, token)) => broken(format!("call {token} is not item {len}, as it was told")),
+        Some((len, token)) => broken(format!("call {token} is not at position {len}, which its reply gave")),
         None => Ok(()),
     }
 }

@@ -42,7 +42,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     let heard = run.outbound_requests();
     let told = |fire: &String| heard.iter().any(|call| call.url == CALLBACK && call.header("x-commons-fire") == fire);
     match fired.iter().find(|fire| !told(fire)) {
-        Some(fire) => broken(format!("nobody was told of the run of {fire}, which was answered")),
+        Some(fire) => broken(format!("the run {fire} was acknowledged, but the callback never received it")),
         None => Ok(()),
     }
 }

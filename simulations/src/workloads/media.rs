@@ -105,7 +105,7 @@ async fn names(run: Run) -> Result<(), String> {
     )
 }
 
-/// Two upload under one name at once, two pieces each.
+/// Uploads two images of two blob pieces each under the same name at once. One of them must be stored intact.
 async fn pieces(run: Run) -> Result<(), String> {
     const GIF: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\xff\0\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
     let client = run.client("pieces");
@@ -118,7 +118,7 @@ async fn pieces(run: Run) -> Result<(), String> {
             let piece = visitor::VisitRequest { at: found.len() as i64 };
             found.extend(sure("a piece", client.call(piece).await)?.content.0);
         }
-        same("it is one of the two", files.contains(&found), true)?;
+        same("the stored image is one of the two uploads", files.contains(&found), true)?;
         run.pause(6000).await;
     }
     Ok(())
@@ -154,7 +154,7 @@ async fn objects(run: Run) -> Result<(), String> {
         // A clock jump can end the grace period in which the replaced content is still readable.
         if meanwhile.is_ok() || !run.leapt() {
             let found = seen(sure("a read during an update", meanwhile)?);
-            same("it is the old or the new one", found == old || found == new, true)?;
+            same("the read returns the old or the new object", found == old || found == new, true)?;
         }
         told.push(new.0.clone());
         same("the object", seen(sure("a read", client.call(read).await)?), new)?;
@@ -164,7 +164,7 @@ async fn objects(run: Run) -> Result<(), String> {
     same("what is kept", kept.into_iter().map(|object| object.etag).collect(), told)
 }
 
-/// These worlds have no listeners, and so no public routes.
+/// A service through which the test reads images. These worlds have no HTTP listeners, and so no public routes.
 mod visitor {
     use sdk::prelude::*;
     use services::image::ServeRequest;
@@ -173,7 +173,7 @@ mod visitor {
         Handler Visit(VisitRequest) -> sdk::public::Served;
     }
 
-    /// A piece of the picture `a`.
+    /// Reads the piece of the image `a` that starts at the offset `at`.
     #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
     pub struct VisitRequest {
         pub at: i64,

@@ -86,10 +86,11 @@ pub(crate) fn apps() -> (Services, Vec<Workload>) {
     (Arc::new(services), vec![Workload::new("end_users", end_users::run), functions, transactions, sign_ins])
 }
 
-/// Returns the services and workloads of the world `actors`: a bank of scripts, and one of workers.
+/// Returns the services and workloads of the world `actors`: two banks, whose actors are run by scripts in one and by
+/// workers in the other.
 pub(crate) fn actors() -> (Services, Vec<Workload>) {
     let services = || vec![services::actor::service(), services::wallet::service()];
-    // An actor whose runners were lost again and again is woken less often.
+    // The time limit is long, because an actor that repeatedly loses its runner is woken less and less often.
     let bank = |name, has_workers| Workload::new(name, move |run| actor_bank::run(run, has_workers)).within_ms(180_000);
     (Arc::new(services), vec![bank("scripts", false), bank("workers", true)])
 }

@@ -21,7 +21,7 @@ fn found(mutant: OfShard, within: u64) {
 fn trapped(mutant: OfShard, workload: Workload, plan: fn(u64) -> Plan) {
     let run = |plan| run_with(plan, Trace::default(), &services(), std::slice::from_ref(&workload));
     let seed = hunt::found(mutant, 200, |seed| run(plan(seed).with_mutant(Mutant::Shard(mutant))).err());
-    run(plan(seed)).expect("clean with all rules on");
+    run(plan(seed)).expect("the seed passes without the mutant");
 }
 
 fn found_in_chains(mutant: OfShard) {
@@ -152,5 +152,5 @@ async fn hurried(run: Run) -> Result<(), String> {
     let first = client.try_once("1", Duration::from_millis(20), append(1)).await;
     sure("an item", client.call(append(2)).await)?;
     let items = sure("a look", client.call(LookRequest { entity: "e".into() }).await)?.items;
-    if items == [2] { Ok(()) } else { broken(format!("a call ran when its time was over: {items:?}, {first:?}")) }
+    if items == [2] { Ok(()) } else { broken(format!("a call ran after its deadline: {items:?}, {first:?}")) }
 }

@@ -23,7 +23,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     try_join(racing, change_password(&run)).await?;
     let client = run.client(run.account());
     let heirs = (0..NAMES).map(|n| client.call(sign_up("", names(n, n))));
-    sure("a name that nobody has", try_join_all(heirs).await).map(drop)
+    sure("a sign-up with a free name", try_join_all(heirs).await).map(drop)
 }
 
 fn names(username: u64, email: u64) -> Names {
@@ -55,7 +55,7 @@ async fn race(run: &Run, id: String, held: &Mutex<BTreeSet<String>>) -> Result<(
             own = wanted;
         }
         if let Some(name) = own.iter().flatten().find(|name| !held().insert(name.to_string())) {
-            return broken(format!("{id} has {name}, and so has another"));
+            return broken(format!("{name} belongs to both {id} and another user"));
         }
         compare(&client, &id, &own).await?;
         run.pause(600).await;
@@ -84,8 +84,8 @@ async fn compare(client: &Client, id: &str, own: &Option<Names>) -> Result<(), S
     Ok(())
 }
 
-/// Checks that handlers that draw random salts and modify what they have read produce one result, however often they
-/// are restarted.
+/// Signs up, changes the password and logs in. These handlers draw random salts and modify what they have read, and
+/// must still produce one result however often they are restarted.
 async fn change_password(run: &Run) -> Result<(), String> {
     let (client, [username, email]) = (run.client(run.account()), names(NAMES, NAMES));
     let [old_password, new_password, confirm_password, password] =

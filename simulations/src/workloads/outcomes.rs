@@ -21,7 +21,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         run.pause(600).await;
     }
     let items = sure("a look", client.call(LookRequest { entity: ENTITY.into() }).await)?.items;
-    if items == done { Ok(()) } else { broken(format!("{done:?} were told as done, and {items:?} are there")) }
+    if items == done { Ok(()) } else { broken(format!("{done:?} were reported as done, but {items:?} ran")) }
 }
 
 /// Runs one race, and returns whether the call was reported as done.
@@ -41,6 +41,6 @@ async fn race(run: &Run, client: &Client, token: u64) -> Result<bool, String> {
     match told.state.as_str() {
         "done" if first != Err(Outcome::NotRun) => Ok(true),
         "not_seen" if first.is_err() && late.is_err() => Ok(false),
-        state => broken(format!("call {token} is {state}; its try was {first:?}, and a late copy {late:?}")),
+        state => broken(format!("call {token} is {state}; its first attempt got {first:?}, a late copy {late:?}")),
     }
 }

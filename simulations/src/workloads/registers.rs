@@ -24,9 +24,9 @@ impl Register {
         let mut versions = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let known = versions.entry(version).or_insert_with(|| value.to_string());
         if known != value {
-            return broken(format!("version {version} is {value:?}, and somebody was told {known:?}"));
+            return broken(format!("version {version} is {value:?}, but an earlier reply gave {known:?}"));
         }
-        if version < floor { broken(format!("version {version} after {floor} was known")) } else { Ok(()) }
+        if version < floor { broken(format!("the version fell from {floor} to {version}")) } else { Ok(()) }
     }
 }
 

@@ -70,7 +70,7 @@ async fn claims(run: &Run) -> Result<(), String> {
     while run.goes_on() {
         let won = try_join_all((0..2).map(|_| claim(&client, values))).await?;
         if won[0] == won[1] {
-            return broken(format!("two raced for {values}, and were told {won:?}"));
+            return broken(format!("exactly one of two claims of the value {values} must succeed, but got {won:?}"));
         }
         values += 1;
         run.pause(1000).await;

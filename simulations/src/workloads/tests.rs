@@ -39,7 +39,7 @@ fn end_users_and_functions_write_once_and_get_their_first_reply() {
 }
 
 #[test]
-fn a_bank_of_actors_keeps_its_sum_and_answers_retries_alike() {
+fn a_bank_of_actors_preserves_its_total_and_gives_retries_the_same_reply() {
     let (services, workloads) = super::actors();
     for seed in 0..if cfg!(feature = "long-tests") { 60 } else { 3 } {
         if let Err(why) = run_with(Plan::of(seed), Trace::default(), &services, &workloads) {

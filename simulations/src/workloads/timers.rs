@@ -23,7 +23,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     for _ in 0..TRIES {
         let alarms = sure("a look", client.call(RungRequest { entity: ENTITY.into() }).await)?;
         if let Some(wrong) = alarms.rung.iter().find(|(_, times, early)| *times != 1 || *early) {
-            return broken(format!("a timer rang (token, times, early): {wrong:?}"));
+            return broken(format!("a timer fired early or more than once (token, times, early): {wrong:?}"));
         }
         if alarms.rung.len() as u64 == set {
             return Ok(());
@@ -32,5 +32,5 @@ pub async fn run(run: Run) -> Result<(), String> {
         tokio::time::sleep(Duration::from_millis(200)).await;
         (rung, items) = (alarms.rung.len(), alarms.items.len());
     }
-    broken(format!("{set} timers were set, {rung} of {items} rang"))
+    broken(format!("{set} timers were set, but {rung} fired; the entity has {items} items"))
 }

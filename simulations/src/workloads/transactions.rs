@@ -1,8 +1,9 @@
 //! Clients run optimistic transactions over two tables of a database, and the history must be serializable.
 //!
 //! Every transaction also increments one record without reading it. That causes no conflict, and the record's version
-//! gives the order of the commits. Replayed in that order on a model, each must read what it read in the cluster. One
-//! client is an end user, whose writes a lookup must allow at that same point.
+//! gives the order of the commits. When the transactions are replayed in that order on a model, each must read what it
+//! read in the cluster. One client is an end user, whose writes must be allowed by the access rules at that point in
+//! the order.
 
 use super::{broken, sure};
 use crate::run::{Client, Run};

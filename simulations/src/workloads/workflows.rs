@@ -1,5 +1,5 @@
 //! Checkout workflows that are signalled, cancelled, retried and redeployed (P38). Every run ends, no wallet is charged
-//! twice, the carrier hears of an order at most once, and a run's steps say truthfully what has happened.
+//! twice, the carrier receives each order at most once, and a run's recorded steps match the effects that occurred.
 
 use super::{broken, sure};
 use crate::checkout::{NAME, PRICE, carrier};
@@ -44,7 +44,7 @@ async fn buy(run: &Run, client: &Client, customer: &str) -> Result<Vec<String>, 
     let mut orders = vec![];
     while orders.is_empty() || run.goes_on() {
         let id = format!("{customer}{}", orders.len());
-        // A result is kept for as long as its request id only if the call has one.
+        // Put a request id into the context. Only then does the service keep the result for as long as retries need it.
         let context = || Context { request_id: id.clone(), ..Context::default() };
         sure("a wallet", client.call(wallet::CreateRequest { id: id.clone(), ..Default::default() }).await)?;
         let start = StartRequest::default().name(NAME.into()).id(id.clone()).context(context());

@@ -117,7 +117,7 @@ impl DataDir {
     /// # Panics
     /// If the directory has no identity.
     pub fn complete(&mut self) -> Result<(), DataDirError> {
-        let identity = self.identity.clone().expect("a node has settled");
+        let identity = self.identity.clone().expect("the directory has an identity");
         if !identity.complete {
             self.write(Identity { complete: true, ..identity })?;
         }
@@ -132,7 +132,7 @@ impl DataDir {
     /// # Panics
     /// If the directory has no identity.
     pub fn set_aside(&mut self) -> Result<Vec<PathBuf>, DataDirError> {
-        let identity = self.identity.clone().expect("a node has settled");
+        let identity = self.identity.clone().expect("the directory has an identity");
         let life = identity.incarnation;
         // This comes first, so that a missing engine no longer counts as lost data.
         self.write(Identity { complete: false, ..identity })?;
@@ -164,14 +164,14 @@ impl DataDir {
     /// # Panics
     /// If the directory has no identity.
     pub fn replace_with(&mut self, draft: Draft, cluster: ClusterId, node: NodeId) -> Result<PathBuf, DataDirError> {
-        let old = self.identity.clone().expect("a node has settled");
+        let old = self.identity.clone().expect("the directory has an identity");
         assert_ne!(old.node, node, "a recovery makes another node");
         let (life, known) = (Incarnation(1), Formats::only(old.format));
         let new = Identity { cluster, node, incarnation: life, complete: true, ..old };
         draft.decide(&self.dir, &new)?;
         let aside = recovery::finish(&self.dir, known)?;
         self.identity = Some(new);
-        Ok(aside.expect("it was decided just now"))
+        Ok(aside.expect("the draft was just committed"))
     }
 
     /// If opening the directory finished an interrupted recovery, returns the path that the previous node was moved to.

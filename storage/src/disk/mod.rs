@@ -73,7 +73,7 @@ pub trait File: Send + Sync + fmt::Debug {
 }
 
 /// A guard that holds the directory's lock.
-pub struct Lock(#[allow(dead_code, reason = "dropping it is its use")] pub(crate) Box<dyn Any + Send + Sync>);
+pub struct Lock(#[allow(dead_code, reason = "dropping it unlocks")] pub(crate) Box<dyn Any + Send + Sync>);
 
 impl fmt::Debug for Lock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,5 +1,5 @@
-//! Cutting off the end of the log. The cut is recorded in the manifest before it is carried out, so that the next open
-//! finishes a cut that a crash interrupted.
+//! A *cut* discards the end of the log, from a torn write or from damage onwards. The cut is recorded in the manifest
+//! before it is carried out, so that the next open finishes a cut that a crash interrupted.
 
 use super::error::{OpenError, io_error};
 use super::manifest::{CutRecord, ManifestFile};
@@ -16,7 +16,7 @@ use std::io;
 pub(super) fn cut(disk: &dyn Disk, manifest: &mut ManifestFile, mark: CutRecord) -> Result<(), OpenError> {
     manifest.now.mark(mark);
     manifest.now.pending = Some(mark.place);
-    manifest.write().map_err(io_error("write down that the log is cut"))?;
+    manifest.write().map_err(io_error("record the log's truncation in the manifest"))?;
     finish(disk, manifest)
 }
 

@@ -43,12 +43,12 @@ impl fmt::Display for DamageKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             DamageKind::Page(what) | DamageKind::Order(what) => write!(f, "a page is bad: {what}"),
-            DamageKind::Hole => write!(f, "an acknowledged batch is not whole"),
-            DamageKind::NoEndMarker => write!(f, "the segment has no seal"),
+            DamageKind::Hole => write!(f, "an acknowledged batch is incomplete"),
+            DamageKind::NoEndMarker => write!(f, "the segment has no end marker"),
             DamageKind::Missing => write!(f, "the segment's file is missing"),
             DamageKind::Short { bytes, expected } => write!(f, "the segment's file has {bytes} of {expected} bytes"),
             DamageKind::Manifest(what) => write!(f, "the manifest cannot be used: {what}"),
-            DamageKind::Contradiction(what) => write!(f, "what is written contradicts itself: {what}"),
+            DamageKind::Contradiction(what) => write!(f, "the log's content is inconsistent: {what}"),
         }
     }
 }
@@ -59,9 +59,9 @@ impl fmt::Display for Damage {
         if self.whole.is_empty() {
             write!(f, "No replica's log can be trusted")?;
         } else {
-            write!(f, "Whole in front of it: ")?;
+            write!(f, "Intact before the damage: ")?;
             list(f, &self.whole)?;
-            write!(f, "; any of these may have had more, and may have voted")?;
+            write!(f, "; any of these may have had more entries, and may have voted")?;
         }
         if !self.behind.is_empty() {
             write!(f, "; seen after it: ")?;

@@ -71,7 +71,7 @@ pub enum LogError {
     /// The disk failed. Whether the batch is durable is unknown; the handle is dead, and the process must end.
     #[error("could not {doing}: {source}; the log is closed for good, check the disk before starting again")]
     Io { doing: &'static str, source: io::Error },
-    #[error("the log is closed since it could not {doing}; start the node again")]
+    #[error("the log was closed because it could not {doing}; start the node again")]
     Dead { doing: &'static str },
     /// The batch exceeds the size limit. Nothing was written.
     #[error("a batch of {bytes} bytes is more than the {max} a segment holds")]

@@ -97,7 +97,7 @@ impl ReplicaLog {
                 return Err(format!("the hard state's term falls from {} to {}", old.term, hard.term));
             }
             if hard.term == old.term && old.vote.0 != 0 && hard.vote != old.vote {
-                return Err(format!("the vote of {} changes from {} to {}", hard.term, old.vote, hard.vote));
+                return Err(format!("the vote in {} changes from {} to {}", hard.term, old.vote, hard.vote));
             }
             self.hard = hard;
         }
@@ -110,16 +110,16 @@ impl ReplicaLog {
     fn append_entries(&mut self, entries: &[Entry], segment: u64) -> Result<(), String> {
         let Some(first) = entries.first().map(|entry| entry.index.0) else { return Ok(()) };
         if first <= self.start.index.0 {
-            return Err(format!("entries from @{first} on, but the log starts after {}", self.start.index));
+            return Err(format!("the new entries begin at @{first}, but the log starts after {}", self.start.index));
         }
         if first > self.last + 1 {
-            return Err(format!("entries from @{first} on, but the log ends at @{}", self.last));
+            return Err(format!("the new entries begin at @{first}, but the log ends at @{}", self.last));
         }
         self.truncate_from(first);
         let mut term = self.term_at(self.last).unwrap_or_default();
         for (entry, index) in entries.iter().zip(first..) {
             if entry.index.0 != index {
-                return Err(format!("entry {} where @{index} is due", entry.index));
+                return Err(format!("found entry {} where @{index} was expected", entry.index));
             }
             if entry.term.0 < term {
                 return Err(format!("the term falls from t{term} to {} at @{index}", entry.term));

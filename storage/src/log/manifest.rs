@@ -34,7 +34,7 @@ impl fmt::Display for PagePosition {
     }
 }
 
-/// The reason for a cut.
+/// Why the end of the log was cut off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CutReason {
     /// The last write group was incomplete, so it was never acknowledged.
@@ -210,7 +210,7 @@ impl ManifestFile {
             (ManifestPage::Valid(a), ManifestPage::Bad) => (a, 1),
             (ManifestPage::Bad, ManifestPage::Valid(b)) => (b, 0),
             (ManifestPage::Bad, ManifestPage::Bad) => {
-                return Ok(Err(BadManifest("neither of its two pages is whole".to_owned())));
+                return Ok(Err(BadManifest("neither of its two pages is intact".to_owned())));
             }
         };
         Ok(Ok(ManifestFile { file, now: *now, overwrite_first, syncs: 0 }))

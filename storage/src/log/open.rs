@@ -174,7 +174,7 @@ fn cut_torn(
 /// written just before a kill, or was dropped by a failed fsync, which leaves pages readable and clean although they
 /// are not on disk. Only the last write group, the manifest and file names can be in that state.
 fn sync_recovered_data(disk: &dyn Disk, manifest: &mut ManifestFile, tail: &replay::Tail) -> Result<(), OpenError> {
-    let failed = || io_error("make what was read durable");
+    let failed = || io_error("sync the recovered data");
     if let Some((page, _, bytes)) = &tail.last_write_group {
         tail.file.write_at(bytes, u64::from(*page) * PAGE as u64).map_err(failed())?;
     }

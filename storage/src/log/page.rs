@@ -78,7 +78,7 @@ pub(super) fn classify(page: &[u8], log: u64, segment: u64, place: u32) -> PageS
         return PageState::Old;
     }
     if crc32fast::hash(&page[4..]) != u32::from_le_bytes(array(page, 0)) {
-        return PageState::Neither("its checksum does not hold");
+        return PageState::Neither("its checksum does not match");
     }
     let kind = match page[4] {
         1 => WriteGroupKind::Batch,
@@ -101,7 +101,7 @@ pub(super) fn classify(page: &[u8], log: u64, segment: u64, place: u32) -> PageS
         return PageState::Neither("it belongs to another log");
     }
     if header.place != place {
-        return PageState::Neither("it was written for another place (a misdirected write or read)");
+        return PageState::Neither("it was written for another position (a misdirected write or read)");
     }
     if header.segment > segment {
         return PageState::Neither("it belongs to a later segment (a misdirected write or read)");
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_is_new_old_or_neither() {
+    fn a_page_is_classified_as_new_old_or_invalid() {
         let is = |header: Header| classify(&page(header), 5, 7, 3);
         assert_eq!(is(HEADER), PageState::New(HEADER));
         assert_eq!(classify(&[0; PAGE], 5, 7, 3), PageState::Old);

@@ -1,5 +1,5 @@
-//! The log archive under transfers and faults (P32). Every point that the archive lists is restored into a new world and
-//! audited like a backup.
+//! Tests of the log archive during money transfers and faults (P32). Every restore point that the archive lists is
+//! restored into a new world and audited like a backup. A *chain* is a part of the archive that has no gaps.
 
 use super::backups::{Record, TELLERS, audit_rows, open_wallets, rows_of, services, text, transfer};
 use super::directed::{cut_off, until};
@@ -46,15 +46,15 @@ type Rows = Vec<(Bytes, Bytes)>;
 #[derive(Default)]
 struct Shared {
     bank: Record,
-    /// The acknowledged transfers at many times, in microseconds since the world began.
+    /// Samples of how many transfers each teller had acknowledged, with the time in microseconds since the world began.
     samples: Mutex<Vec<(u64, [usize; TELLERS])>>,
     /// Whether the wallets exist, so that archiving may begin.
     is_on: AtomicBool,
     is_down: AtomicBool,
-    /// Asks for a backup in the middle of a chain.
+    /// Requests an extra backup while the log is being archived.
     is_backup_due: AtomicBool,
     backups: AtomicU64,
-    /// The nodes whose clocks have dated points.
+    /// The nodes that have run the archiver. The timestamps of the restore points come from their clocks.
     archivers: Mutex<BTreeSet<NodeId>>,
     files: Memory,
 }
@@ -99,7 +99,8 @@ async fn wait_for(condition: impl Fn() -> bool) {
     }
 }
 
-/// Archives and makes the backups that the archive asks for while the node leads the meta group, as a real node does.
+/// While the node leads the meta group, archives the log and takes the backups that the archive needs, as a real node
+/// does.
 async fn duty(agent: Agent, meta_group: GroupHandle, shared: Arc<Shared>) {
     let is_on_duty = || meta_group.leading().is_some() && shared.is_on.load(Ordering::Relaxed);
     loop {
@@ -186,7 +187,8 @@ impl Archived {
         pass(&mut self.world, 3_000)
     }
 
-    /// Returns the rows of all groups other than meta at the end of a route.
+    /// Restores the route's backup, replays the archived log up to its restore point, and returns the rows of all
+    /// groups other than meta.
     fn restore(&self, route: &Route) -> Result<Vec<Rows>, String> {
         let (store, engine): (_, Arc<dyn Engine>) = (&self.shared.files, Arc::new(storage::state::Memory::new()));
         let backup = Unlocked::new(route.manifest.clone(), std::slice::from_ref(&SECRET)).map_err(text)?;
@@ -204,7 +206,7 @@ impl Archived {
         replicas[1..].iter().map(|replica| all_rows(&replica.store)).collect()
     }
 
-    /// Returns the most by which a point may be dated later than it was taken.
+    /// Returns how far a restore point's timestamp may be ahead of the true time at which it was taken.
     fn lead_ns(&self) -> i64 {
         let world = &self.world;
         let lead_ns = |node: &NodeId| match world.book.get(node) {
@@ -215,7 +217,7 @@ impl Archived {
         archivers.iter().map(lead_ns).max().unwrap_or(0)
     }
 
-    /// Lets the cluster come to rest, checks every point, and returns the ranges that can be restored.
+    /// Lets the cluster converge, checks every restore point, and returns the time ranges that can be restored.
     fn finish(mut self) -> Result<Vec<Range>, String> {
         self.world.heal()?;
         pass(&mut self.world, 6_000)?;
@@ -226,13 +228,14 @@ impl Archived {
         let lead_ns = self.lead_ns();
         for point_ns in ranges.iter().flat_map(|range| range.points.iter().copied()) {
             let route = catalog.route(&backups, point_ns).expect("a listed point has a route");
-            // A new archiver with a slower clock can date a later point earlier, and that one is then chosen.
+            // A new archiver with a slower clock can give a later point an earlier timestamp. The catalog then chooses
+            // that later point.
             assert!((0..=2 * plan.clock_ms_max as i64 * 1_000_000).contains(&(point_ns - route.point_ns)));
             let is_before = |us: u64| true_ns(us + DRIFT_MS * MS) + lead_ns < point_ns;
             let acknowledged = samples.iter().rfind(|(us, _)| is_before(*us)).map_or([0; TELLERS], |sample| sample.1);
             audit_rows(plan, self.restore(&route)?, acknowledged).map_err(|why| format!("point {point_ns}: {why}"))?;
         }
-        // An older backup needs the whole of its chain.
+        // Start from each backup in turn, because an older backup has to replay more of the archived log.
         for backup in &backups {
             self.restore(&catalog.route(std::slice::from_ref(backup), i64::MAX).expect("the backup is a point"))?;
         }
@@ -394,11 +397,11 @@ mod mutants {
     fn found(mutant: Mutant, scenario: fn(u64, Option<Mutant>) -> Result<Vec<Range>, String>, causes: &[&str]) {
         let is_detected = |why: &String| causes.iter().any(|cause| why.starts_with(cause));
         let seed = hunt::found(mutant, 40, |seed| scenario(seed, Some(mutant)).err().filter(is_detected));
-        scenario(seed, None).expect("clean with all rules on");
+        scenario(seed, None).expect("the seed passes without the mutant");
     }
 
     #[test]
-    fn detects_a_point_that_ends_by_the_clock() {
+    fn detects_a_restore_point_that_selects_entries_by_timestamp() {
         found(Mutant::StopByClock, |seed, mutant| Archived::calm(seed, 3, mutant)?.finish(), &["point"]);
     }
 

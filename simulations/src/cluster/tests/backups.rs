@@ -94,8 +94,8 @@ async fn back_up(run: &Run, record: &Record) -> Result<(), String> {
     for number in (0..).take_while(|_| run.goes_on()) {
         let options = backup::create::Options { name: format!("{number:04}"), ..Default::default() };
         let before = *record.acknowledged.lock().unwrap();
-        // With `Mode::unaided`, a cut may never succeed while the world recovers, because its clients then write all
-        // the time.
+        // With `Mode::unaided`, a backup may never get a consistent snapshot while the world recovers, because the
+        // world's clients then write all the time.
         let run_ends = async {
             while run.goes_on() {
                 run.pause(400).await;
@@ -174,8 +174,8 @@ fn run(plan: Plan, mode: Mode) -> Result<usize, String> {
     let record = Arc::new(Record::default());
     let shared = record.clone();
     let workload = Workload::new("bank", move |run| bank(run, shared.clone())).within_ms(30_000);
-    // The world's own clients write slowly during the faults, because with `Mode::unaided` a cut needs a short period
-    // without writes.
+    // The world's own clients write slowly during the faults, because with `Mode::unaided` a consistent snapshot needs
+    // a short period without writes.
     let mut world = World::new(Plan { think_us: (200_000, 600_000), ..plan.clone() }, Trace::default());
     world.backups = Some(mode);
     world.populate(services(), &[workload]);
@@ -230,21 +230,21 @@ mod mutants {
         let seed = hunt::found(mutant, 100, |seed| {
             run(seed, Some(mutant)).err().filter(|why| why.starts_with("restored backup"))
         });
-        run(seed, None).expect("clean with all rules on");
+        run(seed, None).expect("the seed passes without the mutant");
     }
 
     #[test]
-    fn detects_a_cut_that_is_accepted_although_a_group_advanced() {
+    fn detects_a_snapshot_that_is_accepted_although_a_group_advanced() {
         found(Mutant::IgnoreMoves);
     }
 
     #[test]
-    fn detects_a_cut_that_is_confirmed_without_a_linearizable_read() {
+    fn detects_a_snapshot_that_is_confirmed_without_a_linearizable_read() {
         found(Mutant::ConfirmLocally);
     }
 
     #[test]
-    fn detects_a_cut_that_is_confirmed_before_all_groups_are_pinned() {
+    fn detects_a_snapshot_that_is_confirmed_before_all_groups_are_pinned() {
         found(Mutant::ConfirmEarly);
     }
 }

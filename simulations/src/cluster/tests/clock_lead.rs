@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep};
 
 const SECOND_NS: i64 = 1_000_000_000;
 const HOUR_NS: i64 = 3600 * SECOND_NS;
-/// How far the nodes' times may differ while they are ahead of the wall clock: the time that a clock may run
-/// unrecorded, plus one heartbeat.
+/// How far the nodes' times may differ while they are ahead of the wall clock. A clock may run three seconds past the
+/// last time that was recorded in a log, and one heartbeat is added to that.
 const APART_MAX_NS: i64 = 4 * SECOND_NS;
 
 /// Checks that time never runs much faster than real time, in whichever group and on whichever node it is read.

@@ -6,8 +6,8 @@ use crate::consensus::Trace;
 use cluster::meta::{DesiredState, controller, desired_state};
 use wire::ids::NodeId;
 
-/// Requests a state for the node. As in production the request is repeated, because another update of meta, such as the
-/// lease of a worker number, can fence it off.
+/// Requests a state for the node. As in production the request is repeated, because a concurrent update of meta, such
+/// as the lease of a worker number, can cause it to be rejected.
 fn want(world: &mut World, node: u64, wanted: Option<DesiredState>) {
     let is_recorded = move |world: &World| {
         let meta = world.newest().expect("founded");

@@ -39,7 +39,7 @@ impl Outcomes {
 
     pub fn answered(&mut self, ticket: Ticket, outcome: &Outcome) -> Result<(), Violation> {
         let Some(group) = self.open.remove(&ticket) else {
-            return Err(format!("outcome: {ticket:?} is answered {outcome:?} a second time, or was never asked"));
+            return Err(format!("outcome: {ticket:?} got {outcome:?}, but is already resolved or was never issued"));
         };
         match outcome {
             Outcome::Committed(index) => {

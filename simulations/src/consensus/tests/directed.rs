@@ -53,7 +53,7 @@ fn sole_voter_leaks_an_unsynced_term_when_a_group_grows_from_one_to_two() {
 
 /// Raft §1.3, Raft §4: a follower left as sole voter campaigns before its tail is synced.
 #[test]
-fn a_follower_left_as_sole_voter_campaigns_over_its_unsynced_tail() {
+fn a_follower_left_as_sole_voter_campaigns_before_its_log_is_synced() {
     let plan = Plan { leader_may_leave: true, apply_us_max: 1, ..quiet(2, Kind::Growth) };
     assert_detects(
         &plan,

@@ -109,9 +109,10 @@ fn a_voter_that_has_just_started_votes_once_its_leader_is_down() {
     });
 }
 
-/// Nobody reports a power cut. The long delays make the two survivors split their votes in some seeds.
+/// The leader loses power, so it is not reported as down. The long delays make the two survivors split their votes in
+/// some seeds.
 #[test]
-fn a_split_vote_is_repeated_before_the_election_timeout() {
+fn an_election_with_a_split_vote_is_retried_before_the_election_timeout() {
     assert_detects(Mutant::WaitAfterSplitVote, Kind::Three, |world| {
         world.plan.delay_us = (20_000, 20_001);
         let (term, give_up) = (world.term(), world.in_ms(3_000));
@@ -123,8 +124,8 @@ fn a_split_vote_is_repeated_before_the_election_timeout() {
     });
 }
 
-/// The election takes longer than a round of turns. It still fits in the election timeout if reordered messages cost
-/// the voter a second fsync.
+/// The election lasts long enough for every voter's turn to campaign early to come up. It still fits in the election
+/// timeout if reordered messages cost the voter a second fsync.
 #[test]
 fn an_election_on_slow_disks_is_not_interrupted() {
     assert_detects(Mutant::InterruptElections, Kind::Three, |world| {
@@ -182,7 +183,8 @@ fn a_leader_that_can_only_dial_out_causes_no_election() {
     });
 }
 
-/// One follower's link to the leader flaps, in one direction or in both, and it takes the leader for dead each time.
+/// One follower's link to the leader flaps, in one direction or in both. Each time, the follower concludes that the
+/// leader is down.
 #[test]
 fn a_flapping_follower_causes_no_election() {
     assert_detects(Mutant::SkipPreVote, Kind::Three, |world| {

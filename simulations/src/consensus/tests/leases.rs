@@ -162,7 +162,7 @@ fn a_resumed_leader_trusts_a_clock_reading_from_before_its_pause() {
     );
 }
 
-/// Both followers take a leader for dead that is only cut off from them.
+/// Both followers conclude that the leader is down, although it is only cut off from them.
 #[test]
 fn followers_that_forget_their_leader_elect_another_inside_its_lease() {
     assert_finds_stale_read(

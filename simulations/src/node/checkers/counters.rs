@@ -24,7 +24,7 @@ impl Counters {
         let counts = |call: &&Call| matches!(call.kind, Kind::Count { by } | Kind::CountBack { by } if by > 0);
         let denied = |call: &&Call| call.reply.is_some() && !matches!(call.done, Some(Done::Ran(_)));
         if let Some(call) = calls.iter().filter(counts).find(denied) {
-            return Err(format!("{} counted, and its client believes otherwise", call.names()));
+            return Err(format!("{} changed the counter, but its client was not told that it ran", call.names()));
         }
         self.0.iter().try_for_each(|(whose, counter)| counter.at_rest().map_err(|why| format!("{whose:?}: {why}")))
     }
@@ -37,7 +37,7 @@ fn value_of(call: &Call, reply: &Reply) -> Result<(i64, i64), String> {
         _ => {
             let GetResponse { value, .. } = decoded(reply)?;
             let value = if value.is_empty() { Ok(0) } else { value.parse() };
-            (value.map_err(|_| "a counter that is no number")?, 0)
+            (value.map_err(|_| "the counter's value is not a number")?, 0)
         }
     })
 }

@@ -38,7 +38,7 @@ impl Histories {
         }
         let Position { len, hash, now_ns } = decoded(reply)?;
         if len <= call.floor {
-            return Err(format!("item {len} was added after {} were known", call.floor));
+            return Err(format!("the new item is at position {len}, but {} items had already been seen", call.floor));
         }
         line.told(len, hash, call.floor)?;
         let earlier = clocks.range(..=len).next_back().is_some_and(|(_, clock)| *clock > now_ns);
@@ -48,7 +48,7 @@ impl Histories {
         }
         clocks.insert(len, now_ns);
         match line.item(len) {
-            Some(token) if token != call.token => Err(format!("item {len} was seen as call {token}")),
+            Some(token) if token != call.token => Err(format!("item {len} is already known to be from call {token}")),
             _ => Ok(()),
         }
     }
@@ -70,10 +70,10 @@ impl Histories {
                 (Some(Done::Ran(Ok(bytes))), true) => {
                     let position: Position = decoded(&Ok(bytes.clone()))?;
                     let at = line.and_then(|line| line.item(position.len));
-                    (at != Some(call.token)).then_some("is not where its reply says")
+                    (at != Some(call.token)).then_some("is not at the position that its reply gave")
                 }
-                (Some(Done::NotRun), true) => there.then_some("was not run for certain, and is there"),
-                (_, false) => there.then_some("is there and never may be"),
+                (Some(Done::NotRun), true) => there.then_some("was reported as not run, but its item exists"),
+                (_, false) => there.then_some("must not add an item, but its item exists"),
                 _ => None,
             };
             if let Some(wrong) = wrong {
@@ -92,7 +92,7 @@ fn judge(call: &Call, calls: &[Call], seen: &Seen) -> Result<(), String> {
     for item in &seen.items {
         let added = of(item).filter(|other| other.kind.adds_item());
         let Some(added) = added.filter(|other| (&other.account, &other.entity) == (&call.account, &call.entity)) else {
-            return Err(format!("sees item {item}, which is of nobody here: {:?}", of(item).map(Call::names)));
+            return Err(format!("sees item {item}, which no call added to the entity: {:?}", of(item).map(Call::names)));
         };
         match added.kind {
             Kind::Fill { rows, .. } => filling = Some((*item, u64::from(rows))),
@@ -105,14 +105,14 @@ fn judge(call: &Call, calls: &[Call], seen: &Seen) -> Result<(), String> {
         return Err(format!("sees {} rows of {:?}, not {rows} of {marks:?}", seen.filled, seen.filling));
     }
     if let Some(foreign) = seen.lent.iter().find(|token| !lent.iter().any(|(lent, _)| lent == *token)) {
-        return Err(format!("sees {foreign} lent, which it never was"));
+        return Err(format!("sees an expiring row of call {foreign}, which wrote none in this entity"));
     }
     for (token, ttl_ms) in lent {
         let Some(Some(Ok(bytes))) = of(&token).map(|call| call.reply.clone()) else { continue };
         let Position { now_ns, .. } = decoded(&Ok(bytes))?;
         let (due, there) = (now_ns + ttl_ms as i64 * 1_000_000, seen.lent.contains(&token));
         if there != (seen.now_ns < due) {
-            return Err(format!("at {} the row of {token}, due at {due}, is there: {there}", seen.now_ns));
+            return Err(format!("call {token}'s row expires at {due}, but at {} visible = {there}", seen.now_ns));
         }
     }
     Ok(())

@@ -38,7 +38,7 @@ impl Once {
             return Ok(false);
         }
         if call.kind == Kind::Explode {
-            return Err(format!("{} panics, and answered {reply:?}", call.names()));
+            return Err(format!("{} should have panicked, but returned {reply:?}", call.names()));
         }
         if call.kind.is_query() {
             return Ok(true);
@@ -59,7 +59,7 @@ impl Once {
     /// Checks a reply that arrives after the client has finished the call.
     pub fn after_the_end(&self, call: &Call, reply: &Reply) -> Result<(), String> {
         if call.done == Some(Done::NotRun) && definite(reply) == Some(Outcome::Ran) {
-            return Err(format!("{} was not run for certain, and then {reply:?}", call.names()));
+            return Err(format!("{} was reported as not run, but later returned {reply:?}", call.names()));
         }
         Ok(())
     }
@@ -68,7 +68,7 @@ impl Once {
     pub fn forged(&self, call: &Call, reply: &Reply) -> Result<(), String> {
         match reply {
             Err(error) if error.is(&reasons::ID_REUSED) || error.outcome != Outcome::Ran => Ok(()),
-            other => Err(format!("another payload under the id of {}: {other:?}", call.names())),
+            other => Err(format!("a different payload ran under the request id of {}: {other:?}", call.names())),
         }
     }
 

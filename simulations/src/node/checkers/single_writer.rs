@@ -43,7 +43,7 @@ impl SingleWriter {
                 let may = held.filter(|held| held.due.is_none_or(|(_, high)| at < high));
                 match (must, may) {
                     (Some(held), _) if value != held.value => Err(format!("reads {value:?}, not {:?}", held.value)),
-                    (_, None) if !value.is_empty() => Err(format!("reads {value:?}, which is not there (at {at})")),
+                    (_, None) if !value.is_empty() => Err(format!("reads {value:?}, but the key is absent at {at}")),
                     (_, Some(held)) if !value.is_empty() && value != held.value => Err(format!("reads {value:?}")),
                     _ => Ok(()),
                 }

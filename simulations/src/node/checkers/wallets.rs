@@ -40,7 +40,7 @@ impl Wallets {
             sum += entry.amount;
             let token: u64 = entry.reference.trim_start_matches('r').parse().unwrap_or_default();
             let call =
-                calls.get((token as usize).wrapping_sub(1)).ok_or(format!("{whose:?}: {entry:?} is of nobody"))?;
+                calls.get((token as usize).wrapping_sub(1)).ok_or(format!("{whose:?}: no call made {entry:?}"))?;
             let amount = match call.kind {
                 Kind::Credit { amount } => amount,
                 Kind::Debit { amount } => -amount,
@@ -78,10 +78,10 @@ impl Wallets {
                 (Some(Done::Ran(reply @ Ok(_))), Some(place)) => {
                     let told = decoded::<CreditResponse>(reply)?.balance;
                     let sum: i64 = history[..=place].iter().map(|(_, amount)| amount).sum();
-                    (told != sum).then(|| format!("was told {told}, its entry made {sum}"))
+                    (told != sum).then(|| format!("returned {told}, but the balance after its entry is {sum}"))
                 }
-                (Some(Done::Ran(Ok(_))), None) => Some("was answered and has no entry".into()),
-                (Some(Done::Ran(Err(_)) | Done::NotRun), Some(_)) => Some("did not happen and has an entry".into()),
+                (Some(Done::Ran(Ok(_))), None) => Some("succeeded, but has no wallet entry".into()),
+                (Some(Done::Ran(Err(_)) | Done::NotRun), Some(_)) => Some("failed, but has a wallet entry".into()),
                 (Some(Done::Ran(Err(error))), None) if error.is(&wallet::INSUFFICIENT_CREDIT) => {
                     self.ever_below(call, history, calls)
                 }
@@ -104,6 +104,6 @@ impl Wallets {
         let high = history.iter().position(|(token, _)| behind(*token)).unwrap_or(history.len());
         let sums = (0..=history.len()).map(|len| history[..len].iter().map(|(_, amount)| amount).sum::<i64>());
         let ever = sums.enumerate().any(|(len, sum)| (low..=high.max(low)).contains(&len) && sum < amount);
-        (!ever).then(|| format!("was refused although the balance never was below between {low} and {high} entries"))
+        (!ever).then(|| format!("was refused, although the balance sufficed from entry {low} to entry {high}"))
     }
 }

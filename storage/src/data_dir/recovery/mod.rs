@@ -70,7 +70,7 @@ pub(super) fn sweep(folder: &Path) -> Result<(), DataDirError> {
         return Ok(());
     }
     fs::remove_dir_all(&draft)
-        .map_err(|error| DataDirError::unusable(&draft, "deleting a recovery that was cut off", error))
+        .map_err(|error| DataDirError::unusable(&draft, "deleting the files of an interrupted recovery", error))
 }
 
 /// Moves a recovered node into place, resuming if that was interrupted. Returns the path of the old node's data, or
