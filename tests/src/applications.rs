@@ -13,7 +13,8 @@ pub fn path(relative: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(relative)
 }
 
-/// Runs `commons test` in a project's folder. The command ends a seed that hangs, so it needs no time limit here.
+/// Runs `commons test` in a project's folder. The command itself aborts a run that hangs, so no time limit is needed
+/// here.
 pub fn run(project: &Path, args: &[&str]) -> Result<Ran> {
     let mut command = Command::new(binary::commons()?);
     command.arg("test").args(args).current_dir(project).stdin(Stdio::null());

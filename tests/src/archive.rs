@@ -1,6 +1,6 @@
 //! Archives the log of a three-node cluster during wallet transfers, while nodes are killed (P32).
 //!
-//! In the end all nodes are killed. The newest point is then restored and audited, and so is one after each fault.
+//! In the end all nodes are killed. The newest restore point, and one from after each kill, are restored and audited.
 
 use crate::backups::{Acknowledged, SOON, TELLERS, THREE, audit, open_wallets, operate, transfer};
 use crate::cluster::Cluster;
@@ -29,11 +29,11 @@ fn ranges(store: &str) -> Result<Vec<Value>> {
     listed["ranges"].as_array().cloned().with_context(|| listed.to_string())
 }
 
-/// Waits until the present moment can be restored, and returns it.
+/// Waits until the archive has a restore point later than the current time, and returns that current time.
 async fn archived(store: &str) -> Result<i64> {
     let now_ns = now_ns();
     wait::until("later restore point", SOON, || async {
-        // A listing starts a process, so it is not repeated at once.
+        // Each listing starts a process, so poll less often than usual.
         wait::pass(Duration::from_millis(300)).await;
         let end_ns = ranges(store)?.last().map(|range| time(&range["to"])).transpose()?;
         Ok((end_ns > Some(now_ns)).then_some(now_ns))
@@ -41,7 +41,7 @@ async fn archived(store: &str) -> Result<i64> {
     .await
 }
 
-/// Kills and restarts a node `kills` times. The first is the one that archives.
+/// Kills and restarts a node `kills` times, starting with the node that archives the log.
 pub async fn under_kills(kills: usize) -> Result<()> {
     let (seed, place, mut cluster) = (crate::seed(), Place::new()?, Cluster::start(THREE, None).await?);
     cluster.settled(SOON).await?;
@@ -56,7 +56,7 @@ pub async fn under_kills(kills: usize) -> Result<()> {
     for teller in 0..TELLERS {
         tasks.spawn(transfer(nodes.clone(), teller, seed ^ teller as u64, acknowledged.clone(), stopped.clone()));
     }
-    // Each sample has the acknowledged transfers between two readings of the clock.
+    // Each sample holds the time, each teller's count of acknowledged transfers, and the time again.
     let samples = Arc::new(Mutex::new(Vec::new()));
     let sampled = samples.clone();
     tasks.spawn(async move {
@@ -79,7 +79,7 @@ pub async fn under_kills(kills: usize) -> Result<()> {
     }
     let last_ns = archived(&store).await?;
     let age = cluster.nodes[(archiver + 1) % THREE.nodes].metric("restore_point_age_seconds").await?;
-    ensure!(age < 30.0, "the newest point is reported to be {age} seconds old");
+    ensure!(age < 30.0, "the newest restore point is reported to be {age} seconds old");
     ensure!(tasks.try_join_next().is_none(), "a teller has failed");
     cluster.check_no_panic()?;
     cluster.nodes.iter_mut().try_for_each(|node| node.kill())?;
@@ -98,7 +98,10 @@ pub async fn under_kills(kills: usize) -> Result<()> {
         let held = audit(&setup.start().await?, before).await.with_context(|| format!("seed {seed}: {restored}"))?;
         // A point's time is rounded down to a millisecond. Each teller may have had one transfer in flight.
         if let Some((_, after, _)) = samples.iter().find(|(ns, ..)| *ns > point_ns + 1_000_000) {
-            ensure!(held.iter().zip(after).all(|(held, after)| *held <= after + 1), "{held:?} is later than {after:?}");
+            ensure!(
+                held.iter().zip(after).all(|(held, after)| *held <= after + 1),
+                "restored {held:?} transfers, but only {after:?} had been acknowledged just after the restore point"
+            );
         }
         println!("{}: {held:?} transfers, {before:?} had been acknowledged", restored["point"]);
     }

@@ -13,7 +13,7 @@ pub fn commons() -> Result<PathBuf> {
     };
     if !path.is_file() {
         bail!(
-            "there is no node to test at {}: `cargo build --workspace --bins` builds it, COMMONS_BIN names another",
+            "there is no binary to test at {}: run `cargo build --workspace --bins`, or set COMMONS_BIN",
             path.display()
         );
     }
@@ -47,7 +47,7 @@ pub fn wasm_cache() -> Result<PathBuf> {
 /// from the directory itself.
 fn beside_this(name: &str) -> Result<PathBuf> {
     let own = std::env::current_exe()?;
-    let folder = own.parent().context("a program lies in a folder")?;
+    let folder = own.parent().context("the path of the test binary has no parent directory")?;
     let folder = if folder.ends_with("deps") { folder.parent().unwrap_or(Path::new("/")) } else { folder };
     Ok(folder.join(name))
 }

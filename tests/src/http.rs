@@ -164,7 +164,7 @@ async fn head(input: &mut (impl AsyncBufReadExt + Unpin)) -> Result<Reply> {
     let mut head = String::new();
     loop {
         let read = input.read_line(&mut head).await?;
-        ensure!(read > 0, "the connection ended in the head of the reply");
+        ensure!(read > 0, "the connection closed before the end of the response headers");
         if head.ends_with("\r\n\r\n") {
             break;
         }
@@ -177,12 +177,12 @@ async fn body_of(reply: &mut Reply, input: &mut (impl AsyncBufReadExt + Unpin)) 
     match (reply.header("content-length"), reply.header("transfer-encoding")) {
         (Some(length), _) => {
             reply.body = vec![0; length.parse().context("a length")?];
-            input.read_exact(&mut reply.body).await.context("the body broke off")?;
+            input.read_exact(&mut reply.body).await.context("the body is truncated")?;
         }
         (None, Some(coding)) if coding.eq_ignore_ascii_case("chunked") => {
             while chunk(input, &mut reply.body).await? > 0 {}
         }
-        (None, Some(coding)) => bail!("a coding we do not read: {coding}"),
+        (None, Some(coding)) => bail!("unsupported transfer encoding: {coding}"),
         (None, None) => drop(input.read_to_end(&mut reply.body).await?),
     }
     Ok(())
@@ -192,10 +192,10 @@ async fn body_of(reply: &mut Reply, input: &mut (impl AsyncBufReadExt + Unpin)) 
 async fn chunk(input: &mut (impl AsyncBufReadExt + Unpin), body: &mut Vec<u8>) -> Result<usize> {
     let mut line = String::new();
     input.read_line(&mut line).await?;
-    let length = usize::from_str_radix(line.trim(), 16).with_context(|| format!("a chunk's length, not {line:?}"))?;
+    let length = usize::from_str_radix(line.trim(), 16).with_context(|| format!("invalid chunk length {line:?}"))?;
     let start = body.len();
     body.resize(start + length + 2, 0);
-    input.read_exact(&mut body[start..]).await.context("a chunk broke off")?;
+    input.read_exact(&mut body[start..]).await.context("a chunk is truncated")?;
     body.truncate(start + length);
     Ok(length)
 }
@@ -211,7 +211,7 @@ impl Reply {
     }
 
     pub fn json(&self) -> Result<Value> {
-        serde_json::from_slice(&self.body).with_context(|| format!("{} with no JSON: {:?}", self.code, self.text()))
+        serde_json::from_slice(&self.body).with_context(|| format!("status {}, not JSON: {:?}", self.code, self.text()))
     }
 
     /// Returns the JSON body of a successful call. Any other response becomes an error that shows the response.

@@ -47,7 +47,7 @@ impl Node {
 
     /// Starts a new process for the node, without waiting until it is ready.
     pub fn spawn(&mut self) -> Result<()> {
-        ensure!(self.child.is_none(), "the node runs already");
+        ensure!(self.child.is_none(), "the node is already running");
         self.lives += 1;
         let file = |path: PathBuf| OpenOptions::new().create(true).append(true).open(path);
         let mut command = self.setup.command()?;
@@ -103,7 +103,7 @@ impl Node {
     /// Returns a memory figure from `/proc/PID/status`, in bytes. `line` is the name of the field.
     pub fn memory(&self, line: &str) -> Result<u64> {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid()))?;
-        let found = status.lines().find_map(|said| said.strip_prefix(line)).context("a line of the status")?;
+        let found = status.lines().find_map(|said| said.strip_prefix(line)).context("no such field in /proc")?;
         let kib: u64 = found.trim_matches([':', ' ', '\t']).trim_end_matches(" kB").trim().parse()?;
         Ok(kib << 10)
     }
@@ -151,7 +151,7 @@ impl Node {
             let said = String::from_utf8_lossy(&said);
             if let Some(at) = said.find("panicked") {
                 let from = said[..at].rfind('\n').map_or(0, |end| end + 1);
-                bail!("the node panicked in life {life}: {}", said[from..].chars().take(600).collect::<String>());
+                bail!("the node panicked in run {life}: {}", said[from..].chars().take(600).collect::<String>());
             }
         }
         Ok(())
@@ -246,7 +246,7 @@ impl Drop for Node {
         if std::thread::panicking() {
             let said = self.said();
             let tail = said.char_indices().rev().nth(4_000).map_or(0, |(at, _)| at);
-            eprintln!("--- what the node said last:\n{}---", &said[tail..]);
+            eprintln!("--- the end of the node's log:\n{}---", &said[tail..]);
         }
     }
 }

@@ -21,7 +21,7 @@ pub async fn until<T, F: Future<Output = Result<Option<T>>>>(
             return Ok(found);
         }
         if Instant::now() >= deadline {
-            bail!("after {} s there was still no: {what}", within.as_secs_f32());
+            bail!("timed out after {} s while waiting for: {what}", within.as_secs_f32());
         }
         // tidy: sleep because another process sends no event when its state changes, and the loop has a deadline
         tokio::time::sleep(EVERY).await;

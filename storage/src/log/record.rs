@@ -128,7 +128,7 @@ fn put_entries(out: &mut PageBuffer, entries: &[Entry]) {
     }
 }
 
-/// Returns an upper bound on an append's encoded size, for splitting a drained queue into write groups.
+/// Returns an upper bound on an append's encoded size. It is used to split the queued batches into write groups.
 pub(super) fn upper_bound(append: &ReplicaAppend) -> usize {
     let entries: usize = append.entries.iter().map(|entry| 32 + entry.data.len() + entry.context.len()).sum();
     128 + entries
@@ -155,7 +155,7 @@ pub(super) fn read(payload: &[u8]) -> Result<Vec<Record>, Unreadable> {
 fn read_append(cursor: &mut Cursor) -> Result<ReplicaAppend, Malformed> {
     let flags = cursor.byte()?;
     if flags & !(RESET | ENTRIES | HARD | PURGE | DESTROY) != 0 {
-        return Err(Malformed("it has unknown parts"));
+        return Err(Malformed("it has unknown flags"));
     }
     let has = |flag: u8| flags & flag != 0;
     Ok(ReplicaAppend {

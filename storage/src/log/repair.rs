@@ -31,7 +31,7 @@ pub struct Repaired {
     pub kept: BTreeMap<ReplicaId, Index>,
 }
 
-/// The limit on cuts in one repair. Each cut shortens the log. The limit is one more than the number of cuts needed to
+/// The maximum number of cuts (truncations of the log) in one repair. It is one more than the number of cuts needed to
 /// repair a log with an outdated manifest.
 const CUTS_MAX: usize = 4;
 

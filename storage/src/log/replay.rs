@@ -179,7 +179,7 @@ impl Replay {
 
     fn write_group(&mut self, segment: u64, write_group: &WriteGroup, oldest: bool) -> Result<(), RecordError> {
         if (write_group.page == 0) != (write_group.kind == WriteGroupKind::Checkpoint) {
-            return Err("a checkpoint is first in its segment, and nothing else is".to_owned().into());
+            return Err("a segment must have exactly one checkpoint, on its first page".to_owned().into());
         }
         match write_group.kind {
             WriteGroupKind::EndMarker | WriteGroupKind::Idle => Ok(()),
@@ -199,7 +199,7 @@ impl Replay {
         let mut checkpoint_log = BTreeMap::new();
         for record in record::read(payload)? {
             let Record::Replica(replica, log) = record else {
-                return Err("a checkpoint holds something else".to_owned().into());
+                return Err("a checkpoint holds a record that is not a replica's state".to_owned().into());
             };
             checkpoint_log.insert(replica, log);
         }
@@ -221,7 +221,7 @@ impl Replay {
 
     fn record(&mut self, record: Record, segment: u64) -> Result<(), String> {
         match record {
-            Record::Replica(..) => Err("part of a checkpoint in a batch".to_owned()),
+            Record::Replica(..) => Err("a batch holds a checkpoint record".to_owned()),
             Record::Append(append) => {
                 let staged = self.ledger.stage([&append].into_iter(), segment).map_err(|broken| broken.to_string())?;
                 self.ledger.commit(staged);

@@ -43,11 +43,11 @@ impl Log {
         }
         let number = self.manifest.now.last + 1;
         let named = self.disk.rename(&spare.name, &segment::name(number)).and_then(|()| self.disk.sync_dir());
-        self.fatal("name a new segment", named)?;
+        self.fatal("rename a spare file to a new segment", named)?;
         self.counters.syncs += 1;
         self.manifest.now.last = number;
         let noted = self.manifest.write();
-        self.fatal("write down a new segment", noted)?;
+        self.fatal("add a new segment to the manifest", noted)?;
         self.tail = Tail { file: spare.file, page: 0, sealed: false, idle: true };
         self.counters.segments_begun += 1;
         self.counters.segments_recycled += u64::from(spare.recycled);
@@ -81,7 +81,7 @@ impl Log {
         self.manifest.now.first = keep;
         self.manifest.now.first_write_group = self.segments[&keep].first_write_group;
         let noted = self.manifest.write();
-        self.fatal("write down that segments are free", noted)?;
+        self.fatal("remove freed segments from the manifest", noted)?;
         for number in first..keep {
             self.segments.remove(&number);
             self.retire(number)?;

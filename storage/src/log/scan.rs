@@ -73,9 +73,9 @@ pub(super) fn scan(
             _ => damage(page, DamageKind::NoEndMarker),
         };
     }
-    // This is the first incomplete write group. Only it can be unsynced, because the next one is written after its
-    // sync. So every new page from here on must be part of it, at the right position. Any other page proves that the
-    // write group was acknowledged, or is foreign.
+    // This is the first incomplete write group. No other can be unsynced, because a write group is written only after
+    // the previous one is synced. So every new page from here on must be part of this one, at the right position. Any
+    // other page either proves that the write group was acknowledged, or does not belong in this segment.
     if page == pages {
         // The writer always reserves a page for the end marker.
         return damage(page, DamageKind::NoEndMarker);
@@ -90,7 +90,7 @@ pub(super) fn scan(
             PageState::New(header) => {
                 let due = header.write_group == write_group && u32::from(header.part) == at - page + 1;
                 if !due || *parts_seen.get_or_insert(header.parts) != header.parts {
-                    return damage(at, DamageKind::Order("it is of a unit that has no place here"));
+                    return damage(at, DamageKind::Order("it does not belong to the expected write group"));
                 }
                 seen += 1;
             }
@@ -99,7 +99,7 @@ pub(super) fn scan(
     match parts_seen {
         None => Ok((End::Open { page }, write_group)),
         Some(parts) if seen == parts || u32::from(parts) >= pages - page => {
-            damage(page, DamageKind::Order("the unit's pages do not fit together"))
+            damage(page, DamageKind::Order("the pages of its write group are inconsistent"))
         }
         Some(_) => Ok((End::Torn { page }, write_group)),
     }

@@ -70,7 +70,7 @@ impl Log {
             let done = self.append_batches(write_group);
             if written && done.is_err() {
                 // Part of the call is durable, so the caller must not treat the error as if nothing was written.
-                self.dead.get_or_insert("finish a call of several steps");
+                self.dead.get_or_insert("finish an append that needed several writes");
             }
             done?;
             written = true;
@@ -139,7 +139,7 @@ impl Log {
         self.dead.is_some()
     }
 
-    /// Returns the log's newest 32 cuts, oldest first.
+    /// Returns the records of the log's last 32 cuts (truncations of a torn or damaged tail), oldest first.
     pub fn marks(&self) -> &[CutRecord] {
         &self.manifest.now.marks
     }

@@ -28,7 +28,7 @@ pub enum Error {
     #[error("a snapshot at {snapshot} is not ahead of the replica at {applied}")]
     Behind { snapshot: Index, applied: Index },
     /// Another snapshot was installed while this one was staged.
-    #[error("{staged} was staged, but the replica is in {current} by now")]
+    #[error("a snapshot was staged as {staged}, but the replica has since advanced to {current}")]
     Superseded { staged: Generation, current: Generation },
 }
 

@@ -69,7 +69,7 @@ pub fn row(prefix: &[u8; ROWS_PREFIX], key: &[u8]) -> Bytes {
 
 /// Returns the first key after all that begin with `prefix`, which must not be all `ff`.
 pub fn end_of(prefix: &[u8]) -> Bytes {
-    let kept = prefix.iter().rposition(|byte| *byte != 0xff).expect("a prefix that something lies behind");
+    let kept = prefix.iter().rposition(|byte| *byte != 0xff).expect("the prefix is not all 0xff");
     let mut end = BytesMut::from(&prefix[..=kept]);
     end[kept] += 1;
     end.freeze()

@@ -62,14 +62,16 @@ struct Shared {
     is_stopped: AtomicBool,
 }
 
-/// Runs the bank. Each round kills a node and a worker, and deploys new code. The state's version rises halfway.
+/// Runs the bank. Each round kills a node and a worker, and deploys new code. After half of the rounds, the code uses
+/// version 2 of the actors' state.
 pub async fn under_faults(runtime: Runtime, rounds: usize) -> Result<()> {
     let seed = crate::seed();
     println!("seed {seed}");
     let mut random = StdRng::seed_from_u64(seed);
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 3 }, None).await?;
     cluster.settled(SOON).await?;
-    // The workers are told only of the node that is killed next, and the watcher begins on such a node too.
+    // The workers get only the address of the node that is killed next. The event watcher also connects to that node
+    // first.
     let (mut workers, mut victim) = (Vec::new(), random.random_range(0..3));
     deploy(&cluster.nodes[victim], runtime, &mut workers, 0, 1).await?;
     let clients = futures::future::try_join_all((0..3).map(|first| cluster.client(first))).await?;
@@ -127,7 +129,7 @@ pub async fn deploy_script(node: &Http, code: usize, version: u32) -> Result<()>
         let reply = node.call_compiled("/v1/actor/Deploy", json!({"source": source})).await?;
         // A node that has just restarted may not be able to deploy yet.
         if reply.code >= 503 {
-            println!("deployment {code} is repeated after {}", reply.text());
+            println!("retrying deployment {code} after the reply {}", reply.text());
             return Ok(None);
         }
         reply.done().map(|_| Some(()))
@@ -152,7 +154,7 @@ pub async fn open_accounts(client: &Client) -> Result<()> {
         let account = client.with_request_id(format!("fund-{key}")).actor::<Account>(key);
         wait::until("an account", SOON, || async {
             match account.call(Fund(FUNDS)).await {
-                // A worker has yet to start.
+                // The class is unknown until the first worker has started.
                 Err(error) if reason(&error) == "class_not_found" || is_temporary(&error) => Ok(None),
                 funded => Ok(Some(funded?)),
             }

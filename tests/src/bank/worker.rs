@@ -6,7 +6,8 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Each version of the state adds this to the stored balance, so code that misreads the version breaks the sum.
+/// This amount, multiplied by the state's version, is added to the stored balance. Code that misreads the version
+/// therefore gets a wrong total.
 const OFFSET: i64 = 1_000_000;
 
 /// The number of the deployment to which this process belongs.
@@ -117,7 +118,7 @@ impl<const VERSION: u32> Handle<Transfer> for Account<VERSION> {
         cx.send::<Self>(&to, Deposit { amount, number: *number });
         cx.rows().put(self.transfers.to_string(), amount)?;
         cx.emit("paid", self.transfers);
-        // These come last, so that everything above must be discarded.
+        // The failures come last, to test that a failed call discards all the changes above.
         if fail {
             return Err(format!("failed at transfer {}", self.transfers).into());
         }

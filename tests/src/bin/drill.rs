@@ -52,10 +52,10 @@ fn parse(args: &[String]) -> Result<(PathBuf, u64)> {
         match name.as_str() {
             "--from" => from = Some(PathBuf::from(value)),
             "--seed" => seed = value.parse().with_context(|| format!("--seed {value}"))?,
-            _ => bail!("there is no {name}; usage: drill --from PROGRAM [--seed S]"),
+            _ => bail!("unknown flag {name}; usage: drill --from PROGRAM [--seed S]"),
         }
     }
-    Ok((from.context("--from PROGRAM: the earlier one")?, seed))
+    Ok((from.context("--from PROGRAM is required: the binary to upgrade from")?, seed))
 }
 
 /// Returns the oldest and the newest format that a binary supports.
@@ -65,13 +65,13 @@ fn formats(program: &Path) -> Result<(u64, u64)> {
     let number = |name: &str| told["formats"][name].as_u64();
     match (number("oldest"), number("newest")) {
         (Some(oldest), Some(newest)) => Ok((oldest, newest)),
-        _ => bail!("{} tells no formats: nothing is rolled forward from before there were any", program.display()),
+        _ => bail!("{} reports no format versions, so it is too old for a rolling upgrade", program.display()),
     }
 }
 
 async fn run(from: &Path, seed: u64) -> Result<()> {
     let (earlier, now) = (formats(from)?, formats(&binary::commons()?)?);
-    ensure!(now.0 <= earlier.1, "no format that both know: {earlier:?} and {now:?}");
+    ensure!(now.0 <= earlier.1, "the two binaries have no format in common: {earlier:?} and {now:?}");
     println!("formats: from {} to {}", earlier.1, now.1);
     let mut cluster = Cluster::start_with(SIZE, None, |_, setup| Ok(setup.program(Some(from.into())))).await?;
     cluster.settled(SOON).await?;
@@ -87,7 +87,7 @@ async fn run(from: &Path, seed: u64) -> Result<()> {
         cluster.nodes[number].setup.set_program(None);
         cluster.nodes[number].restart().await?;
         cluster.settled(SOON).await?;
-        println!("node {}: stopped within {stopped:?}, whole again after {:?}", number + 1, began.elapsed());
+        println!("node {}: stopped within {stopped:?}, cluster settled after {:?}", number + 1, began.elapsed());
     }
     works_in(&cluster, now.1).await?;
     wait::pass(CALM).await;
@@ -123,12 +123,12 @@ async fn back(cluster: &mut Cluster, from: &Path, refused: bool) -> Result<()> {
         node.spawn()?;
         let exit = node.ended(SOON).await?;
         let named = exit.code() == Some(1) && exit.said.contains("start the newer program again");
-        ensure!(named, "the earlier program on a newer folder: {}: {}", exit.status, exit.said);
-        println!("the earlier program refuses the folder by name");
+        ensure!(named, "the earlier binary did not refuse as expected: {}: {}", exit.status, exit.said);
+        println!("the earlier binary refuses the upgraded data directory and says why");
     } else {
         node.restart().await?;
         cluster.settled(SOON).await?;
-        println!("no format has changed: the earlier program works on");
+        println!("the format has not changed, and the earlier binary still works");
         cluster.nodes[1].stop().await?;
     }
     cluster.nodes[1].setup.set_program(None);
@@ -179,6 +179,6 @@ impl Work {
         let reads = read_all(&self.listeners, &self.recorder, &events).await?;
         events.extend(reads);
         let checked = tokio::task::spawn_blocking(move || history::check(&events)).await??;
-        Ok(format!("{} operations on wallets and counters hold; {checked}", told.len()))
+        Ok(format!("{} operations on wallets and counters verified; {checked}", told.len()))
     }
 }

@@ -54,6 +54,6 @@ async fn run() -> Result<()> {
     command.args(std::env::args().skip(1));
     let ended = tokio::task::spawn_blocking(move || command.status()).await?.context("python3")?;
     node.check_no_panic()?;
-    ensure!(ended.success(), "it found something: a line above shows each request as curl");
+    ensure!(ended.success(), "Schemathesis failed; the output above shows each failing request as a curl command");
     Ok(())
 }

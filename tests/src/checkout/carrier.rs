@@ -1,4 +1,4 @@
-//! A loopback server that stands in for the carrier. It counts the requests of each order, and can hold one of them.
+//! A loopback server that stands in for the shipping carrier. It counts each order's requests, and can stall them.
 
 use anyhow::{Context, Result};
 use bytes::Bytes;
@@ -11,10 +11,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-/// An order's id, and the path of a request without its slash.
+/// A point at which a run can be held: an order's id, and a request path without its leading slash.
 type Gate = (String, String);
 
-/// The server stops when this is dropped.
+/// The mock carrier. Its server stops when this value is dropped.
 pub struct Carrier {
     pub url: String,
     requests: Requests,
@@ -31,7 +31,7 @@ struct Counts {
     held: usize,
 }
 
-/// Counts as a held request until its connection is closed.
+/// A guard that counts a request as held (unanswered) until its connection is closed.
 struct Held(Requests);
 
 impl Carrier {

@@ -19,9 +19,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 const FUNDS: i64 = 1000;
-/// It is large enough to need an approval.
+/// The price of each order, which is large enough to need an approval.
 const TOTAL: i64 = 300;
-/// The carrier's own path. A run that is held there is interrupted after the booking has arrived.
+/// The path at which the workflow books a parcel. A run that is held there is interrupted after the carrier has
+/// received the booking.
 const PARCELS: &str = "parcels";
 /// Each place at which a run can be held, and the status with which the run must end after a kill there.
 const GATES: [(&str, &str); 9] = [
@@ -58,7 +59,7 @@ pub async fn killed_at_every_step(victims: Victims) -> Result<()> {
     let waiting = shop.client.workflow("checkout", "waiting");
     shop.order("waiting", None).await?;
     let is_waiting = || async { Ok(waiting.status().await?.steps.iter().any(|s| s.status == "waiting").then_some(())) };
-    wait::until("wait for the approval", SOON, is_waiting).await?;
+    wait::until("a step that waits for the approval", SOON, is_waiting).await?;
     for (gate, status) in GATES {
         shop.carrier.hold(gate, gate);
         shop.order(gate, Some(status != "refunded")).await?;
@@ -72,7 +73,7 @@ pub async fn killed_at_every_step(victims: Victims) -> Result<()> {
         }
     }
     killed.iter().try_for_each(|node| shop.cluster.nodes[*node].kill())?;
-    // A step that was on a surviving node would still be connected.
+    // A step that ran on a surviving node would keep its request open, so this checks that the kill hit all steps.
     shop.until_held(0, Duration::from_secs(5)).await?;
     if victims == Victims::All {
         shop.cluster.nodes.iter_mut().try_for_each(|node| node.spawn())?;
@@ -83,7 +84,7 @@ pub async fn killed_at_every_step(victims: Victims) -> Result<()> {
     ensure!(shop.audit("waiting").await? == "shipped");
     for (gate, expected) in GATES {
         let (status, seen) = (shop.audit(gate).await?, shop.carrier.seen(gate, gate));
-        ensure!(status == expected, "a kill at {gate} ended as {status}");
+        ensure!(status == expected, "the run that was interrupted at {gate} ended as {status}");
         ensure!(seen == if expected == "ask_carrier" { 1 } else { 2 }, "{gate} was reached {seen} times");
     }
     ensure!(shop.carrier.seen("before-ship", PARCELS) == 0);
@@ -91,7 +92,8 @@ pub async fn killed_at_every_step(victims: Victims) -> Result<()> {
     shop.check_takings(1 + GATES.len() - refunded).await
 }
 
-/// Starts orders and kills a node at a random moment, in each round. That also interrupts calls, turns and reports.
+/// In each round, starts orders and kills a node at a random moment. The kill can therefore also interrupt the work
+/// between steps: calls, actor turns and the reporting of step results.
 pub async fn killed_at_random(rounds: usize) -> Result<()> {
     const ORDERS: usize = 12;
     let (seed, mut shop) = (crate::seed(), Shop::open(3).await?);

@@ -44,7 +44,7 @@ async fn first_answer(group: u64, key: String, listeners: Vec<Http>, since: Inst
     let mut tries = JoinSet::new();
     for turn in 0.. {
         if since.elapsed() > BACK_WITHIN {
-            bail!("no write to group {group} was answered for {BACK_WITHIN:?}, though a majority of nodes is there");
+            bail!("no write to group {group} was answered for {BACK_WITHIN:?}, though a majority of nodes is up");
         }
         let (listener, body) =
             (listeners[turn % listeners.len()].clone(), json!({"key": key, "value": turn.to_string()}));
@@ -59,7 +59,7 @@ async fn first_answer(group: u64, key: String, listeners: Vec<Http>, since: Inst
             }
         }
     }
-    unreachable!("turns do not end")
+    unreachable!("the loop has no upper bound")
 }
 
 /// Returns a `cache` key that the group owns. As in the real topology, each group has an equal share of the slots.

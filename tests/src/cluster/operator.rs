@@ -30,7 +30,7 @@ impl Cluster {
                 Ok(Ok(reply)) if reply.code < 500 => bail!("{endpoint} {body}: {} {}", reply.code, reply.text()),
                 Ok(Ok(reply)) => why = reply.text(),
                 Ok(Err(lost)) => why = lost.to_string(),
-                Err(_) => why = format!("node {} said nothing for {PATIENCE:?}", number + 1),
+                Err(_) => why = format!("node {} did not reply within {PATIENCE:?}", number + 1),
             }
         }
         Ok(Asked::NotNow(why))
@@ -53,7 +53,7 @@ impl Cluster {
         loop {
             match self.rests().await {
                 Ok(()) => return Ok(began.elapsed()),
-                Err(why) if began.elapsed() > within => bail!("the cluster was not at rest within {within:?}: {why:#}"),
+                Err(why) if began.elapsed() > within => bail!("the cluster did not settle within {within:?}: {why:#}"),
                 Err(_) => wait::pass(LOOK).await,
             }
         }

@@ -43,60 +43,60 @@ pub enum Found {
 
 /// The endpoints whose documented value cannot be reproduced, each with the reason. All others must return that value.
 const VARIES: &[(&str, &str)] = &[
-    ("analytics.List", "time passes"),
-    ("analytics.Read", "time passes"),
-    ("avatar.Generate", "without a name it is new each time"),
+    ("analytics.List", "the reply depends on the current time"),
+    ("analytics.Read", "the reply depends on the current time"),
+    ("avatar.Generate", "without a name, the avatar is different each time"),
     ("chat.Delete", "a group's id is new each time"),
     ("chat.Invite", "a group's id is new each time"),
-    ("chat.Join", "ids are new each time, and time passes"),
-    ("chat.Send", "ids are new each time, and time passes"),
-    ("comments.Delete", "ids are new each time, and time passes"),
-    ("comments.Events", "ids are new each time, and time passes"),
-    ("comments.List", "ids are new each time, and time passes"),
-    ("comments.Read", "ids are new each time, and time passes"),
-    ("contact.List", "ids are new each time, and time passes"),
-    ("contact.Read", "ids are new each time, and time passes"),
-    ("evchargers.Search", "the data set is another"),
-    ("event.Consume", "the example's reply is of another topic than its request"),
+    ("chat.Join", "ids and timestamps differ on each run"),
+    ("chat.Send", "ids and timestamps differ on each run"),
+    ("comments.Delete", "ids and timestamps differ on each run"),
+    ("comments.Events", "ids and timestamps differ on each run"),
+    ("comments.List", "ids and timestamps differ on each run"),
+    ("comments.Read", "ids and timestamps differ on each run"),
+    ("contact.List", "ids and timestamps differ on each run"),
+    ("contact.Read", "ids and timestamps differ on each run"),
+    ("evchargers.Search", "the test uses a different data set"),
+    ("event.Consume", "the example's reply names a different topic than its request"),
     ("event.Read", "an event's id is new each time"),
-    ("function.List", "the example lists a function in Go, and time passes"),
+    ("function.List", "the example lists a function in Go, and timestamps differ"),
     ("function.Logs", "the example is the log of another build system"),
-    ("function.Reserve", "the token is new each time, and time passes"),
-    ("holidays.List", "the example is another source's, which lacks Northern Ireland's day off on 3 January"),
+    ("function.Reserve", "the token is new each time, and timestamps differ"),
+    ("holidays.List", "the example's data source lacks Northern Ireland's holiday on 3 January"),
     ("id.Generate", "an id is new each time"),
-    ("image.Resize", "the example's reply is its request, not resized"),
-    ("image.Upload", "the picture is at the node that keeps it"),
+    ("image.Resize", "the example's reply repeats the request's image without resizing it"),
+    ("image.Upload", "the image's URL points to this cluster"),
     ("ip.Lookup", "the example needs a database of cities"),
-    ("joke.Random", "jokes are drawn by chance"),
-    ("lists.Create", "ids are new each time, and time passes"),
-    ("lists.List", "ids are new each time, and time passes"),
-    ("lists.Update", "ids are new each time, and time passes"),
-    ("memegen.Generate", "the link is this cluster's own"),
-    ("memegen.Templates", "the templates are our own"),
-    ("minecraft.Ping", "the server is another"),
-    ("notes.Create", "ids are new each time, and time passes"),
-    ("notes.Delete", "ids are new each time, and time passes"),
-    ("notes.Events", "ids are new each time, and time passes"),
-    ("notes.List", "ids are new each time, and time passes"),
-    ("notes.Read", "ids are new each time, and time passes"),
+    ("joke.Random", "jokes are chosen at random"),
+    ("lists.Create", "ids and timestamps differ on each run"),
+    ("lists.List", "ids and timestamps differ on each run"),
+    ("lists.Update", "ids and timestamps differ on each run"),
+    ("memegen.Generate", "the link points to this cluster"),
+    ("memegen.Templates", "Commons has different templates than the original service"),
+    ("minecraft.Ping", "the test pings a different server"),
+    ("notes.Create", "ids and timestamps differ on each run"),
+    ("notes.Delete", "ids and timestamps differ on each run"),
+    ("notes.Events", "ids and timestamps differ on each run"),
+    ("notes.List", "ids and timestamps differ on each run"),
+    ("notes.Read", "ids and timestamps differ on each run"),
     ("password.Generate", "a password is new each time"),
-    ("prayer.Times", "each day has other times"),
+    ("prayer.Times", "the times change daily"),
     ("qr.Codes", "an id is new each time"),
-    ("space.Head", "the link is this cluster's own"),
-    ("space.Read", "the link is this cluster's own"),
-    ("space.Update", "the link is this cluster's own"),
-    ("stream.ListChannels", "time passes"),
-    ("thumbnail.Screenshot", "the link is this cluster's own"),
-    ("time.Now", "time passes"),
-    ("time.Zone", "time passes"),
-    ("url.Create", "time passes, and the link is at the node that made it"),
+    ("space.Head", "the link points to this cluster"),
+    ("space.Read", "the link points to this cluster"),
+    ("space.Update", "the link points to this cluster"),
+    ("stream.ListChannels", "the reply depends on the current time"),
+    ("thumbnail.Screenshot", "the link points to this cluster"),
+    ("time.Now", "the reply depends on the current time"),
+    ("time.Zone", "the reply depends on the current time"),
+    ("url.Create", "timestamps differ, and the link points to this cluster"),
     ("url.Shorten", "an id is new each time"),
-    ("user.Login", "ids are new each time, and time passes"),
-    ("user.Read", "ids are new each time, and time passes"),
-    ("wallet.Create", "the example's reply has another description than its request, and a new id"),
-    ("wallet.Transactions", "ids and moments of its transactions"),
-    ("wordle.Guess", "each day has another word"),
-    ("wordle.Next", "time passes"),
+    ("user.Login", "ids and timestamps differ on each run"),
+    ("user.Read", "ids and timestamps differ on each run"),
+    ("wallet.Create", "the example's reply has a different description than its request, and a new id"),
+    ("wallet.Transactions", "the transactions' ids and timestamps differ on each run"),
+    ("wordle.Guess", "the word changes daily"),
+    ("wordle.Next", "the reply depends on the current time"),
 ];
 
 impl Example {
@@ -147,7 +147,7 @@ pub async fn check(http: &Http, example: &Example) -> Result<Found> {
 /// reply from a provider only has to have the documented shape.
 async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<Found> {
     let id = example.id();
-    let request = prepare::before(http, &id, example.request.clone()).await.context("what it takes for granted")?;
+    let request = prepare::before(http, &id, example.request.clone()).await.context("preparing the example's data")?;
     // The original service also listed this endpoint but rejected every call to it, although its example shows an empty
     // reply.
     if id == "nft.Create" {
@@ -164,7 +164,7 @@ async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<F
         let same = shape::has_value(&item, &example.response);
         match VARIES.iter().find(|(varies, _)| *varies == id) {
             None if has_provider && !same => return Ok(Found::SameShape),
-            None => ensure!(same, "answered {item}, documented is {}", example.response),
+            None => ensure!(same, "the reply is {item}, but the example has {}", example.response),
             Some(_) => return Ok(Found::SameShape),
         }
     }
@@ -178,7 +178,7 @@ async fn answer(http: &Http, example: &Example, request: &Value) -> Result<Value
 /// Returns the items of a stream: as many as the request asked for, or the first one of an endless stream.
 async fn stream_items(http: &Http, example: &Example, request: &Value) -> Result<Vec<Value>> {
     let mut lines = http.follow(&example.path, request).await?;
-    prepare::once_live(http, &example.id(), request).await.context("what it should hear")?;
+    prepare::once_live(http, &example.id(), request).await.context("triggering the stream's events")?;
     let asked = request["messages"].as_u64();
     let mut items = Vec::new();
     for n in 0..asked.unwrap_or(1) {

@@ -32,7 +32,7 @@ fn at(path: &str, ours: &Value, documented: &Value, free: &[String]) -> Result<(
         _ => {
             ensure!(
                 std::mem::discriminant(ours) == std::mem::discriminant(documented),
-                "{path} is {ours}, documented is {documented}"
+                "{path} is {ours}, but the example has {documented}"
             );
             Ok(())
         }
@@ -67,7 +67,10 @@ mod tests {
         let same = |ours: Value| same(&ours, &documented, &free).map_err(|error| error.to_string());
         assert_eq!(same(json!({"a": "", "list": [{"n": 2}, {"n": 3}], "map": {"y": 2}, "more": 1})), Ok(()));
         assert_eq!(same(json!({"list": [{"n": 1}], "map": {}})), Err("a is missing".into()));
-        assert_eq!(same(json!({"a": 1, "list": [{"n": 1}], "map": {}})), Err("a is 1, documented is \"1\"".into()));
+        assert_eq!(
+            same(json!({"a": 1, "list": [{"n": 1}], "map": {}})),
+            Err("a is 1, but the example has \"1\"".into())
+        );
         assert_eq!(same(json!({"a": "", "list": [{"n": 1}, {}], "map": {}})), Err("list.n is missing".into()));
         assert_eq!(same(json!({"a": "", "list": [], "map": {}})), Err("list is empty: nothing to compare".into()));
     }

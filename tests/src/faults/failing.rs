@@ -97,7 +97,7 @@ pub(super) fn library(folder: &Path, name: &str, text: &str) -> Result<PathBuf> 
     fs::write(&source, text)?;
     let mut cc = Command::new("cc");
     cc.args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(&source).arg("-ldl");
-    let output = cc.output().context("cc compiles what is preloaded into a node: install gcc")?;
+    let output = cc.output().context("cannot run cc to compile the preloaded library: install gcc")?;
     ensure!(output.status.success(), "cc: {}", String::from_utf8_lossy(&output.stderr));
     Ok(library)
 }

@@ -42,7 +42,7 @@ impl FastForward {
 
     /// Moves the clock forward by whole seconds.
     pub fn advance(&mut self, by: Duration) -> Result<()> {
-        ensure!(self.jumps < u8::MAX, "the clock cannot jump any more often");
+        ensure!(self.jumps < u8::MAX, "the clock can be advanced at most 255 times");
         self.ahead_secs += by.as_secs();
         let now_ms = u64::try_from(SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis())?;
         let entry = [now_ms, self.ahead_secs].map(u64::to_ne_bytes);

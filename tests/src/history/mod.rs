@@ -101,7 +101,7 @@ impl fmt::Display for Checked {
         )?;
         match unproven.len() {
             0 => Ok(()),
-            n => write!(f, "; UNPROVEN, too many orders to try: {n}: {}", unproven.join(", ")),
+            n => write!(f, "; {n} keys UNPROVEN, because the search exceeded its budget: {}", unproven.join(", ")),
         }
     }
 }
@@ -126,7 +126,7 @@ fn check_within(events: &[Event], steps: u64) -> Result<Checked> {
             search::Verdict::GivenUp => checked.unproven.push(key.into()),
             search::Verdict::Violation => {
                 let lines: Vec<String> = events.iter().map(|event| format!("  {event}")).collect();
-                bail!("{key} is not linearizable: no order explains\n{}", lines.join("\n"));
+                bail!("{key} is not linearizable: no order explains these operations:\n{}", lines.join("\n"));
             }
         }
     }

@@ -36,21 +36,21 @@ pub fn check_wallet(records: &[&Record], listed: &[Entry], balance: i64) -> Resu
     for Record { op, fate } in records {
         let label = op.label.as_str();
         match (fate, at.remove(label)) {
-            (Fate::Done(told), None) => bail!("{label} was answered (balance {told}) and is gone"),
+            (Fate::Done(told), None) => bail!("{label} was acknowledged (balance {told}), but its transaction is gone"),
             (Fate::Done(told), Some((amount, after))) => {
-                ensure!(amount == op.signed(), "{label} asked for {} and {amount} is listed", op.signed());
-                ensure!(after == *told, "{label} was told balance {told}, the transactions up to it make {after}");
+                ensure!(amount == op.signed(), "{label} asked for {}, but {amount} is listed", op.signed());
+                ensure!(after == *told, "{label} returned balance {told}, but the transactions give {after}");
             }
             (Fate::Unknown, Some((amount, _))) => {
-                ensure!(amount == op.signed(), "{label} (unanswered) asked for {} and {amount} is listed", op.signed());
+                ensure!(amount == op.signed(), "{label} (no reply) asked for {}, but {amount} is listed", op.signed());
             }
             (Fate::Unknown, None) => {}
-            (fate @ (Fate::Refused(_) | Fate::NotRun), Some(_)) => bail!("{label} was told {fate:?} and is listed"),
+            (fate @ (Fate::Refused(_) | Fate::NotRun), Some(_)) => bail!("{label} got {fate:?}, but is listed"),
             (Fate::Refused(_) | Fate::NotRun, None) => {}
         }
     }
     match at.into_keys().next() {
-        Some(nobodys) => bail!("{nobodys} is listed and nobody asked for it"),
+        Some(nobodys) => bail!("{nobodys} is listed, but no client requested it"),
         None => Ok(()),
     }
 }
@@ -74,19 +74,19 @@ pub fn check_counter(records: &[&Record], value: i64) -> Result<()> {
             Fate::Done(told) => done.push((*told, op.signed(), &op.label)),
             Fate::Unknown => maybe.push(op.signed()),
             Fate::NotRun => {}
-            Fate::Refused(reason) => bail!("{} was refused ({reason}): counters refuse nothing here", op.label),
+            Fate::Refused(reason) => bail!("{} was refused ({reason}), but increments must never be refused", op.label),
         }
     }
     done.sort_unstable();
     let mut held = 0;
     for (told, by, label) in done {
         let before = told - by;
-        ensure!(before >= held, "{label} was told {told} for +{by}, but {held} had been reached before");
+        ensure!(before >= held, "{label} returned {told} for +{by}, but {held} had been reached before");
         take(&mut maybe, before - held, label)?;
         held = told;
     }
-    ensure!(value >= held, "it holds {value}, after {held} was answered");
-    take(&mut maybe, value - held, "its end")
+    ensure!(value >= held, "the counter is {value}, but an increment returned {held}");
+    take(&mut maybe, value - held, "the final read")
 }
 
 /// Removes the unanswered increments that add up to `gap`. Small sets are tried first, because they are more likely and
@@ -155,25 +155,25 @@ mod tests {
     fn every_inconsistency_of_a_wallet_is_reported() {
         let a = || record("a", 10, Fate::Done(10));
         let rows: [(Record, &[Entry], i64, &str); 10] = [
-            (a(), &[], 0, "a was answered (balance 10) and is gone"),
+            (a(), &[], 0, "a was acknowledged (balance 10), but its transaction is gone"),
             (a(), &[entry("a", 10), entry("a", 10)], 20, "a counts twice"),
-            (a(), &[entry("a", 9)], 9, "a asked for 10 and 9 is listed"),
+            (a(), &[entry("a", 9)], 9, "a asked for 10, but 9 is listed"),
             (a(), &[entry("a", 10)], 11, "its transactions add up to 10, its balance is 11"),
             (
                 record("a", 10, Fate::Done(12)),
                 &[entry("a", 10)],
                 10,
-                "a was told balance 12, the transactions up to it make 10",
+                "a returned balance 12, but the transactions give 10",
             ),
-            (a(), &[entry("a", 10), entry("x", 1)], 11, "x is listed and nobody asked for it"),
-            (record("a", 10, Fate::NotRun), &[entry("a", 10)], 10, "a was told NotRun and is listed"),
+            (a(), &[entry("a", 10), entry("x", 1)], 11, "x is listed, but no client requested it"),
+            (record("a", 10, Fate::NotRun), &[entry("a", 10)], 10, "a got NotRun, but is listed"),
             (record("a", -5, Fate::Unknown), &[entry("a", -5)], -5, "overdrawn to -5 by a"),
-            (record("a", 5, Fate::Unknown), &[entry("a", 4)], 4, "a (unanswered) asked for 5 and 4 is listed"),
+            (record("a", 5, Fate::Unknown), &[entry("a", 4)], 4, "a (no reply) asked for 5, but 4 is listed"),
             (
                 record("a", 10, Fate::Refused("no".into())),
                 &[entry("a", 10)],
                 10,
-                r#"a was told Refused("no") and is listed"#,
+                r#"a got Refused("no"), but is listed"#,
             ),
         ];
         for (record, entries, balance, want) in rows {
@@ -194,7 +194,7 @@ mod tests {
         assert_eq!(increments(&[(3, done(3)), (4, done(12)), (5, unknown.clone()), (7, unknown.clone())], 19), "");
         assert_eq!(increments(&[(3, done(3)), (5, unknown.clone())], 3), "");
         assert!(increments(&[(3, done(3)), (5, unknown.clone())], 13).contains("moved by 10"), "counted twice");
-        assert!(increments(&[(3, done(3))], 0).contains("it holds 0, after 3 was answered"));
+        assert!(increments(&[(3, done(3))], 0).contains("the counter is 0, but an increment returned 3"));
         assert!(increments(&[(3, done(3)), (3, done(3))], 3).contains("but 3 had been reached before"));
         assert!(increments(&[(3, done(3)), (4, done(8))], 8).contains("moved by 1"));
     }

@@ -45,14 +45,14 @@ pub async fn kept(client: &Client, kept: &Kept) -> Result<()> {
     match entries {
         None => {
             let now = counter(client, id).await?;
-            ensure!(now == *value, "counter {id} was left with {value} and holds {now}");
+            ensure!(now == *value, "counter {id} ended its era at {value}, but is now {now}");
         }
         Some(entries) => {
             let (listed, now) = (transactions(client, id).await?, balance(client, id).await?);
             let sum: i64 = listed.iter().map(|entry| entry.amount).sum();
             ensure!(
                 now == *value && sum == now,
-                "wallet {id} was left with {value}, holds {now}, its transactions make {sum}"
+                "wallet {id} ended its era at {value}; it now holds {now}, and its transactions add up to {sum}"
             );
             ensure!(listed.len() == *entries, "wallet {id} had {entries} transactions and has {}", listed.len());
         }
@@ -65,7 +65,7 @@ pub async fn kept(client: &Client, kept: &Kept) -> Result<()> {
 pub async fn asked_again(listeners: &Listeners, record: &Record) -> Result<()> {
     let Record { op, fate } = record;
     let again = listeners.perform(op).await?;
-    ensure!(again == *fate, "{} was told {fate:?}; asked again under its id it is told {again:?}", op.label);
+    ensure!(again == *fate, "{} got {fate:?}, but {again:?} when it was asked again under its id", op.label);
     if op.way == Way::HttpKey {
         let other = Op { what: other(&op.what), ..op.clone() };
         let refused = listeners.reply(&other, 0).await?;
@@ -96,7 +96,7 @@ pub async fn create(listeners: &Listeners) -> Result<()> {
         let id = wallet_id(listeners.era, number);
         let made =
             listeners.http.call_once("/v1/wallet/Create", &json!({"id": id}), &format!("make-{id}")).await?.done()?;
-        ensure!(self::number(&made["account"]["balance"]) == Some(0), "a new wallet holds nothing: {made}");
+        ensure!(self::number(&made["account"]["balance"]) == Some(0), "a new wallet must be empty: {made}");
     }
     Ok(())
 }

@@ -77,7 +77,7 @@ pub async fn collect<T: Send + 'static>(mut clients: JoinSet<Result<Vec<T>>>) ->
         }
         anyhow::Ok(())
     };
-    timeout(CLIENTS_WITHIN, all).await.context("clients still wait for answers")??;
+    timeout(CLIENTS_WITHIN, all).await.context("the clients did not finish in time")??;
     Ok(records)
 }
 

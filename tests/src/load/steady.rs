@@ -93,7 +93,7 @@ pub async fn check(worked: &[Worked], listener: &Http) -> Result<()> {
     for Worked { key, count, .. } in worked {
         ensure!(*count > 0, "{key} did nothing");
         let reply = listener.call("/v1/cache/Get", &json!({"key": key})).await?.done()?;
-        ensure!(reply["value"] == json!(count.to_string()), "{key} was counted to {count} and holds {reply}");
+        ensure!(reply["value"] == json!(count.to_string()), "{key} should be {count}, but the reply is {reply}");
     }
     Ok(())
 }
@@ -117,7 +117,7 @@ async fn over_rust(client: Client, number: usize, ids: bool, stop: Arc<AtomicBoo
         worked.took.push(began.elapsed());
         let seen = seen.with_context(|| format!("{what}, after {:?}", began.elapsed()))?;
         worked.count += i64::from(turn % 8 < 5);
-        ensure!(seen == worked.count, "{what} was told {seen}, and should be {}", worked.count);
+        ensure!(seen == worked.count, "{what} returned {seen}, expected {}", worked.count);
     }
     Ok(worked)
 }
@@ -143,7 +143,7 @@ async fn over_http(up: Up, number: usize, ids: bool, stop: Arc<AtomicBool>) -> R
         let what = || format!("call {turn} of {} by node {}, after {:?}", worked.key, node + 1, began.elapsed());
         let reply = reply.with_context(what)?.done().with_context(what)?;
         worked.count += i64::from(turn % 4 < 3);
-        ensure!(reply["value"] == json!(worked.count.to_string()), "{} was told {reply} at {}", what(), worked.count);
+        ensure!(reply["value"] == json!(worked.count.to_string()), "{} got {reply}, not {}", what(), worked.count);
     }
     Ok(worked)
 }

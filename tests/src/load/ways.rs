@@ -54,12 +54,12 @@ impl Listeners {
             if began.elapsed() > ANSWER_WITHIN {
                 let why = self.why(op, turn).await;
                 bail!(
-                    "{op:?} had no answer within {ANSWER_WITHIN:?} and {turn} tries, the last was {fate:?}; now {why}"
+                    "{op:?} had no answer within {ANSWER_WITHIN:?} and {turn} tries (last: {fate:?}); a retry got {why}"
                 );
             }
             wait::pass(PAUSE).await;
         }
-        unreachable!("turns do not end")
+        unreachable!("the loop has no upper bound")
     }
 
     /// Sends the operation once more, and returns the full result for an error message.
@@ -98,11 +98,11 @@ impl Listeners {
         for turn in 0.. {
             match self.listener(turn).get(&path).await {
                 Ok(reply) if reply.code == 200 => return fate_of_outcome(&reply.json()?),
-                _ if began.elapsed() > ANSWER_WITHIN => bail!("{}: nobody tells its outcome", op.label),
+                _ if began.elapsed() > ANSWER_WITHIN => bail!("{}: the outcome lookup timed out", op.label),
                 _ => wait::pass(PAUSE).await,
             }
         }
-        unreachable!("turns do not end")
+        unreachable!("the loop has no upper bound")
     }
 
     /// Chooses one of the listeners at random.
@@ -196,7 +196,7 @@ fn fate_of_outcome(outcome: &Value) -> Result<Fate> {
             let reason = call["error"]["reason"].as_str().with_context(|| format!("no reason in {outcome}"))?;
             Ok(Fate::Refused(reason.into()))
         }
-        _ => bail!("an outcome that is none: {outcome}"),
+        _ => bail!("unexpected result of an outcome lookup: {outcome}"),
     }
 }
 
@@ -218,7 +218,7 @@ pub fn over_http(reply: Result<Reply, Lost>) -> Result<Fate> {
         (Some("service"), Some("ran"), Some(reason)) => Ok(Fate::Refused(reason.into())),
         (_, Some("not_run"), _) => Ok(Fate::NotRun),
         (Some("cluster"), Some("unknown"), _) => Ok(Fate::Unknown),
-        _ => bail!("an error that tells neither source nor outcome: {body}"),
+        _ => bail!("an error with an unexpected source or outcome: {body}"),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Tests actors as their users meet them: a bank under faults, backups and exports, the clients, and `examples/auction`.
+//! End-to-end tests of actors: a bank under faults, backups and exports, the clients, and `examples/auction`.
 
 use super::browser::drive;
 use anyhow::{Context, Result, ensure};
@@ -28,17 +28,17 @@ fn run(node: &Node, args: &[&str]) -> Result<String> {
 }
 
 #[tokio::test]
-async fn a_bank_in_javascript_keeps_its_sum_and_its_answers_under_faults() -> Result<()> {
+async fn a_bank_in_javascript_keeps_its_total_and_replies_consistent_under_faults() -> Result<()> {
     bank::under_faults(Runtime::JavaScript, 1).await
 }
 
 #[tokio::test]
-async fn a_bank_on_rust_workers_keeps_its_sum_and_its_answers_under_faults() -> Result<()> {
+async fn a_bank_on_rust_workers_keeps_its_total_and_replies_consistent_under_faults() -> Result<()> {
     bank::under_faults(Runtime::RustWorkers, 1).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_during_transfers_and_an_export_both_hold_working_actors() -> Result<()> {
+async fn actors_keep_working_after_a_restore_and_after_an_import() -> Result<()> {
     let (node, place) = (Setup::new(Verb::Start)?.arg("--groups=3").start().await?, Place::new()?);
     let [store, export] = ["backups", "export"].map(|name| place.path().join(name).display().to_string());
     let client = node.client().await?;
@@ -74,7 +74,7 @@ async fn a_backup_during_transfers_and_an_export_both_hold_working_actors() -> R
     let copy = client::Client::builder().node(node.listen().to_string()).token(token).deadline(SOON).connect().await?;
     bank::check_statements(&copy, &entries).await?;
     assert_eq!(copy.call_json("actor", "Inspect", &alarm).await?, inspected);
-    // The copy's actors send to each other, and not to the originals.
+    // The imported actors send their deposits to each other, and not to the actors of the original account.
     let mut tellers = Tellers::start(std::slice::from_ref(&copy), tests::seed() + 100);
     tellers.progress().await?;
     tellers.stop().await?;

@@ -1,5 +1,5 @@
-//! Backups and restores never look better than they are: useless backups are reported, restored copies do not serve
-//! side by side, and versions from a lost history are refused.
+//! Tests that problems with backups and restores are not hidden. Unusable backups are reported, two restored copies do
+//! not serve at the same time, and record versions that a restore discarded are refused.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -116,18 +116,18 @@ async fn restored_copies_do_not_serve_as_the_nodes_of_one_cluster() -> Result<()
         node.setup.set("--join", &all);
         node.setup.set("--expect", "3");
     };
-    // A copy that is running stops when it finds another.
+    // A running copy stops when it finds another restored copy among its `--join` addresses.
     first.kill()?;
     second.kill()?;
     configure(&mut first);
     first.restart().await?;
     second.restart().await?;
     refuses_to_serve(&mut first).await?;
-    // It does not take its turn when the other is down.
+    // The stopped copy still refuses to serve when the other copy is down.
     second.kill()?;
     first.spawn()?;
     refuses_to_serve(&mut first).await?;
-    // A copy that starts beside another never serves.
+    // A copy that starts while another copy is running never serves.
     fs::remove_file(first.path("other-copy"))?;
     first.setup.plain();
     first.restart().await?;
@@ -152,7 +152,7 @@ async fn update(node: &Node, text: &str, if_version: &Value) -> Result<tests::ht
 }
 
 #[tokio::test]
-async fn versions_that_a_restore_or_an_import_lost_are_refused() -> Result<()> {
+async fn record_versions_discarded_by_a_restore_or_an_import_are_refused() -> Result<()> {
     let (place, mut original) = (Place::new()?, setup()?.start().await?);
     let [store, export] = ["backups", "export"].map(|name| place.path().join(name));
     let created = original.caller().call("/v1/db/Create", &json!({"record": {"id": "a"}})).await?.done()?;

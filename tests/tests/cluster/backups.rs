@@ -47,7 +47,7 @@ async fn backups_stay_consistent_during_wallet_transfers_and_faults() -> Result<
     tests::backups::under_faults(std::env::var("BACKUP_ROUNDS").map_or(Ok(2), |rounds| rounds.parse())?).await
 }
 
-/// `cargo xtask test --full` kills twenty times.
+/// `cargo xtask test --full` runs this scenario with twenty kills.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore_points_stay_consistent_during_wallet_transfers_and_kills() -> Result<()> {
     tests::archive::under_kills(std::env::var("ARCHIVE_KILLS").map_or(Ok(1), |kills| kills.parse())?).await
@@ -88,7 +88,7 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
     check_contents(&joined, &token).await?;
     ensure!(run(&joined, &["doctor"])?.contains("commons resume"));
 
-    // Neither the job nor the schedule runs, although both are due.
+    // Neither the cron job nor the scheduled backup runs, although both are due.
     let (shop, scheduled) = (Http::new(joined.http(), Some(token)), place.path().join("scheduled"));
     call(&shop, "cron/Trigger", json!({"id": "j"})).await?;
     run(&joined, &["config", "set", "backup.every", "1s"])?;
@@ -118,7 +118,7 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
 }
 
 #[tokio::test]
-async fn backups_go_only_where_they_were_sent_and_a_shared_place_needs_a_choice() -> Result<()> {
+async fn backups_go_only_to_the_configured_location_and_restoring_from_a_shared_one_needs_a_cluster_id() -> Result<()> {
     let (place, mut production) = (Place::new()?, setup()?.start().await?);
     let [mount, first, second] = ["mount", "mount/first", "second"].map(|name| place.path().join(name));
     let mistyped = operate(&production, &["backup", "create", "--to", "s3:/bucket"])?;
@@ -133,7 +133,7 @@ async fn backups_go_only_where_they_were_sent_and_a_shared_place_needs_a_choice(
     ensure!(!mount.exists(), "the schedule created the mount point");
     std::fs::create_dir(&mount)?;
     logs("made a backup", 1).await?;
-    // The next backup is due in a day, but the new place has none.
+    // A new location gets a backup at once, although the next one is not due for a day.
     run(&production, &["config", "set", "backup.to", &text(&second)])?;
     logs("made a backup", 2).await?;
     ensure!(first.join("manifests").is_dir() && second.join("manifests").is_dir());
@@ -164,7 +164,7 @@ async fn the_log_is_archived_only_in_format_5_and_while_the_setting_is_on() -> R
     let manifest = std::fs::read_dir(store.join("manifests"))?.next().context("a manifest")??.path();
     ensure!(!store.join("log").exists() && !std::fs::read_to_string(manifest)?.contains("\"log\""));
 
-    // That backup has no place in the log, so the archive asks for another.
+    // That backup records no log position to replay the archive from, so format 5 triggers a new backup.
     node.kill()?;
     node.setup.set_env("COMMONS_FORMATS", "2-5");
     node.restart().await?;

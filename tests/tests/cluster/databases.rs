@@ -11,7 +11,8 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 const BUYERS: usize = 40;
 const ITEMS: usize = 5;
 
-/// Returns whether the buyer got an item. The schema has no minimum, so only the checks prevent overselling.
+/// Returns whether the buyer got an item. The schema allows a negative stock, so only the transaction prevents
+/// overselling.
 async fn buy(client: Client, buyer: usize, sold: UnboundedSender<()>) -> Result<bool> {
     let bought = client.transaction("shop", |tx| async move {
         let left = tx.get("stock", "jam").await?.and_then(|jam| jam["left"].as_i64()).context("the stock")?;

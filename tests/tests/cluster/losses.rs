@@ -35,7 +35,7 @@ async fn meta_is_stable(cluster: &Cluster) -> Result<Option<()>> {
 /// Each group has one replica, so whatever the timing, the removed node and the remaining cluster hold disjoint sets of
 /// wallets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn half_lost_transfers_are_reported_until_they_are_acknowledged() -> Result<()> {
+async fn transfers_that_lost_one_side_are_reported_until_they_are_acknowledged() -> Result<()> {
     // Smaller clusters use no leases, so a node that has the only replica of a group could not be removed safely.
     let size = Size { nodes: 4, groups: 7 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication").arg("1"))).await?;

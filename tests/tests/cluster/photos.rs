@@ -15,7 +15,7 @@ async fn the_served_client_keeps_its_session_and_resumes_its_streams() -> Result
 }
 
 #[tokio::test]
-async fn the_binary_alone_gives_typed_clients_and_a_working_project() -> Result<()> {
+async fn the_binary_alone_generates_typed_clients_and_a_working_project() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     drive("project", &node, &[binary::commons()?.display().to_string(), node.listen().to_string()]).await?;
     node.check_no_panic()
@@ -27,7 +27,7 @@ async fn two_users_share_only_their_public_photos_while_a_node_is_killed() -> Re
 }
 
 #[tokio::test]
-async fn a_team_works_on_and_shuts_outsiders_out_while_a_node_is_killed() -> Result<()> {
+async fn a_team_keeps_working_and_outsiders_are_denied_while_a_node_is_killed() -> Result<()> {
     drive_with_a_victim("teams").await
 }
 

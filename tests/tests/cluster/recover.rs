@@ -135,7 +135,8 @@ async fn one_surviving_node_is_recovered_as_a_working_cluster() -> Result<()> {
     grows(&mut cluster, &answers).await
 }
 
-/// Checks that a backup under the new secret is reported, and that versions lie above any that were lost.
+/// Checks that the doctor warns that new backups need the new cluster secret, and that new record versions are higher
+/// than any that the recovery lost.
 async fn has_a_new_secret_and_history(node: &tests::Node) -> Result<()> {
     let [store, secret] =
         [node.setup.folder().join("backups"), node.path("secret")].map(|path| path.display().to_string());

@@ -1,4 +1,4 @@
-//! Tests workflows as their users meet them: a checkout under kills, a long sleep, the clients and the console.
+//! End-to-end tests of workflows: a checkout while nodes are killed, a long sleep, the clients and the console.
 
 use super::browser::drive;
 use anyhow::{Context, Result, ensure};
@@ -18,7 +18,8 @@ use tests::{Node, Setup, Verb, wait};
 const SOON: Duration = Duration::from_secs(120);
 const DAY: Duration = Duration::from_hours(24);
 const BALLAST: u64 = 32 << 20;
-/// The function needs its `ballast` after the sleep, so a run that stayed in memory would hold all of it.
+/// A workflow that allocates `ballast` bytes and reads them after its sleep. A run that stayed in memory while it slept
+/// would therefore keep all of those bytes.
 const TRIAL: &str = r#"export const trial = workflow(async (flow, { time, ballast = 1 }) => {
   const bytes = new Uint8Array(ballast).fill(7);
   const credit = (amount) => commons.call("wallet", "Credit", { amount, reference: flow.id });
@@ -36,12 +37,12 @@ fn run(node: &Node, args: &[&str]) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_checkout_goes_on_elsewhere_when_its_node_is_killed_at_any_step() -> Result<()> {
+async fn a_checkout_continues_on_another_node_when_its_node_is_killed_at_any_step() -> Result<()> {
     killed_at_every_step(Victims::Leader).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_checkout_goes_on_after_all_nodes_are_killed_at_any_step() -> Result<()> {
+async fn a_checkout_continues_after_all_nodes_are_killed_at_any_step() -> Result<()> {
     killed_at_every_step(Victims::All).await
 }
 
@@ -89,7 +90,8 @@ async fn a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restor
         until(&http, id, "waiting").await?;
         memory.push(resident(&node.pid().to_string()));
     }
-    // The last twenty runs would hold twenty ballasts. The allowance is for an engine that has not yet freed its last.
+    // If sleeping runs stayed in memory, the last twenty would add twenty times `BALLAST`. The margin allows for
+    // buffers that the JavaScript engine has not freed yet.
     assert!(memory[24] < memory[4] + 3 * BALLAST, "{memory:?}");
     let has_no_jobs = || async {
         Ok((http.call("/v1/_/Jobs", &json!({ "service": "actor" })).await?.done()?["jobs"] == json!([])).then_some(()))
@@ -175,7 +177,7 @@ async fn the_command_line_and_the_three_clients_use_a_workflow() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_console_shows_retries_signals_and_cancels_runs() -> Result<()> {
+async fn the_console_can_show_retry_signal_and_cancel_runs() -> Result<()> {
     let node = Setup::new(Verb::Dev)?.start().await?;
     drive("workflows", &node, &[]).await?;
     node.check_no_panic()

@@ -1,4 +1,4 @@
-//! Tests that a cut is recorded before it is carried out, and tests of repair.
+//! Tests that a cut (a truncation of the log) is recorded before it is carried out, and tests of repair.
 
 use super::super::manifest::ManifestFile;
 use super::model::*;

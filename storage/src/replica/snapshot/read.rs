@@ -20,7 +20,7 @@ impl SnapshotHeader {
         let Chunk { number: 0, header: (applied, applied_term), body: Body::Head { conf_state } } =
             Chunk::read(chunk.clone(), 0)?
         else {
-            return Err(Error::Chunk { chunk: 0, why: "not a snapshot's first" });
+            return Err(Error::Chunk { chunk: 0, why: "it is not the first chunk of a snapshot" });
         };
         Ok(SnapshotHeader { applied, applied_term, conf_state })
     }
@@ -45,7 +45,7 @@ impl Chunk {
         let len = chunk.len().checked_sub(4).ok_or_else(|| bad("too short"))?;
         let sum = chunk.split_off(len);
         if sum[..] != crc32fast::hash(&chunk).to_be_bytes() {
-            return Err(bad("damaged on its way: its checksum does not match"));
+            return Err(bad("damaged in transit: its checksum does not match"));
         }
         // If the checksum is correct but the chunk does not parse, the sender produced an invalid chunk. The transfer
         // fails, but this node's disk is not at fault.

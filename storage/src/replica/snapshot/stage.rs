@@ -54,7 +54,7 @@ impl Staging {
         let progress = mem::replace(&mut self.progress, Progress::Ended);
         let chunk = Chunk::read(chunk, self.next)?;
         if chunk.number != self.next {
-            return Err(self.bad("not the one that follows"));
+            return Err(self.bad("it arrived out of order"));
         }
         match (progress, chunk.body) {
             (Progress::Head, Body::Head { conf_state }) => {
@@ -62,7 +62,7 @@ impl Staging {
                 self.progress = Progress::Rows { header, running: Box::default(), last: None };
             }
             (Progress::Rows { header, .. }, _) if chunk.header != (header.applied, header.applied_term) => {
-                return Err(self.bad("of another snapshot"));
+                return Err(self.bad("it belongs to another snapshot"));
             }
             (Progress::Rows { header, mut running, mut last }, Body::Rows(rows)) => {
                 self.write(rows, &mut running, &mut last)?;
@@ -75,7 +75,7 @@ impl Staging {
                 return Ok(Some(Staged { replica: self.store.replica(), generation: self.generation, header, rows }));
             }
             (Progress::Ended, _) => return Err(self.bad("the transfer had ended")),
-            (Progress::Head, _) | (_, Body::Head { .. }) => return Err(self.bad("its kind is out of place")),
+            (Progress::Head, _) | (_, Body::Head { .. }) => return Err(self.bad("its kind is not expected here")),
         }
         self.next += 1;
         Ok(None)

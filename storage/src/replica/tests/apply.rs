@@ -146,7 +146,7 @@ fn p4_a_view_does_not_see_later_writes() {
 }
 
 #[test]
-fn keys_stay_inside_their_replica() {
+fn writes_and_range_deletes_affect_only_their_own_replica() {
     let (_, engine) = memory();
     let (one, two) = (bootstrapped(&engine, R1), bootstrapped(&engine, R2));
     apply(&two, at(2, 1), [put("", "two"), put("\u{7f}", "two")]);

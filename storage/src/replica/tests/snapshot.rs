@@ -160,12 +160,12 @@ fn refused(follower: &ReplicaStore, chunks: Vec<Bytes>) -> &'static str {
         Err(error) => panic!("{error}"),
     });
     if why.is_some() {
-        assert!(matches!(staging.feed(last), Err(Error::Chunk { .. })), "over is over");
+        assert!(matches!(staging.feed(last), Err(Error::Chunk { .. })), "a failed staging accepted a chunk");
     }
     staging.abandon().expect("abandoned");
     assert_eq!(orphaned_keys(&**follower.engine()), [""; 0]);
     assert_eq!((follower.state(), line(follower)), before);
-    why.unwrap_or("not refused, only not whole")
+    why.unwrap_or("incomplete, but not rejected")
 }
 
 #[test]
@@ -178,11 +178,11 @@ fn invalid_streams_are_rejected_and_leave_no_rows() {
     let end = chunks.len() - 1;
     assert!(end > 3);
     let table = [
-        (without(0), "not the one that follows"),
-        (without(2), "not the one that follows"),
-        (chunks[..end].to_vec(), "not refused, only not whole"),
-        ([&chunks[..3], &chunks[2..]].concat(), "not the one that follows"),
-        ([&chunks[..2], &newer[2..]].concat(), "of another snapshot"),
+        (without(0), "it arrived out of order"),
+        (without(2), "it arrived out of order"),
+        (chunks[..end].to_vec(), "incomplete, but not rejected"),
+        ([&chunks[..3], &chunks[2..]].concat(), "it arrived out of order"),
+        ([&chunks[..2], &newer[2..]].concat(), "it belongs to another snapshot"),
         (vec![chunks[0].slice(..3)], "too short"),
     ];
     for (n, (chunks, why)) in table.into_iter().enumerate() {
@@ -196,7 +196,7 @@ fn invalid_streams_are_rejected_and_leave_no_rows() {
             let stream = [&chunks[..n], &[broken.into()]].concat();
             assert_eq!(
                 refused(&follower, stream),
-                "damaged on its way: its checksum does not match",
+                "damaged in transit: its checksum does not match",
                 "chunk {n} bit {bit}"
             );
         }
@@ -226,7 +226,7 @@ fn wrong_content_with_a_valid_checksum_is_rejected() {
     assert_eq!(with(1, &|body| body.truncate(30)), "it ends too early");
     assert_eq!(with(1, &|body| body[22..26].fill(0xff)), "it ends too early");
     assert_eq!(with(1, &|body| body.extend_from_within(22..)), "its rows are out of order");
-    assert_eq!(with(1, &|body| body[1] = 0), "its kind is out of place");
+    assert_eq!(with(1, &|body| body[1] = 0), "its kind is not expected here");
     assert_eq!(with(1, &|body| body[1] = 7), "its kind is unknown");
     assert_eq!(with(2, &|body| body[29] ^= 1), "its rows are not those that were sent");
     let mut staging = follower.stage().expect("staged");

@@ -159,8 +159,8 @@ fn old_blob_files_are_collected_together_and_none_outlives_the_limit() {
         blob_paths(&folder).iter().for_each(|path| change_time(path, |time| time - step));
         let rocks = open(folder.path(), Presence::MayCreate);
         put(&rocks, 3 * day..3 * day + 3);
-        // Delete the middle key. RocksDB would move a delete of the first key next to that key's table, without merging
-        // the two.
+        // Delete the middle key. If the first key were deleted, a compaction would only move the table with the
+        // deletion, without merging it with the table that holds the key.
         delete(&rocks, 3 * day + 1..3 * day + 2);
         compact(&rocks);
         if rocks.is_collection_due(PLENTY) {

@@ -57,7 +57,7 @@ impl Fixture for OnDisk {
             let rocks = Rocks::open(copy.path(), Presence::MustExist, &Settings::default()).ok()?;
             Some((rocks, copy))
         });
-        let (rocks, copy) = copied.expect("a copy of one moment");
+        let (rocks, copy) = copied.expect("a consistent copy of the files within 20 attempts");
         self.rocks = Some(rocks);
         self.folder = copy;
     }

@@ -22,8 +22,8 @@ const GARBAGE_BYTES_MIN: u64 = 8 << 20;
 /// plus one for every [`BYTES_PER_FILE`] of the state.
 pub(super) const SPARE_FILES: u64 = if cfg!(test) { 64 } else { 1024 };
 const BYTES_PER_FILE: u64 = 2 << 20;
-/// While there is any garbage, older blob files are rewritten, so that erased values do not stay on the disk for ever.
-/// RocksDB compacts deletes in tables after the same time.
+/// While there is any garbage, blob files older than this are rewritten, so that erased values do not stay on the disk
+/// for ever. RocksDB compacts deletes in tables after the same time.
 pub(super) const AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
 /// A collection rewrites all tables, however few blob files it empties. It therefore also includes the files that would
 /// reach [`AGE_MAX`] within this interval, and age triggers no other collection until the interval has passed.
@@ -123,7 +123,7 @@ impl Rocks {
 
     /// Moves the live values out of all blob files up to number `last`, in steps that fit into half of `free_bytes`.
     fn rewrite_through(&self, last: u64, free_bytes: u64) {
-        // Each step rewrites the tables, so it moves at least as many bytes as they have.
+        // Each step also rewrites the tables. To make that worthwhile, it moves at least as many bytes as they hold.
         let step_bytes = STEP_BYTES.max(self.table_bytes()).min(free_bytes / 2);
         if free_bytes / 2 <= self.table_bytes().min(COMPACTED_AT_A_TIME) {
             return;

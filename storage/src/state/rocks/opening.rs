@@ -55,7 +55,7 @@ pub fn check(folder: &Path, presence: Presence) -> Result<(), OpenError> {
             .iter()
             .find(|name| name.ends_with(".sst") || name.ends_with(".blob") || name.starts_with("MANIFEST-"));
         return match (remains, presence) {
-            (Some(remains), _) => lost(format!("there is {remains}, but no CURRENT")),
+            (Some(remains), _) => lost(format!("{remains} exists, but the file CURRENT is missing")),
             (None, Presence::MustExist) => lost("there is no database in it".into()),
             (None, Presence::MayCreate) => Ok(()),
         };

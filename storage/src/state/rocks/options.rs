@@ -13,8 +13,8 @@ pub struct Settings {
     pub block_cache_bytes: usize,
     /// The size of one memtable. A full memtable is flushed.
     pub write_buffer_bytes: usize,
-    /// How many table and blob files of 2 to 8 MiB are kept open. Beyond this, a get must reopen its file, which costs more than
-    /// the get.
+    /// How many table and blob files of 2 to 8 MiB are kept open. With more files than this, a read may have to reopen
+    /// its file, which costs more than the read itself.
     pub open_files: u64,
 }
 
@@ -43,8 +43,9 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     tables.set_cache_index_and_filter_blocks(true);
     tables.set_cache_index_and_filter_blocks_with_high_priority(true);
     tables.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    // Partition them into blocks of a few KiB. A file's whole filter is larger than a small cache keeps, so every get
-    // would read it from the file again. With 100,000 rows, that made one page of an index query take 395 ms.
+    // Partition indexes and filters into blocks of a few KiB. A file's whole filter is too large to stay in a small
+    // cache, so every get would read it from the file again. With 100,000 rows, that made one page of an index query
+    // take 395 ms.
     tables.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     tables.set_partition_filters(true);
     tables.set_pin_top_level_index_and_filter(true);
@@ -76,12 +77,13 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     // Small files in the upper levels make short compactions.
     options.set_target_file_size_base(2 << 20);
     options.set_target_file_size_multiplier(2);
-    // Large values go to blob files, so that compactions rewrite only their keys. `garbage` frees the space in them.
+    // Large values go to blob files, so that compactions rewrite only their keys. The module `garbage` frees the unused
+    // space in those files.
     options.set_enable_blob_files(true);
     options.set_min_blob_size(4 << 10);
     options.set_blob_compression_type(DBCompressionType::Lz4);
     options.set_blob_cache(&cache);
-    // A nearly full disk must have space for the live values of one file, or it cannot free any.
+    // Blob files are small, because freeing space on a nearly full disk needs room for the live values of one file.
     options.set_blob_file_size(8 << 20);
     // Spreads out the writes of flushes and compactions, so that a concurrent fsync of the Raft log waits less.
     options.set_bytes_per_sync(128 << 10);
@@ -94,5 +96,5 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     // Waits for each of the `bytes_per_sync` writes before starting the next, so that the disk sets the pace. A rate
     // limiter stalled bursts of large values for 400 ms. The `rocksdb` crate has no setter for these options.
     let others = format!("strict_bytes_per_sync=true;memtable_max_range_deletions={RANGE_DELETIONS_MAX}");
-    options.get_options_from_string(others).expect("options of the pinned RocksDB")
+    options.get_options_from_string(others).expect("the pinned RocksDB version accepts these options")
 }

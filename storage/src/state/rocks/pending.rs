@@ -13,7 +13,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// RocksDB accepts this many writes in about a millisecond, and the next batch has to wait that long.
+/// The limit on buffered writes. RocksDB takes about a millisecond to accept this many, and the next batch has to wait
+/// that long.
 const WRITES_MAX: usize = 4096;
 const BYTES_MAX: usize = 1 << 20;
 /// The size of the filter. It has sixteen bits for each write, so at most one absent key in sixteen passes it.

@@ -17,8 +17,8 @@ use std::ops::Range;
 pub const ROWS_MAX: usize = if cfg!(test) { 2 } else { 32 };
 /// The search for a range's rows gives up after this many bytes of values, which it cannot avoid reading.
 const BYTES_MAX: usize = 64 << 10;
-/// It also gives up after this many deleted or overwritten rows. A log that is trimmed from its start collects them, and
-/// one range deletion then hides them all.
+/// The search also gives up after skipping this many deleted or overwritten rows. Such rows pile up in a log that is
+/// trimmed from its start, and one range deletion then hides them all.
 const SKIPPED_MAX: usize = 256;
 
 impl Rocks {
@@ -48,8 +48,8 @@ impl Rocks {
         ranges.into_iter().chain(rows).collect()
     }
 
-    /// Returns the keys of all rows in `range`, and perhaps some of rows that are deleted already. Returns `None` if
-    /// they are too many, or cannot be read.
+    /// Returns the keys of all rows in `range`, possibly including rows that are already deleted. Returns `None` if
+    /// there are too many rows, or if they cannot be read.
     fn few_keys(&self, range: Range<&[u8]>) -> Option<Vec<Bytes>> {
         let pending = self.pending();
         let runs = pending.within(range.clone());
@@ -137,7 +137,7 @@ mod tests {
         }
     }
 
-    /// Every trim must also find the one row behind all that earlier trims have deleted.
+    /// Each trim deletes one live row, and must first skip all the rows that earlier trims have deleted.
     #[test]
     fn trimming_a_log_from_its_start_rarely_deletes_a_range() {
         for is_buffered in [false, true] {
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn many_range_deletions_end_a_memtable() {
+    fn many_range_deletions_trigger_a_memtable_flush() {
         let folder = temp_dir();
         let rocks = open(folder.path(), Presence::MayCreate);
         let rows = ROWS_MAX + 1;

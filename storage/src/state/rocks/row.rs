@@ -36,7 +36,7 @@ pub struct Row {
 impl Row {
     /// `bytes` is the key followed by the stored value.
     pub fn new(key: Hashed, bytes: &[u8]) -> Row {
-        let key_bytes = u32::try_from(key.key.len()).expect("a key is of one entry of the log");
+        let key_bytes = u32::try_from(key.key.len()).expect("a key fits in one log entry, so it is under 4 GiB");
         Row { tag: key.tag(), key_bytes, bytes: bytes.into() }
     }
 

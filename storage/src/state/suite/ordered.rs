@@ -96,7 +96,7 @@ pub fn a_view_does_not_change_during_concurrent_writes(fixture: &mut impl Fixtur
         assert_eq!(line(view, "".."~", Order::Ascending, 9), "a=1 b=1");
         let ops = vec![put("a", "2"), delete_range("b", "c"), put("c", "2")];
         engine.write(Batch { ops }).expect("a writer does not wait for readers");
-        engine.flush().expect("nor does a flush");
+        engine.flush().expect("a flush does not wait for readers");
         assert_eq!(line(view, "".."~", Order::Ascending, 9), "a=1 b=1");
         assert_eq!(view.get(b"c"), Ok(None));
         engine.view(&mut |newer| assert_eq!(line(newer, "".."~", Order::Ascending, 9), "a=2 c=2"));

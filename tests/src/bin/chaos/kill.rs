@@ -55,12 +55,12 @@ impl fmt::Display for Kill {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self.moment {
             Moment::UnderLoad(after) => format!("under load, {} ms", after.as_millis()),
-            Moment::AfterBurst(each) => format!("behind {each} each"),
-            Moment::AtRest(_, rest) => format!("at rest, {} ms", rest.as_millis()),
+            Moment::AfterBurst(each) => format!("after {each} ops each"),
+            Moment::AtRest(_, rest) => format!("idle, {} ms", rest.as_millis()),
         };
         f.pad(&match self.interrupted_starts.len() {
             0 => text,
-            starts => format!("{text}, {starts} at start"),
+            starts => format!("{text}, {starts} startup kills"),
         })
     }
 }

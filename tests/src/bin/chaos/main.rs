@@ -57,7 +57,7 @@ fn main() -> ExitCode {
             let only = wanted.only.map_or(String::new(), |kind| format!(" --only {}", kind.name()));
             let moves = if wanted.moves { " --moves" } else { "" };
             println!(
-                "again with: cargo xtask chaos --nodes {} --rounds {} --seed {} --clients {}{only}{moves}",
+                "to repeat: cargo xtask chaos --nodes {} --rounds {} --seed {} --clients {}{only}{moves}",
                 wanted.nodes, wanted.rounds, wanted.seed, wanted.clients
             );
             ExitCode::FAILURE
@@ -116,16 +116,16 @@ fn parse(args: &[String]) -> Result<Options> {
         }
         let number: u64 = value.parse().with_context(|| format!("{flag} {value}: not a number"))?;
         match flag.as_str() {
-            "--nodes" if !(1..=9).contains(&number) => bail!("--nodes {number}: 1 to 9"),
+            "--nodes" if !(1..=9).contains(&number) => bail!("--nodes must be from 1 to 9, not {number}"),
             "--nodes" => wanted.nodes = usize::try_from(number)?,
             "--rounds" => wanted.rounds = number,
             "--seed" => wanted.seed = number,
             "--clients" => wanted.clients = usize::try_from(number)?.max(1),
-            _ => bail!("there is no {flag}"),
+            _ => bail!("unknown flag {flag}"),
         }
     }
     if wanted.moves && (wanted.nodes < 3 || wanted.sabotage) {
-        bail!("--moves: an operator's moves need --nodes 3 or more, and no --sabotage");
+        bail!("--moves needs --nodes 3 or more, and cannot be combined with --sabotage");
     }
     Ok(wanted)
 }

@@ -143,7 +143,7 @@ impl Chaos {
         let segments = std::fs::read_dir(&log)?
             .filter(|entry| entry.as_ref().is_ok_and(|e| e.file_name().to_string_lossy().ends_with(".seg")));
         Ok(format!(
-            "{} wallets and counters of past eras hold ({entries} transactions), {} log segments",
+            "{} wallets and counters from earlier rounds are intact ({entries} transactions), {} log segments",
             self.kept.len(),
             segments.count()
         ))

@@ -103,8 +103,8 @@ async fn run(options: Options) -> Result<()> {
     for (when, took) in [("before", &before), ("meanwhile", &meanwhile), ("after", &after)] {
         println!("writes {when:<10} {took}");
     }
-    println!("slowest meanwhile (it joined at {:.2} s): {}", STEADY_PERIOD.as_secs_f32(), meanwhile.slowest(30));
-    println!("p99 meanwhile ÷ before: {:.1}", Latencies::ratio(&meanwhile, &before));
+    println!("slowest writes since the join at {:.2} s: {}", STEADY_PERIOD.as_secs_f32(), meanwhile.slowest(30));
+    println!("p99 during rebalancing ÷ p99 before: {:.1}", Latencies::ratio(&meanwhile, &before));
     cluster.check_no_panic()
 }
 
@@ -157,7 +157,7 @@ async fn watch(cluster: &Cluster, joined: Instant) -> Result<()> {
         if left != last_printed {
             last_printed = left;
             println!(
-                "{:>6.1} s: {placed} replicas placed on the new node, {left} groups on their way",
+                "{:>6.1} s: {placed} replicas placed on the new node, {left} groups still moving",
                 joined.elapsed().as_secs_f32()
             );
         }
@@ -165,7 +165,7 @@ async fn watch(cluster: &Cluster, joined: Instant) -> Result<()> {
             return Ok(());
         }
         if joined.elapsed() > SPREAD_WITHIN {
-            cluster.settled(Duration::ZERO).await.context("it never was spread")?;
+            cluster.settled(Duration::ZERO).await.context("rebalancing did not finish in time")?;
         }
         wait::pass(Duration::from_millis(100)).await;
     }

@@ -52,7 +52,7 @@ impl Kind {
     pub fn named(name: &str) -> Result<Kind> {
         let found = Kind::NAMES.iter().find(|(known, _)| *known == name);
         let names = || Kind::NAMES.map(|(name, _)| name).join(", ");
-        found.map(|(_, kind)| *kind).with_context(|| format!("--only {name}: it is one of {}", names()))
+        found.map(|(_, kind)| *kind).with_context(|| format!("--only must be one of {}, not {name}", names()))
     }
 
     pub fn name(self) -> &'static str {
@@ -171,9 +171,9 @@ impl Fault {
             What::KillAll => "kill -9 of all",
             What::Pause => "SIGSTOP",
             What::Restart => "restart",
-            What::Cut(Cut::Full) => "cut off",
-            What::Cut(Cut::In) => "cut off, hears none",
-            What::Cut(Cut::Out) => "cut off, unheard",
+            What::Cut(Cut::Full) => "full partition",
+            What::Cut(Cut::In) => "inbound partition",
+            What::Cut(Cut::Out) => "outbound partition",
             What::Cut(Cut::Lossy) => "lossy 20 %",
         }
     }
@@ -185,9 +185,9 @@ impl Fault {
             What::Kill => Some("kill -9"),
             What::Restart => Some("SIGTERM"),
             What::Pause => Some("SIGSTOP"),
-            What::Cut(Cut::Full) => Some("a full cut"),
-            What::Cut(Cut::In) => Some("a cut of what it hears"),
-            What::Cut(Cut::Out) => Some("a cut of what it says"),
+            What::Cut(Cut::Full) => Some("a full partition"),
+            What::Cut(Cut::In) => Some("an inbound partition"),
+            What::Cut(Cut::Out) => Some("an outbound partition"),
             What::Cut(Cut::Lossy) | What::KillAll => None,
         }
     }

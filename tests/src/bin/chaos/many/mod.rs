@@ -35,20 +35,20 @@ pub async fn run(wanted: &Options) -> Result<()> {
     let started = Instant::now();
     let network = match Network::missing() {
         Some(missing) => {
-            println!("no cuts: they need {missing}");
+            println!("skipping network partitions, which need {missing}");
             None
         }
         None => match Network::make(wanted.nodes) {
             Ok(network) => Some(network),
             // A container may have the tools but not the permission to use them.
             Err(why) => {
-                println!("no cuts: a network that can be cut is not to be had here: {why:#}");
+                println!("skipping network partitions, because the test network cannot be created: {why:#}");
                 None
             }
         },
     };
     if network.is_none() && wanted.only == Some(Kind::Cut) {
-        bail!("--only cut: there is nothing to cut with here");
+        bail!("--only cut: network partitions are not available on this machine");
     }
     let mut random = StdRng::seed_from_u64(wanted.seed);
     let schedule = schedule(wanted, &mut random, network.is_some());
@@ -56,7 +56,7 @@ pub async fn run(wanted: &Options) -> Result<()> {
     schedule.iter().enumerate().for_each(|(n, plan)| println!("  {:>4}  {plan}", n + 1));
     let mut many = Many::begin(wanted, network, random).await.context("starting the cluster")?;
     let whole = started.elapsed().as_secs_f32();
-    println!("{} nodes whole after {whole:.1} s; each round ends at rest within {REST_WITHIN:?}", wanted.nodes);
+    println!("{} nodes ready after {whole:.1} s; each round must settle within {REST_WITHIN:?}", wanted.nodes);
     let mut longest = Duration::ZERO;
     for (plan, round) in schedule.iter().zip(1..) {
         let began = Instant::now();
@@ -64,7 +64,7 @@ pub async fn run(wanted: &Options) -> Result<()> {
             Ok((counts, rest)) => {
                 longest = longest.max(rest);
                 let (rest, took) = (rest.as_secs_f32(), began.elapsed().as_secs_f32());
-                println!("round {round:>4}  {plan:<46} {counts}  at rest after {rest:.1} s, {took:.1} s");
+                println!("round {round:>4}  {plan:<46} {counts}  settled after {rest:.1} s, took {took:.1} s");
             }
             Err(why) => {
                 let kept = many
@@ -77,7 +77,7 @@ pub async fn run(wanted: &Options) -> Result<()> {
     }
     let held = many.end().await.context("after the last round")?;
     println!("{} rounds, seed {}, {} s: {}", wanted.rounds, wanted.seed, started.elapsed().as_secs(), many.total());
-    println!("at rest {:.1} s after a round's last act at most", longest.as_secs_f32());
+    println!("the cluster took at most {:.1} s to settle at the end of a round", longest.as_secs_f32());
     for (what, times) in kinds(&schedule) {
         println!("{times:>5} × {what}");
     }

@@ -88,7 +88,7 @@ impl Move {
             Act::DrainAndRemove(_) => "drain, stop, remove",
             Act::Remove(_) => "remove",
             Act::Weigh(..) => "another weight",
-            Act::Roll => "all restart in turn",
+            Act::Roll => "rolling restart",
         }
     }
 
@@ -128,7 +128,7 @@ impl Move {
 
 /// Returns the request body that identifies the node.
 async fn id(stage: &mut Stage<'_>, number: usize) -> Result<Value> {
-    let node = shown(stage, number, "number of a node", |node| !node.is_null()).await?;
+    let node = shown(stage, number, "entry in the node list", |node| !node.is_null()).await?;
     Ok(json!({"node": node["node"]}))
 }
 
@@ -147,14 +147,14 @@ async fn drain(stage: &mut Stage<'_>, number: usize) -> Result<Value> {
     let id = id(stage, number).await?;
     stage.ask("Drain", id.clone()).await?;
     let holds_nothing = |node: &Value| node["replicas"] == "0" && node["leaving"] == "0";
-    shown(stage, number, "node that is drained", holds_nothing).await?;
+    shown(stage, number, "end of the drain", holds_nothing).await?;
     Ok(id)
 }
 
 async fn remove(stage: &mut Stage<'_>, number: usize, id: Value) -> Result<()> {
     let ran = stage.cluster.nodes[number].is_running();
     stage.ask("Remove", id).await?;
-    shown(stage, number, "node that is none any more", Value::is_null).await?;
+    shown(stage, number, "removal from the node list", Value::is_null).await?;
     // The node learns of its removal and exits, either at once or when it is restarted.
     stage.clear(Some(number)).await?;
     stage.ended(number).await?;

@@ -170,11 +170,11 @@ impl Many {
             ensure!(exit.code() == Some(0), "SIGTERM: {}\n{}", exit.status, exit.said);
         }
         let led = match terms {
-            0 => "who leads in which term was told by no node: NOT CHECKED".into(),
-            n => format!("{n} terms of groups, each led by one node at most"),
+            0 => "NOT CHECKED: one leader per term, because no node reported a leadership".into(),
+            n => format!("{n} Raft terms were observed, each with at most one leader"),
         };
         let kept = self.kept.len();
-        Ok(format!("{}\n{led}\n{kept} wallets and counters of past eras hold", self.checked))
+        Ok(format!("{}\n{led}\n{kept} wallets and counters from earlier rounds are intact", self.checked))
     }
 
     pub fn total(&self) -> &Counts {

@@ -55,7 +55,7 @@ impl<'a> Stage<'a> {
     ) -> Result<T> {
         let began = Instant::now();
         loop {
-            self.step().await.with_context(|| format!("the fault, while waiting for {what}"))?;
+            self.step().await.with_context(|| format!("injecting or undoing the fault while waiting for {what}"))?;
             // The polled node may be paused until the fault ends, so ending the fault must not wait for its reply.
             let asked = timeout(ASK_TIMEOUT, ask(self.cluster)).await;
             let why = match asked.unwrap_or_else(|_| Err(anyhow!("no answer within {ASK_TIMEOUT:?}"))) {
@@ -170,7 +170,7 @@ impl<'a> Stage<'a> {
         self.clear(Some(number)).await?;
         let before = self.was_hit(number);
         self.stopping = Some(number);
-        ensure!(self.cluster.nodes[number].is_running(), "node {} ended and nobody wanted that", number + 1);
+        ensure!(self.cluster.nodes[number].is_running(), "node {} exited unexpectedly", number + 1);
         self.cluster.nodes[number].signal("TERM")?;
         self.ended(number).await?;
         self.stopping = None;
