@@ -2,7 +2,7 @@
 //!
 //! Cargo compiles a dependency again whenever its set of features changes, and that set depends on the selected packages
 //! and on whether dev-dependencies are in use. Every development build therefore selects what `cargo test --workspace`
-//! selects, so `xtask dev`, the client example and `xtask test` share their artifacts.
+//! selects, so `xtask dev`, the client example and `xtask test` share most dependencies.
 
 use crate::process::{output, run};
 // tidy: cycle because builds link RocksDB, whose version is read with `cargo metadata`
@@ -18,21 +18,23 @@ use std::process::Command;
 pub enum Profile {
     /// Unoptimised and quick to build.
     Dev,
+    /// Like `Dev`, but with the core crates optimised, so that tests run faster.
+    Test,
     /// The build that ships.
     Release,
 }
 
 impl Profile {
-    /// Splits `--release` off a command's arguments.
-    pub fn from_args(args: &[String]) -> (Profile, Vec<String>) {
+    /// Splits `--release` off a command's arguments. Returns the release profile if it was there, and otherwise `self`.
+    pub fn or_release(self, args: &[String]) -> (Profile, Vec<String>) {
         let rest: Vec<String> = args.iter().filter(|arg| *arg != "--release").cloned().collect();
-        (if rest.len() < args.len() { Profile::Release } else { Profile::Dev }, rest)
+        (if rest.len() < args.len() { Profile::Release } else { self }, rest)
     }
 
     /// The directory that holds this profile's programs.
     pub fn dir(self) -> PathBuf {
         paths::target().join(match self {
-            Profile::Dev => "debug",
+            Profile::Dev | Profile::Test => "debug",
             Profile::Release => "release",
         })
     }
@@ -43,6 +45,7 @@ pub fn build(profile: Profile, program: &str) -> Result<PathBuf> {
     let selection: &[&str] = match (profile, program) {
         // Naming an example turns on the features of dev-dependencies, as `cargo test` does.
         (Profile::Dev, _) => &["--workspace", "--example", "wallet"],
+        (Profile::Test, _) => &["--profile", "test", "--workspace", "--example", "wallet"],
         // The node is selected alone, so that no other package adds a feature such as tokio's `test-util` to it.
         (Profile::Release, "commons") => &["--release", "--package", "node"],
         // The load generator needs only the API types of a few services, which is much less to compile.
@@ -65,7 +68,7 @@ pub fn with_rocksdb(profile: Profile, args: &[&str]) -> Result<Command> {
 /// The variables that point librocksdb-sys at the prebuilt library.
 pub fn rocksdb_variables(profile: Profile) -> Result<Vec<(&'static str, String)>> {
     let variables = rocksdb::install(profile)?.map(|library| library.variables()).unwrap_or_default();
-    if profile == Profile::Dev {
+    if profile != Profile::Release {
         write_local_config(&variables)?;
     }
     Ok(variables)

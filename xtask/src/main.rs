@@ -87,7 +87,7 @@ fn print_help() {
 }
 
 fn setup(args: &[String]) -> Result<()> {
-    match cargo::rocksdb_variables(Profile::from_args(args).0)?.first() {
+    match cargo::rocksdb_variables(Profile::Dev.or_release(args).0)?.first() {
         Some((_, dir)) => eprintln!("RocksDB: {dir}"),
         None => eprintln!("RocksDB: cargo compiles it on this system"),
     }
@@ -95,7 +95,7 @@ fn setup(args: &[String]) -> Result<()> {
 }
 
 fn env(args: &[String]) -> Result<()> {
-    let (profile, _) = Profile::from_args(args);
+    let (profile, _) = Profile::Dev.or_release(args);
     let quoted = |text: String| format!("'{}'", text.replace('\'', r"'\''"));
     println!("unset ROCKSDB_STATIC");
     for (name, value) in cargo::rocksdb_variables(profile)? {

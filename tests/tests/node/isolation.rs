@@ -139,13 +139,21 @@ async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
     let start = async || {
         Setup::new(Verb::Start)?.arg("--public-url").arg("https://example.com").arg("--mail=outbox").start().await
     };
-    let (shared, control) = (start().await?, start().await?);
+    let (mut shared, mut control) = (start().await?, start().await?);
     let nodes = [shared.caller(), control.caller()];
     // The nodes share their compiled code, so no example has to wait for the compiler after this.
     nodes[0].deploy("first", "exports.first = () => ({})", json!({})).await?;
     let (owner, undisturbed) = (nodes[0].new_account("owner").await?, nodes[1].new_account("owner").await?);
     let (mut refused, mut tried, mut leaks) = (vec![], 0, vec![]);
-    for service in services::all() {
+    for (index, service) in services::all().into_iter().enumerate() {
+        // A node polls each account for minutes after its last call. With thousands of intruders, that would take most
+        // of the test's time.
+        if index % 15 == 14 {
+            for node in [&mut shared, &mut control] {
+                node.stop().await?;
+                node.restart().await?;
+            }
+        }
         let of = |name: &str| service.endpoints().find(|endpoint| endpoint.name == name && !endpoint.internal);
         let steps: Vec<_> =
             service.examples().iter().filter_map(|example| Some((of(example.endpoint)?, example))).collect();

@@ -36,7 +36,7 @@ async fn codes_passwords_and_stored_secrets_appear_only_in_their_replies() -> Re
     for secret in [code.as_str(), &password, token] {
         assert!(!said.contains(secret) && !node.said().contains(secret), "a secret was logged");
         for (path, content) in contents(&node.data())? {
-            let found = content.windows(secret.len()).any(|part| part == secret.as_bytes());
+            let found = memchr::memmem::find(&content, secret.as_bytes()).is_some();
             assert!(!found, "a secret lies in {}", path.display());
         }
     }

@@ -44,7 +44,7 @@ pub fn install(profile: Profile) -> Result<Option<Library>> {
     }
     apt::install(&[apt::CXX, apt::LIBCLANG])?;
     let plan = Plan::new(&cargo::metadata()?, profile)?;
-    if profile == Profile::Dev
+    if profile != Profile::Release
         && let Some(dir) = from_conda(plan.rocksdb_version())
     {
         return Ok(Some(Library::Shared(dir)));

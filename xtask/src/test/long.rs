@@ -22,7 +22,7 @@ pub fn light_builds() -> Result<()> {
 
 /// Follows docs/writing-a-service.md in a copy of the checkout.
 pub fn first_service() -> Result<()> {
-    run_within(30, &mut cargo::with_rocksdb(Profile::Dev, &["test", "--workspace", "--test", "first_service"])?)
+    run_within(30, &mut cargo::with_rocksdb(Profile::Test, &["test", "--workspace", "--test", "first_service"])?)
 }
 
 /// Runs the simulations' tests with all their seeds, and with the mutants: switches that each disable one safety rule.
@@ -30,20 +30,20 @@ pub fn mutants() -> Result<()> {
     let features = "simulations/mutants,simulations/long-tests";
     // Selecting `node` too gives most dependencies the features that they were already compiled with.
     let args = ["test", "-p", "simulations", "-p", "node", "--lib", "--features", features];
-    run_within(60, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
+    run_within(60, &mut cargo::with_rocksdb(Profile::Test, &args)?)
 }
 
 /// Runs the randomised tests of services that the standard run shortens.
 pub fn fuzz() -> Result<()> {
     let args = ["test", "--quiet", "--workspace", "--lib", "tests::fuzz::"];
-    run_within(15, cargo::with_rocksdb(Profile::Dev, &args)?.env("FUZZ_ROUNDS", "3000"))
+    run_within(15, cargo::with_rocksdb(Profile::Test, &args)?.env("FUZZ_ROUNDS", "3000"))
 }
 
 pub fn fresh_seeds() -> Result<()> {
     let from = (SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() << 20).to_string();
     // This is printed first, so that a run which hangs can be repeated too.
     eprintln!("to repeat this run: cargo xtask simulate --slice --from {from}");
-    run_within(45, programs::simulator(Profile::Dev)?.args(["--slice", "--from", &from]))
+    run_within(45, programs::simulator(Profile::Test)?.args(["--slice", "--from", &from]))
 }
 
 pub fn upgrade() -> Result<()> {
@@ -52,7 +52,7 @@ pub fn upgrade() -> Result<()> {
 
 /// Runs a cluster through 40 simulated days. No other test runs at the same time, because this one compares CPU times.
 pub fn forty_days() -> Result<()> {
-    nextest::run(&cargo::build(Profile::Dev, "commons")?, &["--test", "full", "--no-capture"], &[FORTY_DAYS])
+    nextest::run(&cargo::build(Profile::Test, "commons")?, &["--test", "full", "--no-capture"], &[FORTY_DAYS])
 }
 
 /// Runs the black-box tests against the release binary, including those that only the release binary can pass.

@@ -70,7 +70,7 @@ const STEPS: &[Step] = &[
 ];
 
 /// The steps that run one after another while Schemathesis runs, because it uses only one processor.
-const BESIDE_SCHEMATHESIS: [&str; 4] = ["doc-tests", "released", "simulate", "chaos"];
+const BESIDE_SCHEMATHESIS: [&str; 5] = ["tests", "doc-tests", "released", "simulate", "chaos"];
 
 /// How a step ended, as a line of the summary.
 struct Outcome {
@@ -91,9 +91,8 @@ pub fn run(args: &[String]) -> Result<()> {
         selected.iter().copied().partition(|(name, ..)| has("schemathesis") && BESIDE_SCHEMATHESIS.contains(name));
     let mut outcomes = Vec::new();
     for (name, level, step) in in_order {
-        eprintln!("== {name}");
         match *name {
-            "schemathesis" => outcomes.extend(run_together(name, *step, &beside)),
+            "schemathesis" if !beside.is_empty() => outcomes.extend(run_together(name, &beside)),
             _ if *level == Level::Full && has("prune") => outcomes.push(measure(name, || prune::after(*step))),
             _ => outcomes.push(measure(name, step)),
         }
@@ -109,6 +108,7 @@ pub fn run(args: &[String]) -> Result<()> {
 }
 
 fn measure(name: &'static str, step: impl FnOnce() -> Result<()>) -> Outcome {
+    eprintln!("== {name}");
     let began = Instant::now();
     let (result, failed) = match step() {
         Ok(()) => ("ok".into(), false),
@@ -120,13 +120,13 @@ fn measure(name: &'static str, step: impl FnOnce() -> Result<()>) -> Outcome {
     Outcome { name, line, failed }
 }
 
-/// Runs a step, while the steps in `beside` run on another thread.
-fn run_together(name: &'static str, step: fn() -> Result<()>, beside: &[&Step]) -> Vec<Outcome> {
+/// Runs a step without output on another thread, while the steps in `beside` run in turn.
+fn run_together(name: &'static str, beside: &[&Step]) -> Vec<Outcome> {
     std::thread::scope(|scope| {
-        let in_turn = || beside.iter().map(|(name, ..)| measure(name, || run_quietly(name))).collect::<Vec<_>>();
-        let others = scope.spawn(in_turn);
-        let outcome = measure(name, step);
-        std::iter::once(outcome).chain(others.join().expect("steps return their errors")).collect()
+        let quiet = scope.spawn(|| measure(name, || run_quietly(name)));
+        let mut outcomes: Vec<_> = beside.iter().map(|(name, _, step)| measure(name, step)).collect();
+        outcomes.push(quiet.join().expect("steps return their errors"));
+        outcomes
     })
 }
 

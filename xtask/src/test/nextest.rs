@@ -14,13 +14,15 @@ const VERSION: &str = "0.9.132";
 /// start.
 pub fn run(node: &Path, targets: &[&str], filters: &[&str]) -> Result<()> {
     apt::install(&[apt::CURL, apt::JQ, apt::STRACE, apt::NODE, apt::NPM, apt::CHROMIUM, apt::NGINX])?;
-    let mut command = cargo::with_rocksdb(Profile::Dev, &["nextest", "run", "--workspace"])?;
+    let mut command = cargo::with_rocksdb(Profile::Test, &["nextest", "run", "--workspace"])?;
     if !process::on_path("cargo-nextest") {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let installed = tools::cargo_subcommand("cargo-nextest", VERSION)?;
         command.env("PATH", std::env::join_paths(std::env::split_paths(&path).chain([installed]))?);
     }
     command.env("COMMONS_BIN", node).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
+    // By default nextest starts itself again before each test, only so that Ctrl-Z is always handled at once.
+    command.env("NEXTEST_DOUBLE_SPAWN", "0");
     let threads = (2 * std::thread::available_parallelism()?.get()).to_string();
     // Fix the seeds. Under plain `cargo test`, property tests and tests of real nodes use random seeds instead.
     for (name, default) in [("PROPTEST_RNG_SEED", "1"), ("COMMONS_TEST_SEED", "1"), ("NEXTEST_TEST_THREADS", &threads)]

@@ -17,7 +17,7 @@ pub fn run(names: &[String]) -> Result<()> {
         ensure!(known.contains(name), "there is no test of `{name}` against a peer; there are: {}", known.join(", "));
     }
     apt::install(&[apt::PIP])?;
-    let node = cargo::build(Profile::Dev, "commons")?;
+    let node = cargo::build(Profile::Test, "commons")?;
     let modules = if names.is_empty() { &known } else { names }.iter().map(|name| format!("test_{name}"));
     let mut python = Command::new("python3");
     python.args(["-B", "-m", "unittest", "--verbose"]).args(modules);
@@ -34,5 +34,5 @@ fn json_schema_suite() -> Result<()> {
         return Ok(());
     };
     let args = ["test", "--quiet", "--workspace", "--lib", "json_schema::the_official", "--", "--ignored"];
-    process::run(cargo::with_rocksdb(Profile::Dev, &args)?.env("COMMONS_TEST_INPUTS", inputs))
+    process::run(cargo::with_rocksdb(Profile::Test, &args)?.env("COMMONS_TEST_INPUTS", inputs))
 }

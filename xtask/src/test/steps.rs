@@ -1,4 +1,4 @@
-//! The steps of the standard test run. They all use the development build and fixed seeds.
+//! The steps of the standard test run. They all use the test build and fixed seeds.
 
 use super::{nextest, run_within};
 use crate::cargo::{self, Profile};
@@ -73,35 +73,37 @@ pub fn api_features() -> Result<String> {
 
 /// Builds the programs that tests start, and the tests.
 pub fn build() -> Result<()> {
-    run_within(45, &mut cargo::with_rocksdb(Profile::Dev, &["build", "--workspace", "--bins", "--examples"])?)?;
-    run_within(45, &mut cargo::with_rocksdb(Profile::Dev, &["test", "--quiet", "--workspace", "--no-run"])?)
+    let programs = ["build", "--profile", "test", "--workspace", "--bins", "--examples"];
+    run_within(45, &mut cargo::with_rocksdb(Profile::Test, &programs)?)?;
+    run_within(45, &mut cargo::with_rocksdb(Profile::Test, &["test", "--quiet", "--workspace", "--no-run"])?)
 }
 
 pub fn tests() -> Result<()> {
     let skipped: Vec<&str> = SLOW_TESTS.iter().flat_map(|test| ["--skip", test]).collect();
-    nextest::run(&cargo::build(Profile::Dev, "commons")?, &[], &skipped)
+    nextest::run(&cargo::build(Profile::Test, "commons")?, &[], &skipped)
 }
 
 /// Runs the examples in doc comments, which cargo-nextest cannot run.
 pub fn doc_tests() -> Result<()> {
     let args = ["test", "--quiet", "--workspace", "--doc", "--no-fail-fast"];
-    run_within(15, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
+    run_within(15, &mut cargo::with_rocksdb(Profile::Test, &args)?)
 }
 
 /// Checks the binary against the recorded API, flags, data directories, export and backup of every release.
 pub fn released() -> Result<()> {
     apt::install(&[apt::PIP, apt::CC])?;
-    let node = cargo::build(Profile::Dev, "commons")?;
+    let node = cargo::build(Profile::Test, "commons")?;
     run_within(20, Command::new("python3").arg("tests/released/check.py").arg(node).current_dir(paths::root()))
 }
 
 /// Runs the consensus simulation with 200 seeds. The other simulations are run by the tests of `simulations`.
 pub fn simulate() -> Result<()> {
-    run_within(10, programs::simulator(Profile::Dev)?.args(["--world", "consensus", "--seeds", "200"]))
+    run_within(10, programs::simulator(Profile::Test)?.args(["--world", "consensus", "--seeds", "200"]))
 }
 
 pub fn schemathesis() -> Result<()> {
-    run_within(15, &mut programs::schemathesis_command(&[])?)
+    // It shares the processors with the other tests, so how fast it generates requests says nothing about the node.
+    run_within(40, &mut programs::schemathesis_command(&["--suppress-health-check=too_slow".into()])?)
 }
 
 pub fn chaos() -> Result<()> {
