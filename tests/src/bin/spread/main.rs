@@ -166,6 +166,7 @@ async fn watch(cluster: &Cluster, joined: Instant) -> Result<()> {
         }
         if joined.elapsed() > SPREAD_WITHIN {
             cluster.settled(Duration::ZERO).await.context("rebalancing did not finish in time")?;
+            anyhow::ensure!(placed >= share, "the new node got only {placed} of its {share} replicas in time");
         }
         wait::pass(Duration::from_millis(100)).await;
     }
