@@ -191,8 +191,9 @@ impl<'a> Retries<'a> {
                 "this node cannot reach a quorum of group {}; other groups keep working. Run commons doctor",
                 group.0
             )),
-            Some(CutOff::Node) => reasons::NO_QUORUM
-                .refuse("this node hears from too few other nodes to serve: ask another node, or read with stale_ok"),
+            Some(CutOff::Node) => reasons::NO_QUORUM.refuse(
+                "this node reaches too few other nodes to serve calls: ask another node, or read with stale_ok",
+            ),
         };
         Err(self.final_error(error.retry_after_ms(1000)))
     }

@@ -195,7 +195,7 @@ impl Scatter {
         attempts.collect()
     }
 
-    /// Sends one request to `node`, and sends it again as JSON if the node's types are of another version.
+    /// Sends one request to `node`, and sends it again as JSON if the node has another version of the types.
     pub(crate) async fn request(
         &self,
         operation: &dyn GroupOperation,

@@ -43,7 +43,7 @@ impl ServiceEntry {
         match body {
             Body::Binary { schema, bytes } if schema == self.schema(endpoint) => Ok((bytes.0.into(), Codec::Binary)),
             Body::Binary { .. } => {
-                Err(reasons::OTHER_SCHEMA.refuse("this node's types are of another version: send JSON"))
+                Err(reasons::OTHER_SCHEMA.refuse("this node has another version of the types: send JSON"))
             }
             Body::Json(text) => {
                 let (request, _) = coerce_request(endpoint, parse(&text.0)?)?;

@@ -106,7 +106,7 @@ impl Forwarder {
         }
     }
 
-    /// Makes one attempt on `node`, and repeats it as JSON if the node's types are of another version.
+    /// Makes one attempt on `node`, and repeats it as JSON if the node has another version of the types.
     async fn send(
         &self,
         service: &Arc<ServiceEntry>,

@@ -261,6 +261,6 @@ impl Caller for HandlerCaller {
 pub(super) fn single_reply(answer: Answer) -> Result<Bytes, Error> {
     match answer {
         Answer::Reply(reply) | Answer::Stale(reply) => Ok(reply),
-        Answer::Items(_) => Err(reasons::BAD_BODY.refuse("a stream cannot be called for one reply")),
+        Answer::Items(_) => Err(reasons::BAD_BODY.refuse("this endpoint returns a stream, not a single reply")),
     }
 }

@@ -289,8 +289,7 @@ pub(super) fn end_of(rest: &[u8]) -> Result<ShardAddress, Error> {
 }
 
 pub(super) fn encode<T: Serialize>(what: &T) -> Result<Bytes, Error> {
-    let encoded =
-        codec::encode(what).map_err(|e| reasons::STORAGE.refuse(format!("cannot encode a message: {e}")))?;
+    let encoded = codec::encode(what).map_err(|e| reasons::STORAGE.refuse(format!("cannot encode a message: {e}")))?;
     Ok(encoded.into())
 }
 

@@ -248,7 +248,8 @@ impl GroupOperation for UnparkMessages<'_> {
 
 fn describe(system: &System, ParkedRow { id, row }: ParkedRow) -> Result<ParkedMessage, Error> {
     let parked = read_parked(&row.0)?;
-    let (command, undo) = parked.invocation().ok_or_else(|| reasons::STORAGE.refuse(format!("{id} is a saga report")))?;
+    let (command, undo) =
+        parked.invocation().ok_or_else(|| reasons::STORAGE.refuse(format!("{id} is a saga report")))?;
     let endpoint = system.services.endpoint(&id.service, &command.endpoint);
     Ok(ParkedMessage {
         at: Rfc3339(parked.at_ns),

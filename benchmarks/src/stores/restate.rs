@@ -45,8 +45,10 @@ impl Restate {
         let (folder, server) = (scratch.folder("restate")?, server()?);
         std::fs::write(folder.join("config.toml"), CONFIG)?;
         std::fs::write(folder.join("counter.cjs"), include_str!("../../restate/counter.cjs"))?;
-        let modules =
-            server.ancestors().find(|dir| dir.ends_with("node_modules")).context("Restate was not installed with npm")?;
+        let modules = server
+            .ancestors()
+            .find(|dir| dir.ends_with("node_modules"))
+            .context("Restate was not installed with npm")?;
         let (server, modules) = (server.to_string_lossy(), modules.to_string_lossy());
         let words = ["--net", "--map-root-user", "sh", "-c", START, "sh", &server, &modules];
         let restate = Restate { process: Process::start(&folder, "unshare", words)?, folder: File::open(&folder)? };

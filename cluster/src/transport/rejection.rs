@@ -23,9 +23,10 @@ pub const OTHER_FORMAT: &str = "its program is of another release";
 /// Returns advice on which node to upgrade.
 fn upgrade(theirs: Formats, ours: Formats) -> String {
     let (which, wanted) =
-        if theirs.newest < ours.oldest { ("that one", ours.oldest) } else { ("this one", theirs.oldest) };
+        if theirs.newest < ours.oldest { ("that node", ours.oldest) } else { ("this node", theirs.oldest) };
     format!(
-        "Start {which} on the same data directory with a program that knows {wanted} (`commons version` tells what a program knows): a rolling upgrade goes from release to release"
+        "Start {which} on the same data directory with a program that knows {wanted} (`commons version` lists the \
+         formats): a rolling upgrade cannot skip a release"
     )
 }
 

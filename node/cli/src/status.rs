@@ -32,7 +32,7 @@ fn text(status: &Value) -> String {
         table(&["node", "state", "disk", "leads", "replicas", "version", "listen"], nodes),
     ];
     let warnings = [
-        (status["cut_off"] == true).then_some("this node hears from too few other nodes to serve"),
+        (status["cut_off"] == true).then_some("this node reaches too few other nodes to serve calls"),
         (status["stopping"] == true).then_some("this node is stopping"),
         status["clock"].as_str(),
         status["advice"].as_str(),

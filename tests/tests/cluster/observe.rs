@@ -42,7 +42,7 @@ async fn a_call_is_traced_from_any_listener_to_the_disks_of_three_nodes() -> Res
     paths.remove("cache.Increment > command > commit > fsync");
     assert_eq!(Vec::from_iter(paths), ["cache.Increment > forward > command > commit > fsync"]);
 
-    let joined = json!({"contains": "let into the cluster"});
+    let joined = json!({"contains": "admitted to the cluster"});
     let lines = operator.call("/v1/_/Logs", &joined).await?.done()?["lines"].take();
     assert_eq!([&lines[0]["node"], &lines[1]["node"]], ["2", "3"]);
 

@@ -124,7 +124,7 @@ async fn incompatible_releases_are_rejected_and_both_nodes_log_the_reason() -> R
     for (played, helps) in [
         (release(now), format!("knows format {}", now + 1)),
         (release(now - 1), format!("knows format {}", now + 1)),
-        (release(now + 3), "Start this one on the same data directory".into()),
+        (release(now + 3), "Start this node on the same data directory".into()),
     ] {
         let mut far = joins(&played)?;
         let exit = far.ended(SOON).await?;

@@ -68,7 +68,7 @@ async fn a_certificate_is_renewed_without_downtime() -> Result<()> {
     tokio::spawn(connection);
 
     fs::write(node.setup.folder().join("cert"), new.cert.pem())?;
-    wait::until("word of the half", SOON, || async { Ok(node.said().find("does not go with")) }).await?;
+    wait::until("log line about the mismatched key", SOON, || async { Ok(node.said().find("does not match")) }).await?;
     get(&node, &old, "/healthz").await?;
     fs::write(node.setup.folder().join("key"), new.signing_key.serialize_pem())?;
     ready(&node, &new).await?;
@@ -81,6 +81,6 @@ async fn a_certificate_is_renewed_without_downtime() -> Result<()> {
 #[tokio::test]
 async fn a_key_that_does_not_match_the_certificate_prevents_a_start() -> Result<()> {
     let exit = spawn(&pair()?, &pair()?)?.ended(SOON).await?;
-    assert!(!exit.status.success() && exit.said.contains("does not go with --tls-cert"), "{}", exit.said);
+    assert!(!exit.status.success() && exit.said.contains("does not match --tls-cert"), "{}", exit.said);
     Ok(())
 }

@@ -14,7 +14,7 @@ struct TooLarge(usize);
 
 impl std::fmt::Display for TooLarge {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "this request holds at most {} MiB", self.0 >> 20)
+        write!(f, "this request may be at most {} MiB", self.0 >> 20)
     }
 }
 

@@ -145,7 +145,7 @@ impl Version {
     fn accept(&self, request: Value) -> Result<Vec<u8>, Error> {
         let (body, bytes_max) = (self.encode(request)?, self.endpoint.body_bytes_max);
         if body.len() > bytes_max {
-            return Err(reasons::TOO_LARGE.refuse(format!("this request holds at most {} MiB", bytes_max >> 20)));
+            return Err(reasons::TOO_LARGE.refuse(format!("this request may be at most {} MiB", bytes_max >> 20)));
         }
         self.endpoint.check(&body)?;
         Ok(body)

@@ -38,9 +38,7 @@ pub fn run(wanted: &[String]) -> Result<()> {
         eprintln!("data: {name}, with its sources in {}", dir.display());
         make(&dir).with_context(|| format!("data set {name}"))?;
     }
-    eprintln!(
-        "data: done. If a version changed, update the NOTICE beside the files. Check `git diff --stat`"
-    );
+    eprintln!("data: done. If a version changed, update the NOTICE beside the files. Check `git diff --stat`");
     Ok(())
 }
 

@@ -37,7 +37,7 @@ pub fn join(meta: &mut Meta, formats: Formats) -> Result<NodeId, String> {
 fn check_formats(meta: &Meta, formats: Formats) -> Result<(), String> {
     let active = meta.active;
     match formats.mismatch_advice(active) {
-        Some(why) => Err(format!("this cluster works in {active}, but the node's binary supports {formats}: {why}")),
+        Some(why) => Err(format!("this cluster uses {active}, but the node's binary supports {formats}: {why}")),
         None => Ok(()),
     }
 }

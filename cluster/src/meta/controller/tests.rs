@@ -61,7 +61,7 @@ fn a_format_is_activated_once_all_nodes_support_it_and_older_nodes_are_rejected(
     reconcile(&mut meta, &BTreeSet::new()).unwrap();
     assert_eq!(meta.active, next);
     let refused = register(&mut meta, restarted(2, 5, Formats::only(now))).unwrap_err();
-    assert!(refused.contains(&format!("this cluster works in {next}")) && refused.contains("too old"), "{refused}");
+    assert!(refused.contains(&format!("this cluster uses {next}")) && refused.contains("too old"), "{refused}");
     assert!(join(&mut meta, Formats::only(now)).is_err());
     join(&mut meta, far).unwrap();
 }

@@ -135,7 +135,7 @@ async fn neighbouring_formats_connect_and_others_are_rejected_with_advice() {
         assert_eq!(one.call(neighbour.id, ECHO, "there").await.unwrap(), "there", "{formats}");
         assert_eq!(neighbour.call(one.id, ECHO, "back").await.unwrap(), "back", "{formats}");
     }
-    for (formats, node, helps) in [("5-6", 4, "Start that one"), ("9-10", 5, "Start this one")] {
+    for (formats, node, helps) in [("5-6", 4, "Start that node"), ("9-10", 5, "Start this node")] {
         let far = other(&testbed, knowing(formats, node)).await;
         let told = why(one.call(far.id, ECHO, "").await);
         // The rejecting side writes the message from its own point of view, so the two directions read differently.
@@ -170,6 +170,6 @@ async fn a_peer_with_another_frame_layout_gets_a_version_error() {
     let mut tcp = tokio::net::TcpStream::connect(testbed.address(1)).await.unwrap();
     // This is the hello of a binary from before formats were introduced.
     let told = bad_peers::say(&mut tcp, &[6, 0, 0, 0, 1, 1, 2, 3, 4, 5]).await;
-    assert!(told.contains("it knows format 1,") && told.contains("Start that one"), "{told}");
+    assert!(told.contains("it knows format 1,") && told.contains("Start that node"), "{told}");
     assert_eq!(one.network.counters().refused["version"], 1);
 }

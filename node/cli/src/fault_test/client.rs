@@ -171,7 +171,7 @@ impl Client {
             .await?
         {
             Answer::Reply(reply) | Answer::Stale(reply) => Ok(reply),
-            Answer::Items(_) => Err(reasons::PANICKED.refuse("a stream answered a call")),
+            Answer::Items(_) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
         }
     }
 

@@ -210,7 +210,7 @@ impl Caller for Handler {
             }
             match world.dispatch(call).await? {
                 Answer::Reply(reply) | Answer::Stale(reply) => Ok(reply),
-                Answer::Items(_) => Err(reasons::BAD_BODY.refuse("a stream cannot be called for one reply")),
+                Answer::Items(_) => Err(reasons::BAD_BODY.refuse("this endpoint returns a stream, not a single reply")),
             }
         })
     }

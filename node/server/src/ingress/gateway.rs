@@ -41,7 +41,9 @@ impl Gateway for IngressGateway {
                 (resolved, IngressResponse::Reply(reply) | IngressResponse::Stale(reply)) => {
                     Ok(json::print(&resolved.shown(&reply)?))
                 }
-                (_, IngressResponse::Items(_)) => Err(reasons::PANICKED.refuse("a stream answered a call")),
+                (_, IngressResponse::Items(_)) => {
+                    Err(reasons::PANICKED.refuse("expected a single reply, but got a stream"))
+                }
             }
         })
     }
@@ -51,7 +53,7 @@ impl Gateway for IngressGateway {
         Box::pin(async move {
             match enter(&*ingress?, call, true).await? {
                 (resolved, IngressResponse::Items(items)) => Ok(as_json(resolved, items)),
-                _ => Err(reasons::PANICKED.refuse("a call answered a stream")),
+                _ => Err(reasons::PANICKED.refuse("expected a stream, but got a single reply")),
             }
         })
     }

@@ -238,7 +238,7 @@ pub fn text_bytes_max(endpoint: &Endpoint) -> usize {
 
 /// Returns the error for a request that is larger than `bytes_max`.
 pub fn too_large(bytes_max: usize) -> Error {
-    reasons::TOO_LARGE.refuse(format!("this request holds at most {} MiB", bytes_max >> 20))
+    reasons::TOO_LARGE.refuse(format!("this request may be at most {} MiB", bytes_max >> 20))
 }
 
 fn panicked() -> Error {

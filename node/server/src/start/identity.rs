@@ -57,7 +57,7 @@ pub async fn establish(
         return Ok(None);
     };
     let Joined { cluster, node, meta, token } = *joined;
-    tracing::info!(%cluster, %node, "this node was let into the cluster");
+    tracing::info!(%cluster, %node, "this node was admitted to the cluster");
     let (active, floor) = (meta.active, meta.topology.next_replica);
     let cached = CachedMeta { floor, lost: false, meta };
     // All nodes of a cluster accept the same token.

@@ -9,8 +9,8 @@ use sdk::provider::{PROVIDER_UNAUTHORIZED, Provider};
 use sdk::settings::Setting;
 use serde_json::{Value, json};
 
-static WEB: Setting = Setting::url("github.url", "The base URL of GitHub's website, for OAuth requests.")
-    .default("https://github.com");
+static WEB: Setting =
+    Setting::url("github.url", "The base URL of GitHub's website, for OAuth requests.").default("https://github.com");
 pub static LOGIN: Provider = Provider::new("github", &WEB);
 pub static APP_ID: Setting = Setting::number("github.app_id", "The id of the cluster's GitHub App.");
 pub static CLIENT_ID: Setting = Setting::text("github.client_id", "The client id of the GitHub App.");

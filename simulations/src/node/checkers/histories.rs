@@ -92,7 +92,10 @@ fn judge(call: &Call, calls: &[Call], seen: &Seen) -> Result<(), String> {
     for item in &seen.items {
         let added = of(item).filter(|other| other.kind.adds_item());
         let Some(added) = added.filter(|other| (&other.account, &other.entity) == (&call.account, &call.entity)) else {
-            return Err(format!("sees item {item}, which no call added to the entity: {:?}", of(item).map(Call::names)));
+            return Err(format!(
+                "sees item {item}, which no call added to the entity: {:?}",
+                of(item).map(Call::names)
+            ));
         };
         match added.kind {
             Kind::Fill { rows, .. } => filling = Some((*item, u64::from(rows))),

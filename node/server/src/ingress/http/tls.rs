@@ -157,7 +157,7 @@ impl Files {
         let key = PrivateKeyDer::from_pem_slice(key)
             .map_err(|_| format!("--tls-key {key_file}: must be a private key in PEM, without a password"))?;
         let certified = CertifiedKey::from_der(chain, key, &ring::default_provider())
-            .map_err(|why| format!("--tls-key {key_file} does not go with --tls-cert {cert_file}: {why}"))?;
+            .map_err(|why| format!("--tls-key {key_file} does not match --tls-cert {cert_file}: {why}"))?;
         Ok(Loaded::new(Certificates { domains: domains.clone(), operators: Some(Arc::new(certified)) }, validity))
     }
 }

@@ -252,7 +252,9 @@ impl Connection {
         let (resolved, body) = match call.body {
             Body::Binary { schema, bytes } if schema == resolved.schema => (resolved.clone(), bytes.0.into()),
             Body::Binary { .. } => {
-                return Err(named(reasons::OTHER_SCHEMA.refuse("this node's types are of another version: send JSON")));
+                return Err(named(
+                    reasons::OTHER_SCHEMA.refuse("this node has another version of the types: send JSON"),
+                ));
             }
             Body::Json(text) => {
                 // As over HTTP, a missing scope is reported before anything about the fields.

@@ -90,6 +90,8 @@ async fn enter(
     }
     match run(ingress, &resolved, request).await? {
         IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => resolved.shown(&reply),
-        IngressResponse::Items(_) => Err(reasons::BAD_BODY.refuse("a stream cannot be called for one reply")),
+        IngressResponse::Items(_) => {
+            Err(reasons::BAD_BODY.refuse("this endpoint returns a stream, not a single reply"))
+        }
     }
 }

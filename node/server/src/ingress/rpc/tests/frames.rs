@@ -179,10 +179,10 @@ async fn invalid_bodies_are_rejected() {
         (Body::Json(wire::Bytes(vec![255])), Some("the body is not UTF-8: bad byte at 0")),
         (
             Body::Binary { schema: 1, bytes: wire::Bytes(vec![1]) },
-            Some("this node's types are of another version: send JSON"),
+            Some("this node has another version of the types: send JSON"),
         ),
-        (json(&" ".repeat((8 << 20) + 1)), Some("this request holds at most 8 MiB")),
-        (json(&format!(r#"{{"id":"{}"}}"#, "x".repeat(1 << 20))), Some("this request holds at most 1 MiB")),
+        (json(&" ".repeat((8 << 20) + 1)), Some("this request may be at most 8 MiB")),
+        (json(&format!(r#"{{"id":"{}"}}"#, "x".repeat(1 << 20))), Some("this request may be at most 1 MiB")),
     ];
     for (body, want) in rows {
         raw.send(&[call(1, "Credit", body)]).await;
