@@ -1,9 +1,11 @@
-//! Finds the commit that the binary is built from. This is a module of `build.rs`, and the library only runs its tests.
+//! Finds the Git commit that the binary is built from. `build.rs` uses this module, and the library includes it only to
+//! run its tests.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Git pathspecs of files that are not part of the binary. Editing them neither rebuilds it nor makes it dirty.
+/// Git pathspecs of files that are not part of the binary. Editing them neither triggers a rebuild nor marks the build
+/// as dirty.
 const NOT_SOURCES: [&str; 10] = [
     ":!benchmarks/",
     ":!docs/",
@@ -52,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_commit_is_clean_dirty_or_unknown() {
+    fn the_git_commit_is_reported_as_clean_dirty_or_unknown() {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         let git = |args: &str| {

@@ -2,7 +2,7 @@
 
 pub use crate::ingress::shutdown::{self as stop, Stop, Stopper};
 pub use crate::ingress::*;
-// A type alias would not let callers import the variants.
+// This is a re-export, because callers could not import the enum's variants through a type alias.
 pub use crate::ingress::IngressResponse as Answered;
 
 #[deprecated(note = "renamed to `ingress::IngressState`")]

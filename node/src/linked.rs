@@ -50,7 +50,7 @@ fn join(mut catalogue: Vec<Service>, own: &[Service]) -> Vec<Service> {
 }
 
 /// Returns all services, with `provider` as the mail provider until the cluster's settings name another. SMS messages
-/// go to an outbox only if mail does too.
+/// go to the outbox only if `provider` is [`MailProvider::Outbox`].
 pub fn services_with_mail(provider: MailProvider) -> Vec<Service> {
     let (all, fallback) = match provider.clone() {
         MailProvider::Outbox => (services::all(), Fallback::Outbox),
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_programs_service_replaces_one_that_the_catalogue_gained_later() {
+    fn a_programs_own_service_replaces_a_newer_built_in_service_of_the_same_name() {
         let later = services::all().into_iter().filter(|service| {
             service.endpoints().all(|endpoint| endpoint.internal || endpoint.since >= sdk::Format::V4)
         });

@@ -40,7 +40,7 @@ pub struct Area {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     Name,
-    /// A code that is a location on its own, such as `DE` or `TX`.
+    /// A code that identifies the area without any other words, such as `DE` or `TX`.
     Code,
     /// A county, a province or a less known code. Such a name only narrows down the area in which a city lies.
     Part,
@@ -50,7 +50,7 @@ pub enum Role {
 struct Areas {
     all: Vec<Area>,
     by_name: BTreeMap<String, Vec<(usize, Role, &'static str)>>,
-    /// The countries that use each zone, each with its road network.
+    /// The countries that use each time zone, each with the name of its road network (see `zone::road_network`).
     by_zone: BTreeMap<&'static str, Vec<(usize, &'static str)>>,
 }
 

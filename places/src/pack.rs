@@ -64,7 +64,7 @@ pub fn write(packed: &Packed) -> Vec<u8> {
 
 fn shifted(degrees: f64, beyond: i32) -> u32 {
     let steps = (degrees * STEPS_A_DEGREE).round() as i32 + beyond;
-    u32::try_from(steps).expect("degrees within ±90 and ±180")
+    u32::try_from(steps).expect("latitudes are within ±90° and longitudes within ±180°")
 }
 
 fn write_keys(to: &mut Writer, packed: &Packed) {

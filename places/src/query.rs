@@ -7,7 +7,7 @@ use crate::{Place, fold, named, zip};
 use std::cmp::Reverse;
 use std::ops::Range;
 
-/// A candidate clearly leads if it has this many times the weight of every other.
+/// A candidate place is the clear winner if its weight is at least this many times that of every other candidate.
 const CLEAR_LEAD: u64 = 10;
 /// If a city matches only by an alternative name, its weight is its population divided by this. Many such names are
 /// historical.
@@ -25,7 +25,7 @@ pub struct Match {
     /// For a country the position and the zone are those of its capital, and for a region those of its largest city.
     pub place: Place<'static>,
     pub kind: Kind,
-    /// The other places that may be meant, if the chosen one does not clearly lead.
+    /// The other places that may be meant, if the chosen one is not a clear winner.
     pub rivals: Vec<Place<'static>>,
     /// The other time zones of a country or a region, one for each further local time.
     pub other_zones: &'static [&'static str],
@@ -34,7 +34,7 @@ pub struct Match {
 }
 
 impl Match {
-    /// Returns the labels of the rivals, followed by the other time zones.
+    /// Returns the labels of the other places that may be meant, followed by the other time zones.
     pub fn alternatives(&self) -> Vec<String> {
         self.rivals.iter().map(Place::label).chain(self.other_zones.iter().map(|zone| zone.to_string())).collect()
     }
@@ -66,7 +66,7 @@ struct Reading<'a> {
 pub fn resolve(text: &str) -> Option<Match> {
     let words = Words::of(text);
     let count = words.count();
-    // The earliest name wins, and then the longest.
+    // Prefer the name that starts earliest in the text, and among those the longest.
     let starts = count.saturating_sub(LAST_WORDS)..count;
     let ranges =
         starts.flat_map(|start| (start + 1..=count.min(start + NAME_WORDS_MAX)).rev().map(move |end| start..end));
@@ -75,7 +75,8 @@ pub fn resolve(text: &str) -> Option<Match> {
     first.and_then(|(candidates, reading)| reading.choose(&candidates)).or_else(|| by_zip_code(&words))
 }
 
-/// Finds a ZIP code that stands beside its state or its country. On their own, five digits can be from many countries.
+/// Finds a ZIP code that is written next to its state or its country. Five digits alone could be a postcode of many
+/// countries.
 fn by_zip_code(words: &Words) -> Option<Match> {
     let count = words.count();
     (count.saturating_sub(LAST_WORDS)..count).rev().find_map(|n| {
@@ -156,7 +157,7 @@ impl<'a> Reading<'a> {
         })
     }
 
-    /// Returns the small towns of this name that are in a named state or have the ZIP code.
+    /// Returns the small US towns of this name that match the state or the ZIP code in the text.
     fn us_towns(&self) -> Vec<Candidate> {
         let town = |place| Candidate { place, kind: Kind::City, other_zones: &[], weight: 1000, is_own_name: true };
         if let Some(zip) = self.zip.filter(|zip| self.spellings().any(|name| name == fold(zip.name))) {

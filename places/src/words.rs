@@ -53,8 +53,8 @@ impl Words {
         self.words[range].join(" ")
     }
 
-    /// Returns whether these words can be the name of a place. Only the whole text may contain a comma, as
-    /// `Washington, D.C.` does.
+    /// Returns whether these words can be the name of a place. A name may contain a comma only if it is the whole text,
+    /// as in `Washington, D.C.`.
     pub fn can_be_name(&self, name: &Range<usize>) -> bool {
         let is_whole = name.len() == self.count();
         is_whole || self.parts[name.start] == self.parts[name.end - 1] && self.ends_street(name.start)
@@ -142,7 +142,8 @@ pub fn is_postcode_of(postcode: &str, country: &str) -> bool {
         _ if shape.starts_with('a') => country != "US",
         // This is a house number or a district, as in `Dublin 2`.
         _ if shape.len() < 4 || shape.contains('a') => true,
-        // Digits alone do not indicate the United States, because ZIP codes are checked by a lookup instead.
+        // A postcode of only digits is not accepted for the United States here, because ZIP codes are checked by a
+        // lookup instead.
         _ => !is_british && !matches!(country, "CA" | "US"),
     }
 }

@@ -25,8 +25,9 @@ pub fn country_at(latitude: f64, longitude: f64) -> Option<&'static str> {
     }
 }
 
-/// Returns a name that is equal for two points if roads, bridges or tunnels connect their countries, or `None` at sea.
-/// Islands with an ocean's time zone, such as Hawaii, are separate from the rest of their country.
+/// Returns the name of the road network at a point, or `None` at sea. Two points have the same network if roads,
+/// bridges or tunnels connect their countries. Islands in an `Atlantic/`, `Indian/` or `Pacific/` time zone, such as
+/// Hawaii, are separate from the rest of their country.
 pub fn road_network(latitude: f64, longitude: f64) -> Option<&'static str> {
     let zone = zone_at(latitude, longitude).filter(|zone| !zone.starts_with("Etc/"))?;
     let is_island = ["Atlantic/", "Indian/", "Pacific/"].iter().any(|ocean| zone.starts_with(ocean));

@@ -4,7 +4,7 @@ use crate::{Request, Service};
 use std::sync::Arc;
 use wire::endpoint::decode;
 
-/// An endpoint's name, and the function that returns the target of an encoded request.
+/// An endpoint's name, and the function that returns which collection an encoded request affects.
 pub(crate) type Audited = (&'static str, Arc<dyn Fn(&[u8]) -> Option<String> + Send + Sync>);
 
 impl Service {
@@ -23,7 +23,7 @@ impl Service {
         self.audited.iter().map(|(endpoint, _)| *endpoint)
     }
 
-    /// Returns the target of a call that belongs in the audit log.
+    /// Returns the collection that a call affects, if the call belongs in the audit log.
     #[doc(hidden)]
     pub fn audit_target(&self, endpoint: &str, body: &[u8]) -> Option<String> {
         self.audited.iter().find(|(name, _)| *name == endpoint).and_then(|(_, target)| target(body))

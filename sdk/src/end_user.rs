@@ -20,7 +20,7 @@ pub const NOT_ALLOWED: Reason = Reason::forbidden("not_allowed");
 /// The access token has expired. `user.Refresh` gives a new one while the session lasts.
 pub const ACCESS_EXPIRED: Reason = Reason::unauthorized("access_token_expired");
 
-/// The most that an [`EndUser`] adds to the size of a request.
+/// The most bytes that an [`EndUser`] adds to a request.
 const USER_BYTES_MAX: usize = 4096;
 
 wire::api_types! {
@@ -78,7 +78,7 @@ pub fn parse_access_token(token: &str) -> Option<(&str, &str)> {
     Some((account, rest.strip_prefix("user_")?))
 }
 
-/// The callers whose calls run an end-user function.
+/// Which callers are served by the function that a service has registered for end users.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Audience {
@@ -86,7 +86,8 @@ pub enum Audience {
     SignedIn,
     /// Callers with an access token or only a publishable token.
     Anybody,
-    /// Every caller. One with an ordinary token is not signed in, and [`EndUser::token`] is that token's id.
+    /// Every caller. A caller with an ordinary API token counts as not signed in, and [`EndUser::token`] is that
+    /// token's id.
     AnyToken,
 }
 
@@ -94,7 +95,7 @@ pub enum Audience {
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct UserEntry {
-    /// The public endpoint, or the extension of it whose request the function takes.
+    /// The public endpoint or, if it has newer versions (extensions), the version whose request the function takes.
     pub public: Endpoint,
     /// The internal endpoint that runs the function. Its replies are those of `public`.
     pub internal: Endpoint,
@@ -190,7 +191,8 @@ impl Service {
         self.add(entry.internal, run)
     }
 
-    /// Returns how the endpoint with this public name is open to end users, or `None` if it is closed.
+    /// Returns the end-user registration of the endpoint with this public name, or `None` if the endpoint is closed to
+    /// end users.
     pub fn user_entry(&self, name: &str) -> Option<&UserEntry> {
         self.user_entries.iter().find(|entry| entry.public.public_name() == name)
     }

@@ -33,7 +33,8 @@ const OVERDUE: &str = "reserved";
 pub trait Names: Clone + Default + Send + Sync + 'static {
     /// The name of the service.
     const SERVICE: &'static str;
-    /// The error for a name that is taken. The caller gets it if the command is declared `settles`.
+    /// The error for a name that is taken. The caller gets it if the command is declared with `settles`, which makes
+    /// the reply wait for the command's messages.
     const TAKEN: Reason;
 
     /// Builds the error for a name that is taken. Override it if different kinds of names need different reasons.

@@ -52,11 +52,11 @@ pub struct NodeContext {
 /// A timestamp and sequence number that are unique for one counter on one node. See [`NodeContext::stamp`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stamp {
-    /// The time in units since 1970.
+    /// The time since 1970, counted in the `unit` that was passed to [`NodeContext::stamp`].
     pub at: u64,
-    /// The sequence number within the unit, starting at 0.
+    /// The sequence number among the stamps with the same `at`, starting at 0.
     pub n: u64,
-    /// A random number that is drawn once for each unit.
+    /// A random number that is drawn once for each value of `at`.
     pub random: u128,
 }
 
@@ -132,9 +132,9 @@ impl NodeContext {
         self.services.worker()
     }
 
-    /// Returns a stamp that is later than all earlier ones of `counter` on this node. Time is counted in `unit`s, and
-    /// at most `per_unit` stamps share one. Further stamps use the next unit, up to 50 ms ahead of the clock. Beyond
-    /// that the call fails with 503.
+    /// Returns a stamp that is later than all earlier ones of `counter` on this node. Time is counted in ticks of
+    /// length `unit`, and at most `per_unit` stamps share a tick. Further stamps use the next tick, up to 50 ms ahead
+    /// of the clock. Beyond that the call fails with 503.
     pub fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp> {
         self.services.stamp(counter, unit, per_unit)
     }

@@ -84,11 +84,13 @@ pub trait Read {
         self.scope().now
     }
 
-    /// Returns the number of the entity's history. It is 0 until the data is restored, rebuilt or imported, which can
-    /// lose changes that callers have seen. It is then the time of that event, in microseconds since 1970.
+    /// Returns a number that identifies the entity's current history of changes. It is 0 until the data is restored,
+    /// rebuilt or imported, which can lose changes that callers have seen. After such an event, the number is the time
+    /// of the event in microseconds since 1970.
     ///
-    /// A counter whose values reach callers, such as a version or a position in a feed, must continue above this number.
-    /// It then never repeats a lost value, even if one backup is restored twice, and still fits a JavaScript number.
+    /// A counter whose values reach callers, such as a version or a position in a feed, must continue above this
+    /// number. The counter then never repeats a lost value, even if one backup is restored twice, and still fits a
+    /// JavaScript number.
     fn history(&self) -> Result<i64> {
         crate::runtime::history::read(self)
     }

@@ -105,7 +105,7 @@ impl Permit {
         }
     }
 
-    /// Releases this permit's bytes, once its request is no longer in memory.
+    /// Subtracts this permit's bytes from the node's total. Call it once the request is no longer in memory.
     pub fn shrink(&mut self) {
         self.limiter.bytes.fetch_sub(std::mem::take(&mut self.bytes), Ordering::Relaxed);
     }

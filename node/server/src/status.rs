@@ -27,7 +27,8 @@ pub trait Status: Send + Sync + 'static {
     fn status(&self) -> serde_json::Value;
     /// Returns `Ok` if the node can answer calls, and otherwise what it is waiting for.
     fn ready(&self) -> Result<(), String>;
-    /// Returns the format that the cluster writes, which decides whether extensions can be called.
+    /// Returns the format version that the cluster writes. It decides whether the newer versions of endpoints
+    /// (extensions) can be called.
     fn active_format(&self) -> Format {
         Formats::KNOWN.newest
     }
@@ -37,7 +38,7 @@ pub trait Status: Send + Sync + 'static {
 const DEAD_AFTER: Duration = Duration::from_secs(2);
 /// After this long without a quorum, the node rejects calls immediately.
 const CUT_OFF: Duration = Duration::from_secs(1);
-/// A member that restarts waits this long for the meta group before it reports ready without it.
+/// A restarted node waits this long for the meta group. After that it reports ready even without the meta group.
 const META_WAIT: Duration = Duration::from_secs(10);
 
 pub struct NodeStatus {
@@ -148,7 +149,7 @@ impl Status for NodeStatus {
         match leaderless.find(|group| expects_leader(**group)) {
             Some(group) => Err(format!("{group} has no leader yet")),
             None if !self.member.clock().serves() => {
-                Err("this node's clock has not been compared with another's yet".into())
+                Err("this node's clock has not been compared with another node's yet".into())
             }
             None => Ok(()),
         }
@@ -227,12 +228,13 @@ impl NodeStatus {
         meta.topology.all().map(spare).min().unwrap_or(0)
     }
 
-    /// Returns the nodes that vote in the group, according to the local replica or, without one, to meta's placement.
+    /// Returns the nodes that vote in the group, according to the local replica or, if there is none, to the cluster
+    /// metadata.
     fn voters(&self, meta: &Meta, group: GroupId) -> Vec<NodeId> {
         let state = self.slots.get(&group).and_then(|slot| slot.get()).map(|store| store.state());
         let conf = state.and_then(|state| cluster::runtime::members(&state).ok()).map(|(_, conf)| conf);
         match conf.filter(|conf| !conf.voters.is_empty()) {
-            // A voter that meta no longer lists maps to no real node, so it counts as down.
+            // A voter that the metadata no longer lists maps to no real node, so it counts as down.
             Some(conf) => conf.voters.iter().map(|v| meta.topology.node_of(group, *v).unwrap_or_default()).collect(),
             None => meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active).map(|p| p.node).collect(),
         }

@@ -193,7 +193,7 @@ fn first_import(call: &Call) -> Result<Option<Value>, Error> {
     Ok((!key.0.is_empty() && !dry_run).then(|| json!({ "account": account, "service": service })))
 }
 
-/// The parts of a node that answer the calls of `_`.
+/// The parts of a node that answer calls to the system service `_`.
 pub struct SystemParts {
     pub member: Member,
     pub router: Arc<dyn Dispatch>,
@@ -261,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_has_every_endpoint_of_backups_and_telemetry() {
+    fn the_system_service_lists_every_backup_and_telemetry_endpoint() {
         for declared in backup::api::endpoints().into_iter().chain(crate::telemetry::endpoints()) {
             assert!(endpoints().any(|listed| listed.name == declared.name), "{} is missing", declared.name);
         }

@@ -18,7 +18,7 @@ fn check(path: &str, derive: impl FnOnce(&str) -> String) {
 }
 
 #[test]
-fn the_derived_reference_page_lists_every_setting() {
+fn the_derived_settings_page_lists_every_setting() {
     const MARKER: &str = "<!-- settings:begin -->\n";
     let mut table = String::from("| Key | Type | Default | Description |\n|---|---|---|---|\n");
     for setting in node_server::settings::describe(&services::all()) {

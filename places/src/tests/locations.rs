@@ -7,7 +7,7 @@ fn label_of(text: &str) -> String {
     find(text).map_or(String::new(), |place| place.label())
 }
 
-/// Checks lines of a location, ` = ` and the label of its place. A line without a label must not be found.
+/// Checks a table whose lines have the form `LOCATION = EXPECTED LABEL`. A location without a label must not be found.
 #[track_caller]
 fn check(table: &str) {
     let rows = table.lines().map(|line| line.trim().split_once(" = ").unwrap_or((line.trim(), "")));
@@ -111,7 +111,7 @@ fn the_region_or_country_after_a_city_is_used_with_or_without_a_comma() {
 }
 
 #[test]
-fn a_postcode_chooses_between_cities() {
+fn a_postcode_decides_which_city_is_meant() {
     check(
         "Paris, TX 75460 = Paris, Texas, United States
         Paris 75460 = Paris, Texas, United States
@@ -156,7 +156,7 @@ fn the_city_of_a_street_address_is_found() {
 }
 
 #[test]
-fn rivals_and_other_time_zones_are_reported() {
+fn an_ambiguous_location_reports_the_other_places_and_time_zones() {
     let rows = [
         ("Springfield", "Springfield, Illinois, United States"),
         ("Portland", "Portland, Maine, United States"),

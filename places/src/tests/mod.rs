@@ -42,7 +42,7 @@ fn typical_queries_find_the_intended_place() {
         ("New York", ("New York City", "New York", "US")),
         ("Bombay", ("Mumbai", "Maharashtra", "IN")),
         ("Calcutta, India", ("Kolkata", "West Bengal", "IN")),
-        // A small town in South Africa has this as its primary name.
+        // Kolkata wins, although a small town in South Africa has Calcutta as its primary name.
         ("Calcutta", ("Kolkata", "West Bengal", "IN")),
         ("Cologne", ("Köln", "North Rhine-Westphalia", "DE")),
         ("Koeln", ("Köln", "North Rhine-Westphalia", "DE")),

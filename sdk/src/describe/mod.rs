@@ -134,7 +134,8 @@ pub fn capital(name: &str) -> String {
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
-/// Describes a released endpoint and its extensions as one operation, with the types and limits of the newest.
+/// Describes a released endpoint and its newer versions (extensions) as one operation, with the types and limits of the
+/// newest version.
 fn endpoint(service: &Service, released: &Endpoint) -> DescribedEndpoint {
     let versions: Vec<&Endpoint> = service.endpoints().filter(|e| e.public_name() == released.name).collect();
     let endpoint = versions.last().copied().unwrap_or(released);
@@ -173,8 +174,8 @@ fn endpoint(service: &Service, released: &Endpoint) -> DescribedEndpoint {
     }
 }
 
-/// Marks the fields of an extension's reply that the released reply lacks. They are absent whenever the released
-/// endpoint serves the call.
+/// Marks the reply fields that a newer version of an endpoint (an extension) has added to the released version. They
+/// are absent whenever the released version serves the call.
 fn mark_added_fields(extended: &mut Value, released: &Value, since: Format) {
     let Value::Object(root) = extended else { return };
     let mark = |properties: &mut Value, is_released: &dyn Fn(&str) -> bool| {
@@ -185,7 +186,8 @@ fn mark_added_fields(extended: &mut Value, released: &Value, since: Format) {
     if let Some(properties) = root.get_mut("properties") {
         mark(properties, &|name| released["properties"].get(name).is_some());
     }
-    // An extended nested type has a new name, so its fields are compared with those of every released nested type.
+    // A nested type is renamed when it gains fields, so its fields are compared with those of every released nested
+    // type.
     let nested: Vec<&Value> = released["$defs"].as_object().into_iter().flat_map(|types| types.values()).collect();
     let types = root.get_mut("$defs").and_then(Value::as_object_mut).into_iter().flat_map(|types| types.values_mut());
     for properties in types.filter_map(|schema| schema.get_mut("properties")) {

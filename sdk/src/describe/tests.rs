@@ -149,7 +149,7 @@ fn public_endpoints_are_fully_described_and_internal_ones_are_omitted() {
 }
 
 #[test]
-fn descriptions_survive_json_and_shorter_ones_from_older_nodes_still_parse() {
+fn descriptions_parse_from_the_json_of_current_and_older_nodes() {
     let all = describe(&services());
     let text = serde_json::to_string(&all).unwrap();
     assert_eq!(serde_json::from_str::<Vec<Described>>(&text).unwrap(), all);

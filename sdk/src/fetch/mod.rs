@@ -182,7 +182,7 @@ impl Fetch {
         let url = Url::parse(&self.url).map_err(|why| format!("url: {why}"))?;
         let bytes: usize = self.headers.iter().map(|(name, value)| name.len() + value.len()).sum();
         if self.headers.len() > HEADERS_MAX || bytes > HEADER_BYTES_MAX {
-            return Err(format!("headers: at most {HEADERS_MAX} with {HEADER_BYTES_MAX} bytes"));
+            return Err(format!("headers: at most {HEADERS_MAX} headers and {HEADER_BYTES_MAX} bytes in all"));
         }
         for (name, value) in &self.headers {
             let is_token = |c: u8| c.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&c);

@@ -22,10 +22,10 @@ pub enum ChosenBy {
 /// What to do with a redirect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Redirects {
-    /// Follow at most [`REDIRECTS_MAX`](super::REDIRECTS_MAX) of them.
+    /// Follow at most [`REDIRECTS_MAX`](super::REDIRECTS_MAX) redirects.
     #[default]
     Follow,
-    /// Return it as the response.
+    /// Return the redirect as the response.
     Return,
 }
 

@@ -1,6 +1,6 @@
 //! The internal commands that change a job's state and launch its attempts. Each event names its attempt, and events of
-//! an attempt that has been superseded are rejected. The field `word` and the variant names are stored as JSON in
-//! timers.
+//! an attempt that has been superseded are rejected. Timers store events as JSON, so the name of the field
+//! `JobRequest::word` and the variant names of `JobEvent` are part of the stored format.
 
 use super::row::{JobState, Row, Step, Stored};
 use super::{JOB_CALLS_KEPT, JOB_UNKNOWN, LAUNCHES_MAX, work};
@@ -53,9 +53,9 @@ pub enum JobEvent {
     Begin,
     /// The attempt renews its lease.
     Renew,
-    /// An effect is about to happen.
+    /// A step is about to run its external effect.
     StepBegun,
-    /// The effect certainly did not happen.
+    /// The step's external effect certainly did not happen.
     StepNot,
     StepEnded,
     /// The attempt ended.

@@ -111,7 +111,7 @@ impl Row {
     pub(super) fn write(&self, tx: &mut Tx, name: &str) -> Result<()> {
         let payload = codec::encode(self).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
         if payload.len() > ROW_BYTES_MAX {
-            let detail = format!("a job and its journal are {} bytes, of {ROW_BYTES_MAX}", payload.len());
+            let detail = format!("the job and its journal take {} bytes; the limit is {ROW_BYTES_MAX}", payload.len());
             return Err(reasons::TOO_LARGE.refuse(detail));
         }
         let key = key(tx, name).into_bytes();

@@ -1,5 +1,6 @@
-//! Listings, which implement gathers. A listing reads one row of every entity in all groups, ordered by entity id or by
-//! an index, and returns it in pages. A *line* is one item of a page, and its *place* is the key that it sorts by.
+//! Listings, which implement the endpoints that read from all groups (gathers). A listing reads one row of every
+//! entity, ordered by entity id or by an index, and returns the rows in pages. In the code, a *line* is one item of a
+//! page, and its *place* is the key that it sorts by.
 
 mod nearest;
 
@@ -72,7 +73,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         self
     }
 
-    /// Returns the order in which the groups' parts are merged.
+    /// Returns the order in which the results of the groups are merged.
     pub(crate) fn order(&self) -> Order {
         assert!(
             self.implicit.is_none() || (self.by.is_none() && self.order == Order::Ascending),
@@ -81,7 +82,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         self.order
     }
 
-    /// Returns one group's part of a page: up to `scope.limit` lines after `scope.after`.
+    /// Returns one group's part of a page: up to `scope.limit` items after `scope.after`.
     pub(crate) fn part(&self, scope: &GatherScope, request: &R) -> Result<Part> {
         if let Some(nearest) = &self.nearest {
             return self.nearest_part(nearest, scope, request);
@@ -148,7 +149,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         }
     }
 
-    /// Returns the storage key for the place of a line.
+    /// Returns the storage key that corresponds to `place`, an item's position in the listing's order.
     fn key(&self, scope: &GatherScope, place: &[u8]) -> Result<RowKey> {
         let Some(by) = &self.by else {
             let entity = std::str::from_utf8(place).map_err(|_| cursor::foreign())?;
@@ -159,7 +160,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         Ok(self.all(scope).row(place))
     }
 
-    /// Extracts a line's place and entity id from the key of a row or of an index entry.
+    /// Extracts an item's position in the listing's order, and its entity id, from the key of a row or an index entry.
     fn parse(&self, all: &RowKey, key: &[u8]) -> Result<(Vec<u8>, String)> {
         let place = &key[all.as_bytes().len()..];
         let name = match &self.by {
@@ -196,7 +197,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         Ok((live(&self.row.layout, stored, scope.now)?, bytes))
     }
 
-    /// Returns the implicit entity, if it belongs to this group and page and has no row of its own.
+    /// Returns the entity set with [`Listing::implicit`], if it belongs to this group and page and has no stored row.
     fn implicit_here(&self, scope: &GatherScope) -> Result<Option<(&'static str, V)>> {
         let Some((entity, value)) = self.implicit else { return Ok(None) };
         if !(scope.owns)(entity) || scope.after.as_deref().is_some_and(|after| after >= entity.as_bytes()) {
@@ -218,9 +219,9 @@ fn live<V: Stored>(layout: &Layout<V>, bytes: bytes::Bytes, now: Time) -> Result
     if stored.is_due(now.0) { Ok(None) } else { layout.decode(&stored).map(Some) }
 }
 
-/// The most rows that a group scans for one page. The page then ends, even if it has few lines or none.
+/// The most rows that a group scans for one page. The page then ends, even if it has few items or none.
 const SCANNED_ROWS_MAX: usize = 10_000;
-/// The maximum total size of a page's lines, unless the first line alone is larger. A network frame holds twice as
+/// The maximum total size of a page's items, unless the first item alone is larger. A network frame holds twice as
 /// much.
 const PAGE_BYTES_MAX: usize = 4 << 20;
 /// Large rows count more towards the scan limit: one extra row for every this many bytes.
@@ -230,7 +231,7 @@ const BYTES_AS_A_ROW: usize = 1024;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, serde::Deserialize)]
 pub struct Part {
     pub lines: Vec<Gathered>,
-    /// The place at which the group stopped scanning, if it stopped early.
+    /// The position in the listing's order at which the group stopped scanning, if it stopped early.
     pub looked_to: Option<Vec<u8>>,
 }
 
@@ -252,30 +253,31 @@ impl Part {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PageRequest {
     pub limit: usize,
-    /// The number of lines to skip before the first.
+    /// The number of items to skip before the page begins.
     pub skip: usize,
     /// The [`cursor`] as the caller sent it.
     pub cursor: String,
 }
 
 impl PageRequest {
-    /// Returns how many lines to request from each group. One extra line shows whether there is another page.
+    /// Returns how many items to request from each group. One extra item shows whether there is another page.
     pub fn of_each(&self) -> usize {
         self.skip + self.limit + 1
     }
 
-    /// Returns how many rows each group may scan. There is no limit with `skip`, which must count every line.
+    /// Returns how many rows each group may scan. There is no limit with `skip`, because every skipped item must be
+    /// counted.
     pub fn rows_max(&self) -> usize {
         if self.skip > 0 { usize::MAX } else { SCANNED_ROWS_MAX }
     }
 
-    /// Returns the place after which the page begins, or `None` for the first page.
+    /// Returns the position after which the page begins, or `None` for the first page.
     pub fn after(&self) -> Result<Option<Vec<u8>>> {
         if self.cursor.is_empty() { Ok(None) } else { cursor::read(&self.cursor).map(Some) }
     }
 }
 
-/// Removes the lines that do not fit into one reply, and records in each part where it now ends.
+/// Removes the items that do not fit into one reply, and records in each group's part where that part now ends.
 pub fn trim_to_page<'p>(parts: impl Iterator<Item = &'p mut Part>, order: Order) {
     let mut parts: Vec<&mut Part> = parts.collect();
     if parts.iter().map(|part| part.bytes()).sum::<usize>() <= PAGE_BYTES_MAX {
@@ -296,14 +298,15 @@ pub fn trim_to_page<'p>(parts: impl Iterator<Item = &'p mut Part>, order: Order)
     }
 }
 
-/// Merges the groups' parts, each of up to [`PageRequest::of_each`] lines. Returns the page and the cursor of the next.
+/// Merges the groups' parts, each of up to [`PageRequest::of_each`] items. Returns the page and the cursor of the next
+/// page.
 pub fn merge(mut parts: Vec<Part>, wanted: &PageRequest, order: Order) -> (Vec<Gathered>, String) {
     trim_to_page(parts.iter_mut(), order);
     let before = |a: &[u8], b: &[u8]| order.compare(a, b).is_lt();
     let looked = parts.iter().filter_map(|part| part.looked_to.clone());
     let looked_to = looked.reduce(|a, b| if before(&a, &b) { a } else { b });
     let mut lines: Vec<Gathered> = parts.into_iter().flat_map(|part| part.lines).collect();
-    // A group that stopped scanning early may have unread lines after `looked_to`, so the page must end there.
+    // A group that stopped scanning early may have unread items after `looked_to`, so the page must end there.
     lines.retain(|line| looked_to.as_ref().is_none_or(|end| !before(end, &line.place)));
     lines.sort_by(|a, b| order.compare(&a.place, &b.place));
     lines.drain(..wanted.skip.min(lines.len()));
@@ -320,7 +323,7 @@ pub struct GatherScope<'a> {
     pub service: &'static str,
     pub rows: &'a dyn Rows,
     pub now: Time,
-    /// Only lines after this place are read. See [`PageRequest::after`].
+    /// Only items after this position are read. See [`PageRequest::after`].
     pub after: Option<Vec<u8>>,
     /// See [`PageRequest::of_each`].
     pub limit: usize,
@@ -330,7 +333,7 @@ pub struct GatherScope<'a> {
     pub owns: &'a dyn Fn(&str) -> bool,
 }
 
-/// A line of a page, with the key it sorts by.
+/// An item of a page, with the key it sorts by.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 pub struct Gathered {
     pub place: Vec<u8>,

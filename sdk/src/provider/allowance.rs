@@ -98,7 +98,7 @@ fn endpoint(service: &'static str) -> Endpoint {
     endpoint
 }
 
-/// Returns the command that a service with allowances has in addition to its own.
+/// Returns the internal command that counts usage. It is added to every service that has an allowance.
 pub(crate) fn spend_endpoint(service: &'static str) -> (Endpoint, Run) {
     (endpoint(service), Run::Command(Arc::new(|tx, body| encode(&spend(tx, decode(body)?)?))))
 }

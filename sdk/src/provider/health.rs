@@ -62,7 +62,7 @@ pub(super) struct Health {
     limited_until: Time,
     /// The time at which the rate limit's bucket is full again.
     refilled_at: Time,
-    /// Whether the last call was refused because this node makes no outside calls. No rate limit applies then.
+    /// Whether the last call was refused because outbound connections are off on this node. No rate limit applies then.
     is_offline: bool,
 }
 

@@ -43,7 +43,7 @@ fn changing_or_removing_any_character_invalidates_a_signed_link() {
 }
 
 #[test]
-fn a_signature_is_for_one_account_route_path_and_cluster() {
+fn a_signature_is_valid_only_for_its_account_route_path_and_cluster() {
     let link = signed("ann", &GET, "a");
     let (_, query) = link.split_once('?').unwrap();
     let opens = |account, route, path| {

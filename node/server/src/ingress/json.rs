@@ -11,8 +11,8 @@ pub fn text(bytes: &[u8]) -> Result<&str, Error> {
     std::str::from_utf8(bytes).map_err(refuse)
 }
 
-/// The limit on JSON values in a text, including nested ones. Each takes about seventy bytes once parsed, so 8 MiB of
-/// `[{},{},…` would take hundreds of MiB.
+/// The most JSON values that one request may contain, including nested ones. Each takes about seventy bytes once
+/// parsed, so 8 MiB of `[{},{},…` would take hundreds of MiB.
 const VALUES_MAX: usize = 1 << 20;
 
 /// Serialises a reply. Integers beyond 64 bits are written with all their digits.
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_of_too_many_values_is_not_parsed() {
+    fn json_with_too_many_values_is_rejected() {
         let many = |n: usize| format!("[{}0]", "0,".repeat(n - 2));
         assert!(parse(&many(VALUES_MAX)).is_ok());
         assert!(parse(&many(VALUES_MAX + 1)).unwrap_err().is(&reasons::TOO_LARGE));

@@ -45,7 +45,7 @@ pub const TEXT_BYTES_MAX: usize = 8 << 20;
 /// How long the calls in flight may take once the node stops.
 pub const DRAIN: Duration = Duration::from_secs(5);
 
-/// The wrong method for a path.
+/// The path does not support the request's HTTP method.
 pub const METHOD: Reason = Reason { code: 405, word: "method_not_allowed" };
 /// The request did not arrive in time.
 pub const TOO_SLOW: Reason = Reason { code: 408, word: "request_too_slow" };
@@ -82,19 +82,19 @@ pub enum IngressResponse {
     Items(Items),
 }
 
-/// The items of a live stream. The stream counts against the limits for as long as this is held.
+/// The items of a live stream. The stream counts against the admission limits until this value is dropped.
 pub struct Items {
     items: RawItems,
     caller: Caller,
-    /// The end user as the service saw them when the stream began.
+    /// The end user's details as they were passed to the service when the stream began.
     user: Option<Arc<EndUser>>,
     endpoint: Endpoint,
     _held: Box<(Permit, Option<Share>)>,
 }
 
 impl Items {
-    /// Returns the next item or the end of the stream. The stream also ends when its token is no longer valid. It is
-    /// cancel-safe.
+    /// Returns the next item or the end of the stream. The stream also ends when its token is no longer valid. This
+    /// method is cancel-safe.
     pub async fn recv(&mut self) -> Option<Result<Bytes, Error>> {
         let item = self.recv_while_trusted().await?;
         Some(item.map_err(|error| end_users::with_public_id(error, &self.endpoint)))
@@ -105,7 +105,7 @@ impl Items {
             let trusted_until = match self.caller.confirm().await {
                 Ok(_) if self.has_user_changed() => {
                     // Clients open a stream again after this error.
-                    return Some(Err(ACCESS_EXPIRED.refuse("the user's address has changed: open the stream again")));
+                    return Some(Err(ACCESS_EXPIRED.refuse("the user's email has changed: open the stream again")));
                 }
                 Ok(Some(until)) => until,
                 Ok(None) => return self.items.recv().await,

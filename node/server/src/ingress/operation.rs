@@ -40,8 +40,8 @@ impl Operation {
         self.extensions.iter().find(|extension| extension.endpoint.name == name)
     }
 
-    /// Rounds integers beyond 64 bits where the parsed request does not support them. Call it before any other
-    /// processing of the request.
+    /// Rounds the integers beyond 64 bits that cannot be kept exactly: those in typed fields and, before format 4, all
+    /// of them. Call this before any other processing of the request.
     pub fn restrict_integers(&self, request: &mut Value, active: Format) {
         wire::exact::restrict(request, &self.newest().request, active);
     }

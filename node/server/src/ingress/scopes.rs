@@ -38,8 +38,8 @@ pub fn check_for_code(held: &[String], wanted: &[String], catalogue: &Catalogue)
             return Err(BAD_SCOPE.refuse(format!("scopes: deployed code cannot have the scope {wanted}")));
         }
         check(wanted, catalogue)?;
-        // Check a scope that names an endpoint against that endpoint, because `secret:read` allows `secret:Get`
-        // although the strings differ.
+        // If the scope names an endpoint, check whether `held` allows that endpoint. Comparing strings is not enough,
+        // because `secret:read` allows `secret:Get`.
         let (service, verb) = parts(wanted);
         match catalogue.exact(service, verb) {
             Some(resolved) => allow(held, &resolved.endpoint),
@@ -48,7 +48,7 @@ pub fn check_for_code(held: &[String], wanted: &[String], catalogue: &Catalogue)
     })
 }
 
-/// Refuses a `field` that names no service.
+/// Fails if `service` is not a known service. `field` is the name of the request field, for the error message.
 fn check_service(field: &str, service: &str, catalogue: &Catalogue) -> Result<(), Error> {
     let names = || catalogue.names().filter(|name| *name != OPERATORS);
     if names().any(|name| name == service) {

@@ -34,7 +34,7 @@ pub struct Request {
     pub time: Duration,
 }
 
-/// Returns the request id of a guest's call.
+/// Returns the request id of a call that a user's function or app makes.
 pub fn guest_request_id(request_id: &str) -> RequestId {
     match Invoker::split(request_id) {
         (_, "") => RequestId::None,
@@ -88,7 +88,7 @@ async fn enter(
     }
     let named = |error: Error| error.at(&found.id);
     if scope::is_operators(found.endpoint.service) {
-        return Err(named(reasons::NO_SUCH_ENDPOINT.refuse("a test has no tokens, quotas or nodes to manage")));
+        return Err(named(reasons::NO_SUCH_ENDPOINT.refuse("tokens, quotas and nodes cannot be managed in a test")));
     }
     if (found.endpoint.kind == Kind::Stream) != is_stream {
         let why = if is_stream { "this endpoint is not a stream" } else { "this endpoint is a stream" };

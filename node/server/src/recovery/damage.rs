@@ -49,7 +49,8 @@ pub fn forget(data: &Path) {
     let _ = std::fs::remove_file(data.join(NOTE));
 }
 
-/// Moves the engines aside and asks the cluster to replace their replicas. Waits until a quorum has confirmed that.
+/// Moves the storage engines' files aside, and asks the cluster to replace the replicas that they held. Waits until a
+/// quorum has confirmed the replacement.
 pub async fn replace(
     folder: &mut DataDir,
     before: &CachedMeta,

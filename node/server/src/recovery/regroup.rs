@@ -18,7 +18,7 @@ type Failure = Box<dyn std::error::Error + Send + Sync>;
 pub struct Regroup<'a> {
     /// The number of data groups of the new cluster.
     pub groups: u16,
-    /// The services of this binary, which run the messages that were in flight.
+    /// The services of this binary. They are needed to process the messages between entities that were in flight.
     pub services: &'a [Service],
 }
 

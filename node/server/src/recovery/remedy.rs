@@ -50,7 +50,8 @@ fn for_start(error: &StartError, data: &Path) -> Option<String> {
         _ => return None,
     };
     let repair = format!(
-        "copy the data directory, then run `commons repair --data {}`, which cuts the log at the damage and lists what is lost",
+        "copy the data directory, then run `commons repair --data {}`, which truncates the log at the damage and \
+         lists what is lost",
         data.display()
     );
     let is_repairable = matches!(error, StartError::Assembly(AssemblyError::Log(log)) if log.damage().is_some());

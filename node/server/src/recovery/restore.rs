@@ -227,7 +227,7 @@ async fn build(
     Ok((cluster, node))
 }
 
-/// Moves the draft's files up into `data`.
+/// Moves the restored files from the subdirectory `draft` up into the data directory `data`.
 fn publish(draft: &Path, data: &Path) -> io::Result<()> {
     let sync = || fs::File::open(data)?.sync_all();
     for name in ["log", "state", secrets::FILE, token::FILE, cached_meta::FILE] {

@@ -10,7 +10,7 @@ use storage::state::rocks::{Presence, Rocks, Settings};
 use storage::state::{Engine, Order};
 use wire::ids::ReplicaId;
 
-/// The rows that are read before other tasks get a turn, so that a signal is handled promptly.
+/// How many rows are read before yielding to other tasks, so that a signal is handled promptly.
 const SLICE_ROWS: usize = 256;
 
 /// Calls `visit` with the key and the value of each row of each group, and stops at its first error.

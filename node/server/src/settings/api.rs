@@ -17,7 +17,8 @@ pub const BAD_SETTING: Reason = Reason::bad_request("bad_setting");
 wire::api_types! {
     /// Lists settings with their values.
     pub struct SettingsRequest {
-        /// A key, the part of keys before the first dot, or a service's name. Empty lists every setting.
+        /// Selects settings by their whole key, by the part of the key before the first dot, or by a service's name. If
+        /// it is empty, every setting is listed.
         pub filter: String,
     }
 

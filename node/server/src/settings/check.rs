@@ -54,6 +54,6 @@ async fn check(router: &dyn Dispatch, endpoint: &Endpoint, call: &Call) -> Resul
     };
     match router.call(check).await? {
         Answer::Reply(reply) | Answer::Stale(reply) => Ok(decode::<CheckResponse>(&reply)?.detail),
-        Answer::Items(_) => unreachable!("a check is not a stream"),
+        Answer::Items(_) => unreachable!("a provider check never returns a stream"),
     }
 }

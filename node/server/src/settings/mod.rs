@@ -33,7 +33,7 @@ fn node_settings() -> Vec<&'static Setting> {
         crate::domains::SETTINGS.into(),
         vec![&replacement::REPLACE_AFTER],
         vec![&limits::CALLS_PER_SECOND, &limits::SIGN_INS_PER_MINUTE],
-        // The provider layer.
+        // The rate limits of external providers.
         vec![&sdk::provider::RATE_LIMITS],
         // Outbound connections.
         node_egress::settings(),

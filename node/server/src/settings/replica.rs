@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use wire::error::reasons;
 use wire::{Error, Format};
 
-/// The interval between reads, and the shorter one until the first read has succeeded.
+/// The interval between reads of the settings. `FIRST_READ_EVERY` applies until the first read has succeeded.
 const READ_EVERY: Duration = Duration::from_millis(500);
 const FIRST_READ_EVERY: Duration = Duration::from_millis(50);
 /// The timeout of one read.
@@ -50,7 +50,7 @@ impl Replica {
                 Err(error) if !error.is(&reasons::NO_SUCH_SERVICE) => {
                     tracing::debug!(%error, "cannot read the cluster's settings");
                 }
-                // A program that assembles a node without the registry has no settings.
+                // A program that assembles a node without the account registry, which stores the settings, has none.
                 _ => self.apply(0, BTreeMap::new()),
             }
             // tidy: sleep because the settings are polled

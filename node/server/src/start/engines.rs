@@ -74,8 +74,8 @@ fn open(
 ) -> Result<Opened, StartError> {
     let identity = folder.identity().expect("settled above").clone();
     if cached.is_none() && identity.node != NodeId(1) {
-        // Only the first node can lack cached metadata. Any other node would mistake its empty engines for a new
-        // cluster.
+        // Only the node that created the cluster can lack cached metadata. Without it, any other node would treat its
+        // empty engines as the start of a new cluster.
         return Err(StartError::KeptLost(config.data.join(cached_meta::FILE)));
     }
     let presence = if identity.complete { Presence::MustExist } else { Presence::MayCreate };

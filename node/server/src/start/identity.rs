@@ -70,7 +70,7 @@ pub async fn establish(
     Ok(Some(cached))
 }
 
-/// Waits for a cluster, and meanwhile answers the other waiting nodes.
+/// Waits until there is a cluster to create or join, and meanwhile answers the other nodes that are waiting too.
 async fn wait_for_cluster(
     list: Option<List>,
     config: &Config,

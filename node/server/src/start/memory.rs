@@ -22,7 +22,7 @@ fn limit_from(read: &dyn Fn(&Path) -> Option<String>) -> Option<u64> {
             [_, "memory", group] => ("/sys/fs/cgroup/memory", &["memory.limit_in_bytes"], group),
             _ => continue,
         };
-        // The limits of all ancestors apply. A container may see only its own group, mounted at the root.
+        // The limits of all ancestor control groups apply. A container may see only its own, mounted at the root.
         for ancestor in Path::new(group.trim_start_matches('/')).ancestors() {
             let texts = files.iter().filter_map(|file| read(&Path::new(root).join(ancestor).join(file)));
             // A control group without a limit contains `max` or a huge number.
@@ -44,7 +44,7 @@ mod tests {
     }
 
     #[test]
-    fn the_smallest_limit_of_the_machine_and_all_enclosing_groups_counts() {
+    fn the_limit_is_the_smallest_of_the_machines_memory_and_all_cgroup_limits() {
         let unit =
             [("/sys/fs/cgroup/a.slice/b.service/memory.max", "max\n"), ("/sys/fs/cgroup/a.slice/memory.max", "500\n")];
         assert_eq!(limit("0::/a.slice/b.service\n", &unit), Some(500));

@@ -58,7 +58,8 @@ pub type OnReady = Box<dyn FnOnce(&IngressState) + Send>;
 struct Listeners {
     http: TcpListener,
     https: Option<TcpListener>,
-    /// The certificates of `https` or, if there is no such listener, of `http`, which then accepts only TLS.
+    /// The TLS certificates of the `https` listener. Without that listener they apply to `http`, which then accepts
+    /// only TLS.
     tls: Option<http::tls::Tls>,
     /// The domains that the listeners serve. They are read once the node runs.
     domains: Arc<Domains>,
@@ -127,8 +128,8 @@ async fn stages(
     removed::refuse_start(&config.data, identity.node)?;
     let nodes = match &cached {
         Some(cached) => cached.meta.nodes.len(),
-        // The cached metadata is missing too. Any node but the first has joined a cluster, which therefore had at least
-        // two nodes.
+        // Without cached metadata the number of nodes is unknown. Any node but the first has joined a cluster, which
+        // therefore had at least two nodes.
         None if identity.node != NodeId(1) => 2,
         None => identity.complete.into(),
     };

@@ -29,7 +29,7 @@ impl Shares {
         let excess = (limit / 64).clamp(1, 64);
         let clients = (limit / 2).saturating_sub(3 * excess);
         let http = (clients / 4 * 3).clamp(1, CONNECTIONS_MAX);
-        // 8,192 tables hold about 50 GiB of rows.
+        // The state engine gets at most 8,192 open table files, which hold about 50 GiB of rows.
         Shares {
             engine: (limit / 4).min(8_192),
             outbound: limit / 8,

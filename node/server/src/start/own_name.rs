@@ -53,7 +53,7 @@ mod tests {
     use std::future::ready;
 
     #[tokio::test(start_paused = true)]
-    async fn the_node_waits_for_its_name_but_not_for_a_malformed_address_or_after_a_stop() {
+    async fn the_node_waits_for_its_name_to_resolve_unless_it_is_malformed_or_the_node_stops() {
         let ((stopper, stop), unknown) = (shutdown::channel(), || Err(io::Error::other("unknown name")));
         let mut answers = (0..200).map(|_| unknown()).chain([Ok(())]);
         assert!(wait("a:1", || ready(answers.next().unwrap()), stop.clone()).await.unwrap());

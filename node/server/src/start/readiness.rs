@@ -103,7 +103,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn by_default_shutdown_is_delayed_only_if_readyz_is_being_polled() {
-        // Each check is followed by the given pause.
+        // Each row has the configured delay, the pause after each `/readyz` check, and the expected delay.
         for (configured_s, pauses_ms, expected_s) in [
             (None, &[][..], 0),
             (None, &[10; 50], 0),

@@ -38,8 +38,8 @@ pub fn scrubber(node: &Assembled, options: &Options) -> Option<Scrubber> {
     started.inspect_err(|error| tracing::error!(%error, "cannot start the scrubber")).ok()
 }
 
-/// Starts reading the domains and ordering their certificates, until the result is dropped. It also provides the node's
-/// domains and its certificate check as resources.
+/// Starts the tasks that read the cluster's domain names and order their certificates. The tasks run until the result
+/// is dropped. This also registers the domains and the certificate check as resources of the node.
 pub fn start_domains(node: &Assembled, config: &Config, listeners: &Listeners, services: &[Service]) -> JoinSet<()> {
     let domains = listeners.domains.clone();
     node.resources.insert(domains.clone());
@@ -192,8 +192,8 @@ pub fn trust(keyring: Keyring, network: &Network) -> rpc::Trust {
     rpc::Trust { keyring, nodes: Some(nodes) }
 }
 
-/// Reports when the node is ready and, until then, what it is waiting for. Afterwards it keeps the node's gossip
-/// current.
+/// Reports when the node is ready and, until then, what it is waiting for. Afterwards it regularly publishes the node's
+/// state through gossip.
 async fn report_readiness(ingress: Arc<IngressState>, status: Arc<NodeStatus>, ready: OnReady) {
     /// The duration of one round of gossip.
     const ANNOUNCE: Duration = Duration::from_millis(200);

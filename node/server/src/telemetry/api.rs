@@ -28,7 +28,7 @@ pub struct TraceRequest {
 pub struct TracesRequest {
     /// Whether to list the slow and failed calls instead, including those that were not traced.
     pub slow: bool,
-    /// The most items to return. With 0 it is 100.
+    /// The most items to return. 0 selects the default of 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
 }
@@ -37,7 +37,7 @@ pub struct TracesRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SpansResponse {
     pub spans: Vec<SpanInfo>,
-    /// The nodes that did not answer, whose part is missing.
+    /// The nodes that did not answer. Their spans are missing.
     pub unreachable: Vec<u64>,
 }
 
@@ -53,8 +53,8 @@ pub struct SpanInfo {
     pub parent: String,
     /// The node that recorded the span.
     pub node: u64,
-    /// The endpoint for the top span. Below it: forward, handler, gather, query, command, queue, execute, commit or
-    /// fsync.
+    /// The top span is named after the endpoint. The spans below it are named forward, handler, gather, query, command,
+    /// queue, execute, commit or fsync.
     pub name: String,
     /// When the span began, by its node's clock.
     pub start: Rfc3339,
@@ -72,7 +72,7 @@ pub struct SpanInfo {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LogsRequest {
-    /// Selects the lines of one node. With 0 it is all nodes.
+    /// Selects the lines of one node. 0 selects all nodes.
     pub node: u64,
     /// The lowest level to return: trace, debug, info, warn or error. Empty means every level that the nodes log.
     pub level: String,
@@ -82,7 +82,7 @@ pub struct LogsRequest {
     /// Selects the lines with this text in their message or fields.
     #[schemars(length(max = 256))]
     pub contains: String,
-    /// The most items to return. With 0 it is 100.
+    /// The most items to return. 0 selects the default of 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
     /// The `after` of the previous response, to get the lines that follow it. Empty returns the latest lines.
@@ -95,7 +95,7 @@ pub struct LogsResponse {
     pub lines: Vec<LogLine>,
     /// The cursor with which to ask for later lines.
     pub after: String,
-    /// The nodes that did not answer, whose part is missing.
+    /// The nodes that did not answer. Their lines are missing.
     pub unreachable: Vec<u64>,
 }
 

@@ -34,7 +34,7 @@ const ASKED_PER_SECOND: u32 = 1000;
 /// The most calls that are logged per second, so that logging does not add to the load when all calls are slow.
 const LOGGED_PER_SECOND: u32 = 10;
 const SLOW_CALLS_KEPT: usize = 1000;
-/// An idle worker waits in this call, so it is not logged as slow.
+/// An idle actor worker long-polls this endpoint, so its calls are not logged as slow.
 const LONG_POLL: Name = ("actor", "Take");
 /// The status that is counted for a caller that disconnected. nginx uses the same one.
 const ABANDONED_CODE: u16 = 499;

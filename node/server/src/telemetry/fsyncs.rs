@@ -25,13 +25,13 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use wire::frame::Trace;
 use wire::ids::NodeId;
 
-/// How many recent entries are remembered. This covers a few tenths of a second of the busiest log, and a traced entry
-/// is announced within milliseconds.
+/// How many recent log entries are remembered with their fsync. Under the highest load this covers a few tenths of a
+/// second, and the leader announces within milliseconds which entries were traced.
 const ENTRIES_KEPT: usize = 8192;
 const EXPECTED_MAX: usize = 4096;
 /// How long to wait for a traced entry to reach the disk. A replica that lags by more shows no fsync in the trace.
 const EXPECTED_FOR: Duration = Duration::from_secs(10);
-/// The shortest interval between two announcements to the replicas.
+/// The shortest interval between two messages that tell the replicas which entries were traced.
 const TELL_EVERY: Duration = Duration::from_millis(20);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
@@ -47,7 +47,8 @@ pub(super) struct Traced {
 pub(super) struct Fsyncs {
     tracer: Arc<Tracer>,
     recent: Ring<(ProposalId, Arc<Fsync>)>,
-    /// Traced entries that have not reached this node's disk yet, each with the time at which it was announced.
+    /// Traced log entries that have not reached this node's disk yet, each with the time at which this node learned
+    /// that it was traced.
     expected: Mutex<BTreeMap<ProposalId, (Instant, Vec<Traced>)>>,
     count: Counter,
     duration_us: Counter,

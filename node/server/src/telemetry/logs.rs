@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_following_reader_gets_each_line_once_even_if_node_clocks_differ() {
+    fn a_reader_that_follows_the_log_gets_each_line_once_even_if_node_clocks_differ() {
         let nodes = [Logs::default(), Logs::default()];
         let write = |node: usize, times: &[i64]| {
             times.iter().for_each(|at| {

@@ -137,8 +137,8 @@ impl Observer {
         let inside = kinds.map(|(name, kind)| (name, self.gate.inside(kind) as f64));
         sheet.gauges("in_flight", "Calls, streams, WebSockets and uploads in progress", "kind", inside.into());
         let queued = self.router.queued().into_iter().map(|(service, count)| (service, count as f64));
-        sheet.gauges("mailbox_commands", "Commands that wait for their shard", "service", queued.collect());
-        sheet.gauge("shards", "Shards that have an actor", self.router.active_shards().len() as u64);
+        sheet.gauges("mailbox_commands", "Commands queued in shard mailboxes", "service", queued.collect());
+        sheet.gauge("shards", "Active shards on this node", self.router.active_shards().len() as u64);
         let runtime = tokio::runtime::Handle::current().metrics();
         sheet.gauge("runtime_tasks", "Async tasks that are alive", runtime.num_alive_tasks() as u64);
         sheet.gauge(
@@ -181,7 +181,7 @@ impl Observer {
         let state = self.status.member.meta().borrow().backups.clone();
         sheet.gauge("paused", "1 after a restore, until `commons resume` is run", state.paused.into());
         let problems = backup::health::problems(&self.status.member.meta().borrow().backup_health).len() as u64;
-        sheet.gauge("backup_problems", "Backups that fail, go somewhere else or need an unsaved secret", problems);
+        sheet.gauge("backup_problems", "Backup problems: failures, missing backups or an unsaved secret", problems);
         if let Some(age) = state.last.and_then(|last| backup_age(last.taken_ns)) {
             sheet.gauge("backup_age_seconds", "The age of the last complete backup", age.as_secs());
         }

@@ -29,7 +29,7 @@ const MESSAGE_CHARS_MAX: usize = 500;
 const SPANS_AT_ONCE: usize = 512;
 /// The statuses that the OTLP specification says to retry. Any other error status is final.
 const RETRYABLE: [u16; 4] = [429, 502, 503, 504];
-/// The error reasons that cause the span of a step inside the cluster to be marked as an error.
+/// The error reasons that mark a span as failed if it has no HTTP status, as is the case for child spans.
 const FAILURES: [Reason; 12] = [
     reasons::BACKLOG,
     reasons::CANNOT_DECRYPT,
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_not_a_span_error() {
+    fn only_server_failures_mark_a_span_as_an_error() {
         for (reason, code, is_error) in [
             ("insufficient_credit", Some("400"), false),
             ("insufficient_credit", None, false),

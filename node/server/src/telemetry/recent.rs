@@ -95,7 +95,8 @@ impl Recent {
 }
 
 impl Observer {
-    /// Answers `account.RecentCalls`. The interceptor has checked that the caller may see the request's account.
+    /// Answers `account.RecentCalls`. `accounts::interceptor` has already checked that the caller may see the request's
+    /// account.
     pub(crate) async fn calls_of_account(&self, asked: RecentCallsRequest) -> RecentCallsResponse {
         let limit = page(asked.limit);
         let (mut calls, unreachable) = self.ask::<RecentCall>(self.nodes(), &Question::RecentCalls(asked)).await;

@@ -1,7 +1,7 @@
-//! Names the rule that refused an end user's call.
+//! Finds the access rule that refused an end user's call.
 //!
 //! The error that the user gets must not say which rule refused, or whether the record exists. The rule is therefore
-//! derived here, from the request and from the step that the error names.
+//! derived here, from the request and from the part of it that the error names, such as `writes[2]`.
 
 use sdk::end_user::NOT_ALLOWED;
 use serde_json::Value;

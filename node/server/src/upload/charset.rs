@@ -59,7 +59,8 @@ fn damaged_utf_8(file: &[u8]) -> Option<String> {
     (valid > 4 * invalid).then(|| String::from_utf8_lossy(&file).into_owned())
 }
 
-/// Removes line folds from the middle of UTF-8 sequences. Some vCard writers fold after 75 bytes wherever that falls.
+/// Removes line breaks that split a UTF-8 sequence. Some vCard writers wrap lines after 75 bytes, even in the middle of
+/// a character.
 fn join_folded_characters(mut rest: &[u8]) -> Vec<u8> {
     let mut joined = Vec::with_capacity(rest.len());
     while let [byte, after @ ..] = rest {

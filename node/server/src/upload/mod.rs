@@ -11,7 +11,8 @@ pub use charset::decode_text;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::Value;
 
-/// How many references, options and lists are followed in a row. The bound is needed because a type may contain itself.
+/// How many nested `$ref`s, optional types and lists are unwrapped in a schema. The bound is needed because a type may
+/// contain itself.
 const INDIRECTIONS_MAX: usize = 8;
 
 /// Returns the value of the field at the dotted `path` of a request with this JSON `schema`, when `file` is sent for it.
@@ -44,7 +45,7 @@ fn property<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
     properties.get(name).or_else(|| aliased().map(|(_, schema)| schema))
 }
 
-/// Looks through references, options and lists for the schema of a single value.
+/// Unwraps `$ref`s, optional types and lists, and returns the schema of the value inside.
 fn value_type<'a>(root: &'a Value, mut schema: &'a Value) -> &'a Value {
     for _ in 0..INDIRECTIONS_MAX {
         let referenced = schema["$ref"].as_str().and_then(|target| root.pointer(target.strip_prefix('#')?));

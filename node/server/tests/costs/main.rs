@@ -21,9 +21,10 @@ use std::time::{Duration, Instant};
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
-/// The calls that fill caches and create rows, and are not counted.
+/// The number of initial calls that are not measured, because they fill caches and create rows.
 const WARM_UP: u64 = 5;
-/// All calls of the end user together must stay within the 100 that are allowed in one burst.
+/// The number of calls per measurement. The end user's calls must add up to at most 100, which is the burst that the
+/// rate limit allows.
 const CALLS: u64 = 40;
 
 /// Allocations, reads, written rows and commits.
@@ -92,7 +93,8 @@ fn task(owner: &str) -> Value {
 #[test]
 fn common_calls_stay_within_their_documented_costs() {
     let folder = tempfile::tempdir().unwrap();
-    // With several threads, a shard that was slow would hand its thread's tasks to another thread, which allocates.
+    // Use one thread. With several, a slow shard would hand its thread's tasks to another thread, and that handover
+    // allocates.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let (stopper, mut stop) = node_server::shutdown::channel();
     let (node, http, rpc) = runtime.block_on(node::start(folder.path(), stop.clone()));
@@ -128,7 +130,7 @@ fn common_calls_stay_within_their_documented_costs() {
     ] {
         let (least, limits) = (ranked(&costs, 0), documented_limits(name));
         println!("{name}: at least {least:?}, median {:?}, limits {limits:?}", ranked(&costs, costs.len() / 2));
-        // A limit that is far too high would hide later additions.
+        // Also fail if the allocation limit is far above the measured count, because it would hide later increases.
         let fits = (limits[0] * 2 / 3..=limits[0]).contains(&least[0]) && least[1] <= limits[1];
         if !fits || least[2..] != limits[2..] {
             changed.push(name);

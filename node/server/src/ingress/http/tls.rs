@@ -100,7 +100,7 @@ impl Tls {
         self.0.borrow().acceptor.clone()
     }
 
-    /// The check of the certificate in use, for `commons doctor`.
+    /// Returns the check that `commons doctor` runs on the certificate in use.
     pub(crate) fn certificate_check(&self) -> CertificateCheck {
         let loaded = self.0.clone();
         CertificateCheck(Box::new(move |node| loaded.borrow().validity?.finding(node)))

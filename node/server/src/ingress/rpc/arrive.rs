@@ -19,7 +19,7 @@ const NO_PROTOCOL: &[u8] = &[21, 3, 3, 0, 2, 2, 120];
 pub enum Arrived {
     /// A client on this machine without TLS, and the bytes that it has sent so far.
     Plain(TcpStream, BytesMut),
-    /// Plain frames from another machine, which are refused with an explanation.
+    /// A client on another machine that does not use TLS. It is refused with an explanation.
     Exposed(TcpStream),
     /// A client that trusts our certificate.
     Client(TlsStream<TcpStream>),

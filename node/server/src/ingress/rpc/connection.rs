@@ -115,7 +115,7 @@ impl Connection {
             let has_capacity = self.out.len() < self.limits.unsent;
             tokio::select! {
                 biased;
-                // Finish all ready steps first, so that one write carries all of their replies.
+                // Handle all futures that are ready first, so that one write carries all of their replies.
                 Some(step) = self.steps.next(), if has_capacity && !self.steps.is_empty() => {
                     if let Ok((stream, done)) = step {
                         self.finish_step(stream, done);
@@ -257,7 +257,7 @@ impl Connection {
                 ));
             }
             Body::Json(text) => {
-                // As over HTTP, a missing scope is reported before anything about the fields.
+                // As over HTTP, a missing scope is reported before any error in the request's fields.
                 self.ingress.authorize(&self.caller, &resolved.endpoint)?;
                 let (mut request, active) = (json::body(&text.0).map_err(named)?, self.ingress.status.active_format());
                 let operation = operation();

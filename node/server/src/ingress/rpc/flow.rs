@@ -1,4 +1,4 @@
-//! The pending step of a call, and the credit-based flow control of a stream.
+//! The futures that run the calls of a connection, and the credit-based flow control of a stream.
 
 use crate::ingress::{IngressResponse, Items};
 use bytes::Bytes;
@@ -8,7 +8,8 @@ use sdk::runtime::Taker;
 use std::collections::VecDeque;
 use wire::Error;
 
-/// One step of a call. It runs concurrently with the other steps of its connection.
+/// A future that waits for a call's reply or for a stream's next item. It runs concurrently with the other steps of its
+/// connection.
 pub type Step = Abortable<BoxFuture<'static, (u64, Done)>>;
 
 /// The result of a step.
@@ -18,7 +19,7 @@ pub enum Done {
     Item(Option<Result<Bytes, Error>>, Items),
 }
 
-/// The most bytes of items in flight to a reader. The first item may be larger.
+/// The most bytes of stream items that may be sent and not yet acknowledged. The first item may exceed this limit.
 const WINDOW_BYTES: usize = 1 << 20;
 
 /// A stream's flow control. The reader grants credit in items, and the node also limits the bytes in flight. An item is

@@ -125,7 +125,7 @@ pub async fn turn_away_waiting(mut stream: impl Socket) {
 /// Rejects a client on another machine that connected without TLS.
 pub async fn ask_for_tls(mut stream: impl Socket) {
     let detail =
-        "this port speaks TLS to other machines: give the client the cluster's CA certificate, `commons secret ca`";
+        "clients on other machines must use TLS: give the client the CA certificate that `commons secret ca` prints";
     let error = TLS_NEEDED.refuse(detail).at("v1");
     let _ = timeout(Duration::from_secs(1), refuse(&mut stream, &error)).await;
 }

@@ -49,8 +49,8 @@ pub struct Trust {
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     pub connections: usize,
-    /// How many connections beyond `connections` are examined at a time. One of them may be a node, and clients must
-    /// not be able to lock nodes out.
+    /// How many extra connections are accepted at a time once `connections` is reached, to see whether they come from
+    /// other nodes. This keeps clients from locking nodes out.
     pub spare: usize,
     /// The time limit from connecting to receiving the whole hello, including the TLS handshake.
     pub hello_within: Duration,
@@ -166,7 +166,7 @@ pub async fn serve_with(
 /// The slot that a connection holds until it ends or turns out to come from a node.
 enum ConnectionSlot {
     Client(OwnedSemaphorePermit),
-    /// A slot for examining a connection while all client slots are taken.
+    /// An extra slot, used while all client slots are taken to find out whether the peer is a node.
     Spare(OwnedSemaphorePermit),
 }
 

@@ -1,5 +1,5 @@
-//! The JSON-only endpoints of `_` that the RPC listener answers itself. The others, such as `_.Outcome`, are dispatched
-//! like the endpoints of any service.
+//! The JSON-only endpoints of the system service `_` that the RPC listener answers itself. Its other endpoints, such as
+//! `_.Outcome`, are dispatched like those of any service.
 
 use crate::accounts::Caller;
 use crate::ingress::IngressState;
@@ -9,7 +9,7 @@ use wire::Error;
 /// The name of the system service. No service in the catalogue can have it.
 pub const NAME: &str = actors::system::SERVICE;
 
-/// Answers one of these endpoints, or returns `None` for any other.
+/// Answers one of the following endpoints, or returns `None` for any other.
 ///
 /// - `Status` returns the same as `GET /status`.
 /// - `Topology` returns what a client needs to call leaders directly.
@@ -28,12 +28,12 @@ pub fn answer(ingress: &IngressState, caller: &Caller, service: &str, endpoint: 
     }
 }
 
-/// Extracts the topology from the status: its version, the number of groups that own slots, their known leaders, and
-/// the addresses of the nodes, including those known only from gossip. It also names the answering node and the
+/// Extracts the topology from the status: its version, the number of data groups, their known leaders, and the
+/// addresses of the nodes, including those known only from gossip. The result also names the answering node and the
 /// caller's account.
 fn topology(status: &Value, me: u64, account: &str) -> Value {
     let list = |name: &str| status[name].as_array().map(Vec::as_slice).unwrap_or_default();
-    // Skip group 0, the meta group, which owns no slots.
+    // Skip group 0, the meta group, which is not a data group.
     let owners = list("groups").iter().filter(|group| group["id"] != json!(0));
     let names = ["id", "listen", "state", "services"];
     let nodes =

@@ -21,7 +21,7 @@ pub struct Live {
     /// When the listener times the call out. A stream that has started has no such time.
     pub times_out_at: Option<Instant>,
     pub flow: Flow,
-    /// Aborts the call's pending step.
+    /// Aborts the future that waits for the call's reply or next item.
     pub abort: AbortHandle,
     /// The size of the call's request in bytes.
     pub bytes: usize,
@@ -61,7 +61,7 @@ impl Table {
         self.live.insert(stream, live);
     }
 
-    /// Removes a call and aborts its pending step.
+    /// Removes a call and aborts its pending future.
     pub fn remove(&mut self, stream: u64) -> Option<Live> {
         let live = self.live.remove(&stream)?;
         self.bytes -= live.bytes;

@@ -47,14 +47,17 @@ pub enum RecoverError {
     Start(Box<StartError>),
     #[error("{} is not a node's data directory: there is nothing to recover", .0.display())]
     NoNode(PathBuf),
-    #[error("{} is a cluster of one: there is nothing to recover. Start it with commons start --data", .0.display())]
+    #[error(
+        "{} is a cluster of one node: there is nothing to recover. Start it with commons start --data", .0.display()
+    )]
     Alone(PathBuf),
     #[error(
         "a quorum still answers: {who}, and this node. A recovery would discard what the others hold. Start this node again (commons start --data {}), and run commons doctor: it names the lost nodes and the command that removes them", data.display()
     )]
     Quorum { data: PathBuf, who: String },
     #[error(
-        "nobody else answers, and this node alone is a quorum of every group. Nothing is lost: start it (commons start --data {}), and take lost nodes out with commons remove", .0.display()
+        "no other node answers, but this node alone is a quorum of every group. No data is lost: start it \
+         (commons start --data {}), and remove the lost nodes with commons remove", .0.display()
     )]
     Enough(PathBuf),
     #[error(
@@ -260,7 +263,7 @@ impl Plan {
         // This is only a preview. The node audits these rows again when it starts, so a failure here must not prevent
         // the recovery.
         let mut losses = groups.preview(services, wire::Rfc3339(SystemEnv.wall_ns())).unwrap_or_else(|error| {
-            vec![Loss::default().what(format!("the transfers cannot be checked before the start: {}", error.detail))]
+            vec![Loss::default().what(format!("transfers cannot be checked until the node starts: {}", error.detail))]
         });
         losses.extend(gaps);
         changes.insert(GroupId::META, meta::recover::rows(meta)?);

@@ -43,7 +43,8 @@ impl fmt::Display for Other {
     }
 }
 
-/// Probes every other node that meta lists, including those in newer metadata that the probes return.
+/// Probes every other node that `meta` lists. If a probe returns newer cluster metadata, the nodes in it are probed
+/// too.
 pub async fn ask(mut meta: Meta, me: &Identity, keyring: &Keyring) -> (Meta, Vec<Other>) {
     let mut reachability: Vec<Other> = Vec::new();
     loop {

@@ -29,20 +29,21 @@ pub fn left(meta: &Meta, known: &BTreeMap<GroupId, Vec<Conf>>, there: &BTreeSet<
     match (decides(GroupId::META), there.len()) {
         (false, _) => Left::Nothing,
         (true, 0 | 1) if meta.topology.owners().all(decides) => Left::OfAll,
-        // Some group lost its quorum with the lost nodes, and this is the only node left that could recreate the group.
+        // The lost nodes held the quorum of some group, and this is the only node left that could recreate the group.
         (true, 0 | 1) => Left::Nothing,
         (true, _) => Left::OfMeta,
     }
 }
 
-/// Returns the membership that meta has planned for a group. It is used if no local replica knows the actual one.
+/// Returns a group's membership according to the cluster metadata. It is used if no local replica knows the actual
+/// membership.
 fn placed(meta: &Meta, group: GroupId) -> Conf {
     let here = meta.topology.of(group).filter(|placed| placed.stage == ReplicaStage::Active);
     Conf::of_voters(here.map(|placed| placed.replica))
 }
 
 fn decides(meta: &Meta, group: GroupId, conf: &Conf, there: &BTreeSet<NodeId>) -> bool {
-    // If meta no longer lists a replica, its node is unknown, so the replica counts as missing.
+    // If the metadata no longer lists a replica, its node is unknown, so the replica counts as missing.
     let is_there =
         |replica: &&ReplicaId| meta.topology.node_of(group, **replica).is_some_and(|node| there.contains(&node));
     let most = |voters: &[ReplicaId]| voters.iter().filter(is_there).count() * 2 > voters.len();
@@ -107,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn local_memberships_override_meta_and_a_joint_config_needs_both_majorities() {
+    fn quorums_follow_the_local_raft_membership_including_a_joint_configuration() {
         let meta = meta(&[1, 2, 3, 4], &[1]);
         let ids: Vec<ReplicaId> = meta.topology.of(GroupId::META).map(|placed| placed.replica).collect();
         let joint = Conf { voters_outgoing: vec![ids[0], ids[1]], ..Conf::of_voters([ids[0], ids[2], ids[3]]) };

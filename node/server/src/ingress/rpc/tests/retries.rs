@@ -5,7 +5,8 @@ use super::*;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Returns a fake that never answers the first call and answers all others, as a runtime answers a retried request id.
+/// Returns a fake runtime that never answers the first call. It answers all later calls, as the real runtime would
+/// answer a retry with the same request id.
 fn hang_once() -> Arc<Fake> {
     let calls = AtomicUsize::new(0);
     Fake::new(move |_| match calls.fetch_add(1, Ordering::SeqCst) {

@@ -75,9 +75,10 @@ async fn a_slow_reader_pauses_only_its_own_stream() {
     for _ in 0..2_000 {
         quick.next().await.unwrap().unwrap();
     }
-    // `sent` counts both streams. The slow one gets at most its window, the items in its channel, and one being sent.
+    // `sent` counts the items of both streams. The slow stream's share is at most its flow-control window, plus the
+    // items in its channel, plus one item that is being sent.
     let held = sent.load(Ordering::SeqCst) - 2_000;
-    assert!(held <= 2 * (64 + 3), "{held} items went to a reader that takes none");
+    assert!(held <= 2 * (64 + 3), "{held} items were sent to a reader that is not reading");
     slow.next().await.unwrap().unwrap();
 }
 

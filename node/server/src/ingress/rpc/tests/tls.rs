@@ -95,7 +95,7 @@ async fn data_buffered_by_tls_is_flushed() {
     use wire::codec;
     use wire::frame::{Frame, Kind};
     let ours = keyring();
-    // TLS accepts a reply of 20 KiB in one write, but needs twenty writes to pass it through this pipe.
+    // TLS accepts a reply of 20 KiB in one write, but needs twenty writes to pass it through this 1 KiB pipe.
     let (near, far) = tokio::io::duplex(1 << 10);
     let note = "x".repeat(20 << 10);
     let fake = Fake::new(move |_| Reaction::Reply(serde_json::json!({"balance": 1, "note": note, "part": null})));
