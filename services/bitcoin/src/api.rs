@@ -142,9 +142,9 @@ api_types! {
         pub fee: i64,
         /// Always 0. Use `hash`.
         pub tx_index: i64,
-        /// What it spends.
+        /// The inputs of the transaction.
         pub inputs: Vec<Input>,
-        /// What it pays.
+        /// The outputs of the transaction.
         pub outputs: Vec<Output>,
         /// Whether it is in a block.
         pub confirmed: bool,
@@ -184,9 +184,9 @@ api_types! {
         pub fee: i64,
         /// Always 0. Use `hash`.
         pub tx_index: i64,
-        /// What it spends.
+        /// The inputs of the transaction.
         pub inputs: Vec<Input>,
-        /// What it pays.
+        /// The outputs of the transaction.
         pub outputs: Vec<Output>,
         /// Its net effect on the address, in satoshi.
         pub result: i64,
@@ -234,7 +234,8 @@ api_types! {
         pub address: String,
         /// Always 0. Use `hash`.
         pub tx_index: i64,
-        /// Whether it is spent. `Lookup` leaves this null, because it takes a call for each transaction.
+        /// Whether the output is spent. `Lookup` leaves this null, because finding out would take one more call to the
+        /// provider for each transaction.
         pub spent: Option<bool>,
     }
 }

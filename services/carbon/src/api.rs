@@ -51,7 +51,7 @@ api_types! {
         pub cost: String,
         /// The currency of the price.
         pub currency: String,
-        /// Whether the provider only tested the purchase. Nothing was then paid or offset.
+        /// Whether the purchase was made in the provider's test mode, in which nothing is paid or offset.
         pub test: bool,
     }
 
@@ -91,7 +91,7 @@ api_types! {
         pub number: i32,
         /// `pending`, `done`, `failed` if nothing was bought, or `unknown`.
         pub status: String,
-        /// Why it has failed or is unknown.
+        /// Why the purchase failed, or why its outcome is unknown.
         pub error: String,
         /// What was bought, if it is done.
         pub receipt: Option<OffsetResponse>,

@@ -1,4 +1,4 @@
-//! Answers a visitor with a static file if there is one, and otherwise with the module.
+//! Answers an HTTP request to an app with a static file if one matches, and otherwise by running the app's module.
 
 use super::{files, queries};
 use crate::api::*;

@@ -16,7 +16,7 @@ const UPLOAD: Uploads<SweepRequest> =
 const DEPLOYED_WITHIN: Duration = Duration::from_secs(15 * 60);
 /// The waits before a deployment is tried again, if the git host or the engine was unavailable.
 const BUILD_RETRIES: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(3), Duration::from_secs(10)];
-/// The name of the job, and of the upload that it writes.
+/// The name of the build job, which is also the name of the upload in which the job stores the app's content.
 const BUILD: &str = "build";
 const DEADLINE: &str = "deadline";
 

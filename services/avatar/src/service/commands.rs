@@ -18,7 +18,8 @@ pub async fn generate(cx: Cx, req: GenerateRequest) -> Result<GenerateResponse> 
     }
     let seed = match (req.username.is_empty(), req.upload) {
         (false, _) => req.username.clone(),
-        // A retried call must upload the same bytes (P12).
+        // The random seed comes from a command, whose reply is stored, so that a retried call uploads the same bytes
+        // (P12).
         (true, true) => cx.call(DrawRequest {}).await.map_err(not_uploaded)?.id,
         (true, false) => sdk::hex(&cx.node_context().random::<8>()),
     };

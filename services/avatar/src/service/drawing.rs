@@ -8,8 +8,8 @@ const SAMPLES: usize = 3;
 /// Samples lie on a grid that is this many times finer than the grid of the shapes.
 const FINE: i64 = 32;
 
-/// A SplitMix64 generator, seeded with the 32-bit FNV-1a hash of a name. Neither it nor any list that it picks from may
-/// change.
+/// A SplitMix64 generator, seeded with the 32-bit FNV-1a hash of a name. Changing the generator, or any list that it
+/// picks from, would change the avatars of existing users.
 pub struct NameRng(u64);
 
 impl NameRng {

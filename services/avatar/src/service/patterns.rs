@@ -8,8 +8,8 @@ pub const STRONG: &[u32] =
     &[0x264653, 0x2a9d8f, 0xe76f51, 0xc1121f, 0x3a6ea5, 0x6a4c93, 0x588157, 0xd97706, 0xb5179e, 0x495057];
 const PAPER: Color = Color(0xf3f3f0);
 
-/// The glyphs 0 to 9, then A to Z. Each word is a stroke, and each pair of digits is a point on it: 0 to 4 across, then
-/// 0 to 6 down.
+/// The glyphs 0 to 9, then A to Z. Spaces separate the strokes of a glyph. Each pair of digits is a point of the
+/// stroke: x from 0 to 4, then y from 0 to 6, counted from the top.
 #[rustfmt::skip]
 const GLYPHS: [&str; 36] = [
     "103041453616050110", "112026 1636", "01103041420646", "01103041423323 334445361605", "36300444", "400002324345361605",

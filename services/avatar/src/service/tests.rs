@@ -15,7 +15,7 @@ fn file(request: GenerateRequest) -> Vec<u8> {
 
 /// If this test fails, the avatars of existing users have changed.
 #[test]
-fn the_pictures_are_frozen() {
+fn avatar_pixels_do_not_change_between_releases() {
     let mut all = Sha256::new();
     for (n, letter) in ('0'..='9').chain('a'..='z').enumerate() {
         for style in [Style::Face, Style::Initials, Style::Identicon, Style::Rings] {
@@ -53,7 +53,7 @@ fn initials_come_from_the_first_and_last_word() {
 }
 
 #[test]
-fn each_name_is_uploaded_to_its_own_url() {
+fn avatars_of_different_names_are_uploaded_to_different_urls() {
     let images = Sandbox::new(image::service());
     let sandbox = Sandbox::new(service()).beside(&images);
     assert_eq!((sandbox.call(small("a")).unwrap().url, images.row_count()), (String::new(), 0));

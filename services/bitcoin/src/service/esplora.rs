@@ -112,7 +112,8 @@ pub async fn history(cx: &Cx, address: &str, wanted: usize, confirmed_total: usi
         let after = start().query_if("after_txid", all.last().map(|last| &last.txid));
         let request = if has_chain { request } else { after };
         let page = match request.json::<Vec<Tx>>(cx).await {
-            // A mempool server that uses Electrum lacks this path, and pages with a query parameter.
+            // A mempool server with an Electrum backend has no `/txs/chain` path. It pages with the query parameter
+            // `after_txid` instead.
             Err(error) if has_chain && error.is(&PROVIDER_NOT_FOUND) => {
                 has_chain = false;
                 continue;

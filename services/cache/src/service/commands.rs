@@ -8,8 +8,8 @@ use service_support_common::versions;
 
 /// The value under a key.
 pub static ENTRY: Row<Entry> = Row::new("entry").expiring().large();
-/// The last version of a removed key. Versions are derived from the clock, so it is kept only while it is ahead of the
-/// clock. See [`versions`].
+/// The last version of a deleted or expired key, so that its next version is higher. Versions are derived from the
+/// clock, so this row is kept only until the clock passes that version. See [`versions`].
 pub static FLOOR: Row<i64> = Row::new("floor").expiring();
 
 /// A stored value. Its expiry time is stored with the row.

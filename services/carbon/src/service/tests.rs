@@ -69,7 +69,7 @@ fn only_a_definite_refusal_counts_as_failed() {
 }
 
 #[test]
-fn kilograms_are_limited_each_day() {
+fn an_account_cannot_order_more_than_the_daily_limit() {
     let sandbox = recorded();
     sandbox.call(OffsetRequest::default().number(100)).unwrap();
     let error = sandbox.call(OffsetRequest::default()).unwrap_err();

@@ -1,7 +1,7 @@
 //! The `List` endpoint.
 //!
-//! A gather reads one index in one direction. There are therefore four internal gathers, and a handler that chooses
-//! among them.
+//! An endpoint that reads from all groups (a gather) can scan only one index in one direction. `List` is therefore a
+//! handler that chooses among four internal endpoints, one for each index and direction.
 
 use super::commands::COMMENT;
 use crate::api::*;
@@ -23,7 +23,7 @@ fn topic_key(topic: &str) -> Option<String> {
     (!topic.is_empty()).then(|| sdk::hex(&Sha256::digest(topic)[..16]))
 }
 
-/// The index and direction of one of the four gathers.
+/// The index and the direction that one of the four internal list endpoints scans.
 trait Traversal: Clone + Default + Send + Sync + 'static {
     const ENDPOINT: &'static str;
     const OF_TOPIC: bool;

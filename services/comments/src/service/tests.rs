@@ -66,7 +66,7 @@ fn each_user_has_at_most_one_vote_on_a_comment() {
 }
 
 #[test]
-fn pages_and_counts_match_the_commands_that_ran() {
+fn lists_and_counts_match_a_model_after_random_commands() {
     const TOPICS: [&str; 3] = ["", "post-1", "post-10"];
     for seed in 0..10 {
         let (on, mut random) = (Sandbox::new(service()), SmallRng::seed_from_u64(seed));

@@ -17,7 +17,7 @@ use wire::{Endpoint, Error};
 const BOOK_BYTES_MAX: usize = 128 << 20;
 /// The approximate memory of a list entry, without its text.
 const ENTRY_BYTES: usize = 96;
-/// Past this many different warnings, the rest are counted under one property name.
+/// Once there are this many different warnings, further ones are counted under the name "other properties".
 const WARNINGS_MAX: usize = 500;
 const PROPERTY_BYTES_MAX: usize = 100;
 /// The limits of `Create` on tags.
@@ -124,7 +124,7 @@ impl Draft {
 
 /// Returns whether `text` contains every word of `words`, so that keeping both would add nothing.
 pub fn has_all_words(text: &str, words: &str) -> bool {
-    // The bound keeps the comparison cheap. Longer texts count as different.
+    // This size limit keeps the comparison cheap. Longer texts count as different.
     if text.len().max(words.len()) > NOTE_BYTES_MAX / 8 {
         return false;
     }

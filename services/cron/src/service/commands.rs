@@ -140,8 +140,8 @@ fn fire_recurring(tx: &mut Tx, job: &mut StoredJob) -> Result<Option<Time>> {
     Ok(missed.next)
 }
 
-/// A one-off job has no later run to rely on, so it is never skipped and runs however late it is. Returns the time at
-/// which to try again, if it could not start.
+/// Starts the run of a one-off job. Such a job has no later run, so this run is never skipped, however late it is.
+/// Returns the time at which to try again if another run is still in progress.
 fn fire_one_off(tx: &mut Tx, job: &mut StoredJob) -> Result<Option<Time>> {
     let Some(at) = tx.get(&ONE_OFF)? else { return Ok(None) };
     if runs::is_running(tx)? {

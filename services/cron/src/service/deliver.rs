@@ -22,12 +22,14 @@ const DRAINED_BYTES_MAX: usize = 64 << 10;
 /// Makes one attempt and reports its result, whether it succeeded or not.
 pub async fn attempt(job: Job, req: AttemptRequest) -> Result<()> {
     let content = job.call(ReadContentRequest { id: req.id.clone() }).await?;
-    // The result is journalled, so that a node that takes over reports it instead of calling again.
+    // The result is stored in the durable job's journal. A node that takes over then reports that result instead of
+    // calling the callback again.
     let result = job.run("answer", async { Ok(call(&job, &req, content).await) }).await?;
     job.call(result).await.map(drop)
 }
 
-/// Delivers a run that began before format 4. The job runtime retries it, and only a success is reported.
+/// Calls the callback for a run that began before format 4. The job runtime retries a failed call, and only a success
+/// is reported.
 pub async fn deliver(job: Job, req: DeliverRequest) -> Result<()> {
     let DeliverRequest { id, run, fire, callback, signature } = req;
     let req = AttemptRequest { id, run, fire, callback, signature, ..AttemptRequest::default() };

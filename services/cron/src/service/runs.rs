@@ -33,8 +33,8 @@ pub fn is_running(tx: &Tx) -> Result<bool> {
 /// Starts the run that was due at `fire`. `next` is the time of the following run.
 pub fn start(tx: &mut Tx, job: &mut StoredJob, fire: Time, missed: u32, next: Option<Time>) -> Result<()> {
     record(tx, job, StoredRun { fire_ns: fire.0, missed, ..StoredRun::default() })?;
-    // A new leader may briefly not know that format 4 is active. Only format 4 writes salts, so a job with salts proves
-    // that it is.
+    // A new leader may briefly not know that format 4 is active. Signing salts are only written in format 4, so a job
+    // that has them also shows that the format is active.
     if tx.is_active(sdk::Format::V4) || tx.get(&SALTS)?.is_some() {
         let active = ActiveRun { run: job.runs, fire, attempts: 0, retries: 0 };
         tx.put(&ACTIVE_RUN, &active)?;
@@ -68,7 +68,8 @@ fn start_attempt(tx: &mut Tx, job: &StoredJob, active: &ActiveRun) -> Result<()>
     let (signature, previous_signature) = signing::signatures(tx, fire)?;
     let attempt =
         AttemptRequest { id: id.clone(), run, fire, attempts_before, callback, signature, previous_signature };
-    // These retries are for failures within the cluster. A failed call is a result, which `attempted` handles.
+    // These retries cover failures within the cluster. If the callback itself fails, `attempted` decides whether to
+    // retry.
     tx.start(CALL, attempt, Retry::after(&WAITS))?.if_failed(FailedRequest { id, run, why: String::new() })
 }
 

@@ -68,7 +68,7 @@ fn errors_name_their_cause() {
 }
 
 #[test]
-fn an_empty_or_odd_reply_falls_back_to_built_in_data() {
+fn built_in_rates_are_used_if_the_providers_reply_is_empty_or_invalid() {
     for body in ["[]", "<html>", r#"[{"date":"2027-03-01","base":"USD","quote":"GBP","rate":0.7}]"#] {
         let sandbox = offline();
         sandbox.answer_fetches(move |_| response(200, body));

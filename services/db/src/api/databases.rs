@@ -11,7 +11,7 @@ pub const BAD_SCHEMA: Reason = Reason::bad_request("bad_schema");
 pub const NO_DATABASE: Reason = Reason::not_found("no_database");
 /// The database is being restored from a backup.
 pub const RESTORING: Reason = Reason::conflict("restoring");
-/// A reference or a lookup needs the table. Remove it from the schema first.
+/// A reference or a lookup uses the table. Remove that reference or lookup from the schema first.
 pub const TABLE_IN_USE: Reason = Reason::conflict("table_in_use");
 /// `expand` would read more than 10,000 rows or 4 MiB for one page. Ask for a smaller page.
 pub const EXPANSION_TOO_LARGE: Reason = Reason::too_large("expansion_too_large");
@@ -87,7 +87,8 @@ api_types! {
         pub indexes: Vec<IndexState>,
         /// About how many records have yet to be checked against the table's schema and references.
         pub unchecked: i64,
-        /// How many records did not fit when they were checked. `ValidateRecords` lists those that do not fit now.
+        /// How many records violated the schema or references when they were checked. `ValidateRecords` lists the
+        /// records that violate them now.
         pub misfit_count: i64,
         /// The first 20 of those records.
         pub misfits: Vec<Misfit>,
@@ -181,10 +182,11 @@ api_types! {
         pub cursor: String,
     }
 
-    /// Delete all records of a database's table that match a query, and follow their references.
+    /// Delete all records of a database's table that match a query, and apply the `cascade`, `unset` or `restrict`
+    /// action of each reference to them.
     ///
-    /// A large deletion is not atomic. It goes on in the background, spares records that are created later, and stops
-    /// at the first record that a `restrict` reference protects. `DescribeDatabase` shows its progress.
+    /// A large deletion is not atomic. It continues in the background, skips records that are created after it began,
+    /// and stops at the first record that a `restrict` reference protects. `DescribeDatabase` shows its progress.
     pub struct DeleteWhereRequest {
         /// The name of the table, such as `shop/orders`.
         #[schemars(transform = NAMED.on())]
@@ -239,7 +241,8 @@ api_types! {
         pub database: String,
     }
 
-    /// Empties a database, and closes it until its restore is finished. Only the node can send it.
+    /// Empties a database, and makes it refuse calls until its restore is finished. Only the node can send this
+    /// request.
     pub struct BeginDatabaseRestoreRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]
@@ -248,7 +251,7 @@ api_types! {
         pub replace: bool,
     }
 
-    /// Opens a database whose rows have been imported. Only the node can send it.
+    /// Makes a database accept calls again after a restore has imported its rows. Only the node can send this request.
     pub struct FinishDatabaseRestoreRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]

@@ -4,7 +4,7 @@ use super::*;
 
 /// The maximum number of groups that `Aggregate` returns.
 pub const GROUPS_MAX: usize = 1000;
-/// The maximum number of values of a lookup in a read.
+/// The maximum number of values that a lookup may return when a read rule is evaluated.
 pub const LOOKUP_VALUES_MAX: usize = 2000;
 
 /// There are more than 1,000 groups, or their keys are more than 1 MiB together.
@@ -25,8 +25,9 @@ api_types! {
         /// The field to index, such as `email`, `address.city`, `instant(created)`, `lower(email)` or `items(tags)`.
         #[schemars(transform = ANY_FIELD.on())]
         pub field: String,
-        /// Whether to refuse two records with the same values. A record is exempt if one of them is null, missing or a
-        /// path through an array. A table with a unique index does not spread over several parts.
+        /// Whether to refuse two records with the same values. A record is exempt if an indexed field is null or
+        /// missing, or if its path passes through an array. A table with a unique index is never split into several
+        /// parts.
         pub unique: bool,
         /// Up to four fields, in place of `field`. Put those that queries compare with `==` first, and those that they
         /// sort by last. A field can end in ` desc`. The index's name is the fields joined by commas.

@@ -14,8 +14,8 @@ api_types! {
         /// Start after this version, which must be one of the table's last 10,000. 0 starts with the next change.
         #[schemars(transform = VERSION.on())]
         pub after: i64,
-        /// The condition, written as in `Read`. A record that starts to match arrives as `create`, and one that stops
-        /// as `delete`.
+        /// The condition, written as in `Read`. A record that starts to match is sent as `create`, and a record that
+        /// stops matching is sent as `delete`.
         #[schemars(transform = QUERY.on())]
         pub query: String,
         /// The values of the `$name` parameters in `query`.
@@ -26,7 +26,8 @@ api_types! {
         /// Whether to start with `truncate`, a `create` for each matching record, and `sync`. This happens if `after`
         /// is 0, and again whenever the stream would otherwise fail with `changes_gone`. It implies `records`.
         pub existing: bool,
-        /// The `table_id` of the item that `after` is from. It detects a table that was dropped and created again.
+        /// The `table_id` of the item whose version is passed as `after`. It lets the service detect that the table was
+        /// dropped and created again.
         #[schemars(transform = TABLE_ID.on())]
         pub table_id: String,
     }

@@ -106,7 +106,7 @@ endpoints! { db:
             -> UserCommitted, key(table_of_erase, "the commit's table");
     }
 
-    // Databases.
+    // The endpoints for databases, which hold several tables.
     since(Format::V5) {
         Command SetSchema(SetSchemaRequest)               -> SetSchemaResponse, key(of_database, "database");
         Command Transact(TransactRequest)                 -> TransactResponse, key(of_database, "database");
@@ -185,7 +185,7 @@ pub const NO_TABLE: Reason = Reason::not_found("no_table");
 pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
 /// Two records would have the same value in a field with a unique index.
 pub const NOT_UNIQUE: Reason = Reason::conflict("not_unique");
-/// A unique index cannot be added to a table that has spread over several parts.
+/// A unique index cannot be added to a table that has been split into several parts.
 pub const SPREAD: Reason = Reason::conflict("spread");
 /// The index that a long query was reading has been dropped. Send the query again.
 pub const INDEX_DROPPED: Reason = Reason::conflict("index_dropped");

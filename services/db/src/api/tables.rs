@@ -66,8 +66,8 @@ pub struct CreateIndexRequest {
     /// The field to index, such as `email`, `address.city` or `instant(created)`.
     #[schemars(transform = FIELD.on())]
     pub field: String,
-    /// Whether to refuse two records with the same value. Null, missing values and paths through arrays are exempt.
-    /// A table with a unique index does not spread over several parts.
+    /// Whether to refuse two records with the same value. Null, missing values and paths through arrays are exempt. A
+    /// table with a unique index is never split into several parts.
     pub unique: bool,
 }
 
@@ -132,7 +132,7 @@ pub struct DescribeTableResponse {
     pub count: i32,
     /// The version of the last change.
     pub version: i64,
-    /// The number of parts that store the table: 1, or up to 17 once it has spread.
+    /// The number of parts that store the table: 1, or up to 17 once it has grown beyond `split_rows`.
     pub parts: i32,
     /// The indexes, oldest first. The field `id` needs no index.
     pub indexes: Vec<IndexState>,

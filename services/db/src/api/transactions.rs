@@ -65,7 +65,8 @@ api_types! {
         pub remove: JsonObject,
     }
 
-    /// A read and its result: `id` and `version`, a query and its `count`, or a page and its `versions`.
+    /// A read that must still give the same result when the transaction commits. Give a record's `id` and `version`, a
+    /// query and its `count`, or the query of a page and its `versions`.
     pub struct Check {
         /// The name of the table, with or without the database's name as a prefix.
         #[schemars(transform = NAMED.on())]

@@ -65,7 +65,7 @@ pub fn of_records(service: Service) -> Service {
             CountResponse { count: 2 },
         )
         .example(
-            "Summarise the ages from a given minimum",
+            "Summarise the ages that are at least a given minimum",
             AggregateV2Request {
                 table: table(),
                 query: "age >= $min".into(),

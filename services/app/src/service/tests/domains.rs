@@ -1,4 +1,4 @@
-//! Tests of custom domains, with a scripted resolver. `tests/peers/test_acme.py` tests real nodes.
+//! Tests of custom domains, with a fake DNS resolver. `tests/peers/test_acme.py` tests real nodes.
 
 use super::*;
 use hickory_proto::op::Message;
@@ -78,7 +78,7 @@ fn the_clusters_own_hosts_and_malformed_names_are_refused() {
 }
 
 #[test]
-fn domains_are_limited_and_are_deleted_with_their_app_but_not_with_an_earlier_app_of_the_same_name() {
+fn domains_count_towards_a_limit_and_are_deleted_only_with_their_own_app() {
     let sandbox = sandbox();
     sandbox.configure("app.domains_per_account", "1");
     publish(&sandbox, &[("a.test", "account=local"), ("b.test", "account=local")]);

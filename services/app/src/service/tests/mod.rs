@@ -92,7 +92,7 @@ fn examples_match_the_actual_replies() {
 }
 
 #[test]
-fn a_site_has_index_pages_ranges_and_no_hidden_files() {
+fn a_site_serves_index_pages_and_byte_ranges_but_not_hidden_files() {
     let sandbox = sandbox();
     let large = "x".repeat(300_000);
     let files = [
@@ -155,7 +155,7 @@ fn an_update_goes_live_only_if_healthy_and_a_failed_one_stores_nothing() {
 }
 
 #[test]
-fn shared_content_outlives_its_version_and_delete_removes_everything() {
+fn content_shared_by_versions_survives_pruning_and_is_deleted_with_the_app() {
     let sandbox = sandbox();
     deploy(&sandbox, &[("index.html", "home")]);
     for n in 0..=VERSIONS_KEPT {
@@ -183,7 +183,7 @@ fn a_deployment_survives_the_loss_of_its_node_at_any_step() {
 }
 
 #[test]
-fn another_account_gets_another_id_and_no_token_gains_scopes() {
+fn a_caller_cannot_gain_scopes_through_an_app_and_app_ids_differ_between_accounts() {
     let sandbox = sandbox();
     let holding = |scope: &str| Context { scopes: vec![scope.into()], ..Context::default() };
     let run = RunRequest::default().name(NAME.into()).source("one".into());

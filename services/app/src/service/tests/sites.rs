@@ -31,7 +31,7 @@ fn text_is_sent_compressed_unless_a_range_is_asked_for() {
 }
 
 #[test]
-fn the_most_specific_pattern_decides_and_the_shared_origin_gets_only_harmless_headers() {
+fn headers_come_from_the_most_specific_path_pattern_and_unsafe_ones_are_dropped_on_the_shared_origin() {
     let manifest = r#"
         spa = true
         [cache]
@@ -74,7 +74,7 @@ fn the_most_specific_pattern_decides_and_the_shared_origin_gets_only_harmless_he
 }
 
 #[test]
-fn redirects_keep_the_query_and_stay_on_the_site_and_routes_skip_the_fallback() {
+fn redirects_keep_the_query_and_are_not_open_redirects_and_module_routes_bypass_the_spa_fallback() {
     let manifest = r#"
         static = "."
         module = "server.js"
@@ -105,7 +105,7 @@ fn redirects_keep_the_query_and_stay_on_the_site_and_routes_skip_the_fallback() 
 }
 
 #[test]
-fn a_bad_rule_fails_the_deployment_and_names_its_cause() {
+fn an_invalid_rule_in_app_toml_fails_the_deployment_with_a_specific_error() {
     let sandbox = sandbox();
     let many: String = (0..=300).map(|n| format!("redirects.'/{n}' = '/'\n")).collect();
     for (manifest, cause) in [

@@ -212,7 +212,7 @@ fn reading_a_missing_counter_does_not_create_it() {
 }
 
 #[test]
-fn set_replaces_the_expiry_and_counting_keeps_it() {
+fn set_replaces_the_expiry_but_increment_and_decrement_keep_it() {
     let cache = cache();
     set("n", "1", 10).on(&cache).unwrap();
     cache.advance(secs(4));
@@ -224,7 +224,7 @@ fn set_replaces_the_expiry_and_counting_keeps_it() {
     set("n", "1", 2).on(&cache).unwrap();
     cache.advance(secs(2));
     assert_eq!(increment("n", 7).on(&cache).unwrap(), json!(7), "an expired counter counts from 0");
-    assert_eq!(get("n").on(&cache).unwrap(), json!(["7", 0]), "and its expiry is over too");
+    assert_eq!(get("n").on(&cache).unwrap(), json!(["7", 0]), "the new counter must not inherit the expiry");
 }
 
 #[test]
@@ -239,7 +239,7 @@ fn touch_changes_the_expiry_and_nothing_else() {
     assert_eq!(get("k").on(&cache).unwrap(), json!(["v", 0]));
     touch("k", 1).on(&cache).unwrap();
     cache.advance(secs(1));
-    assert_eq!(touch("k", 5).on(&cache).unwrap(), json!(false), "it is gone");
+    assert_eq!(touch("k", 5).on(&cache).unwrap(), json!(false), "the key has expired");
     assert_eq!(get("k").on(&cache).unwrap(), json!(["", 0]));
 }
 
@@ -253,12 +253,12 @@ fn get_delete_gives_a_value_to_one_caller_only() {
 }
 
 #[test]
-fn expiry_is_exact_whether_or_not_swept() {
+fn a_key_expires_on_time_even_before_its_row_is_deleted() {
     for swept in [false, true] {
         let cache = cache();
         set("k", "v", 2).on(&cache).unwrap();
         cache.advance(Duration::from_nanos(1));
-        assert_eq!(get("k").on(&cache).unwrap(), json!(["v", 2]), "a part of a second counts whole");
+        assert_eq!(get("k").on(&cache).unwrap(), json!(["v", 2]), "the ttl is rounded up to whole seconds");
         cache.advance(Duration::from_nanos(1_999_999_998));
         assert_eq!((get("k").on(&cache).unwrap(), keys(&cache)), (json!(["v", 1]), vec!["k".to_string()]));
         cache.advance(Duration::from_nanos(1));
@@ -322,7 +322,7 @@ fn keys_are_listed_in_byte_order_page_by_page() {
 
 /// A changed layout needs a new version of the row; see `Row::version`.
 #[test]
-fn the_layout_of_rows_is_frozen() {
+fn the_stored_layout_of_rows_is_unchanged() {
     let cache = cache();
     set("k", "v", 1).on(&cache).unwrap();
     // The row's key holds the account, service, table and cache key. Its value holds the format, row version, expiry

@@ -91,7 +91,7 @@ fn sets(call: &Call, wanted: &str) -> bool {
 }
 
 #[test]
-fn random_calls_answer_as_the_model_does() {
+fn responses_to_random_calls_match_the_model() {
     for seed in 0..200 {
         let mut random = SmallRng::seed_from_u64(seed);
         let (cache, mut model) = (cache(), Model::default());

@@ -45,7 +45,7 @@ fn versions_increase_across_deletion_and_expiry() {
     }
 }
 
-/// A counter keeps its expiry time, and may change just before it.
+/// Incrementing a counter keeps its expiry time, so its version can change just before it expires.
 #[test]
 fn versions_increase_even_if_a_key_changes_just_before_it_expires() {
     for swept in [false, true] {

@@ -36,6 +36,7 @@ fn write_cell(contact: &ContactInfo, field: &str) -> String {
     };
     let cell = values(contact, field).into_iter().map(line).collect::<Vec<_>>().join("\n");
     let cell = if cell.starts_with(GUARDED) { format!("'{cell}") } else { cell };
-    // The `csv` crate's writer would not quote a semicolon, at which some spreadsheets start a new, unguarded cell.
+    // Cells are quoted here because the `csv` crate does not quote semicolons. Some spreadsheets split a cell at a
+    // semicolon, and could run the text after it as a formula.
     if cell.contains([',', ';', '"', '\r', '\n']) { format!("\"{}\"", cell.replace('"', "\"\"")) } else { cell }
 }

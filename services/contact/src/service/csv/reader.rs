@@ -225,7 +225,8 @@ fn heading_text(cell: &str) -> &str {
     cell.trim_start_matches('\u{feff}').trim()
 }
 
-/// Returns a cell without the spaces around it, the export's formula guard, or Excel's `="0123"` for text.
+/// Returns a cell's text without surrounding spaces, without the apostrophe that `Export` puts before a formula
+/// character, and without the `="…"` with which Excel marks a number as text.
 fn cell_text(cell: &str) -> &str {
     // In a list, the space after a final colon is kept, because it distinguishes a label without a value from a plain
     // value.
@@ -251,7 +252,7 @@ fn split<'a>(field: &str, cell: &'a str) -> Vec<&'a str> {
     };
     let values =
         cell.splitn(ENTRIES_READ_MAX, GOOGLE_SEPARATOR).flat_map(|part| part.splitn(ENTRIES_READ_MAX, separators));
-    // Google marks its own groups with `* `.
+    // Google prefixes its built-in contact groups with `* `.
     values.map(|value| if field == "tags" { value.trim().trim_start_matches("* ") } else { value }).collect()
 }
 

@@ -37,7 +37,7 @@ fn check(content: &str, want: &str) {
 }
 
 #[test]
-fn version_2_1_and_transfer_encodings_are_decoded() {
+fn vcard_2_1_and_transfer_encodings_are_decoded() {
     for (lines, want) in [
         (
             "FN;CHARSET=UTF-8;ENCODING=QUOTED-PRINTABLE:=4B=76=C4=9B=74=61=20=C5=A0=\n=C5=A5=61\nTEL;CELL:+420 555",
@@ -82,7 +82,7 @@ fn properties_go_to_their_fields_or_to_the_note() {
 }
 
 #[test]
-fn the_headings_of_other_programs_are_understood() {
+fn the_csv_headings_of_other_programs_are_recognised() {
     for (content, want) in [
         (
             "First Name,Last Name,Labels,E-mail 1 - Label,E-mail 1 - Value,Relation 1 - Label,Relation 1 - Value\n\

@@ -116,7 +116,7 @@ fn parameters(text: &str) -> Vec<(String, String)> {
 }
 
 fn from_quoted_printable(text: &str) -> Vec<u8> {
-    // The decoder drops bytes that should have been encoded, so they are encoded first.
+    // The decoder drops any raw byte that quoted-printable does not allow, so such bytes are encoded first.
     let mut encoded = String::with_capacity(text.len());
     for byte in text.bytes() {
         match byte {

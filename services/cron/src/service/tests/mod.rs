@@ -160,7 +160,7 @@ fn a_run_is_done_when_its_retry_succeeds() {
 }
 
 #[test]
-fn another_node_repeats_a_call_whose_node_died() {
+fn another_node_completes_a_run_if_the_calling_node_dies() {
     for calls in 0..7 {
         let world = World::new();
         world.schedule("a", "@hourly").unwrap();

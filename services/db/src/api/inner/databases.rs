@@ -1,4 +1,4 @@
-//! The internal requests of databases, and the entity to which a request for a table goes.
+//! The internal requests of databases, and the functions that route a request to the entity that holds its table.
 
 use super::*;
 
@@ -17,17 +17,17 @@ api_types! {
         pub apply: ApplyRequest,
     }
 
-    /// Replaces parts of a table's definition in the schema of its database.
+    /// Replaces some entries of a table's definition, such as `rules` or `indexes`, in the schema of its database.
     pub struct EditTableRequest {
         /// The id of the table.
         #[schemars(transform = KEY.on())]
         pub table: String,
-        /// The parts, by their keys in the definition.
+        /// The new entries, by their keys in the definition.
         #[schemars(transform = SCHEMA.on())]
         pub parts: JsonObject,
     }
 
-    /// Reads what a watcher of a database's table may see.
+    /// Reads the current [`Access`] of a caller who watches a table of a database.
     pub struct AccessRequest {
         /// The id of the table.
         #[schemars(transform = KEY.on())]
@@ -36,7 +36,7 @@ api_types! {
         pub reader: Option<Reader>,
     }
 
-    /// What a watcher may see.
+    /// A table's version, and a digest with which a watcher detects that its access to the table has changed.
     pub struct Access {
         /// The version of the table's last change.
         pub version: i64,

@@ -10,11 +10,11 @@ const OP: Bound = Bound::bytes(0, 16);
 pub const CHANGES_AT_ONCE: usize = 256;
 
 api_types! {
-    /// Takes one step of a query that has parameters, a rule or words to find.
+    /// Works like [`StepRequest`] for a query that has parameters, a read rule or search words.
     pub struct BoundStepRequest {
         /// The step to take.
         pub step: StepRequest,
-        /// What the query needs besides its text.
+        /// The query's parameters, its end user and its other inputs.
         pub bindings: Bindings,
     }
 
@@ -93,10 +93,10 @@ api_types! {
         /// The validated writes. A write without an id gets a new one.
         #[schemars(transform = WRITES.on())]
         pub writes: Vec<Write>,
-        /// The results of checking the rules for the writes to records in other parts.
+        /// The results of the rule checks for writes to records that are stored outside the table's first part.
         #[schemars(transform = SOME.on())]
         pub verdicts: Vec<Verdict>,
-        /// The rules by which the verdicts were reached.
+        /// The rules against which `verdicts` were checked.
         pub judged_by: Rules,
     }
 
@@ -108,15 +108,16 @@ api_types! {
 
     /// The result of an end user's writes.
     pub struct UserCommitted {
-        /// The writes that were made. It is empty if `remote` is not.
+        /// The writes that were made. Nothing is written if `remote` lists any records.
         pub done: BatchResponse,
-        /// The records in other parts for which the head needs verdicts before it can write anything.
+        /// The affected records that are stored in other parts of the table. Those parts must check the writes against
+        /// the rules before anything is written.
         pub remote: Vec<RemoteRecords>,
-        /// The rules by which to reach those verdicts.
+        /// The rules against which those parts must check the writes.
         pub rules: Rules,
     }
 
-    /// Some records in a part other than the head.
+    /// Records that are stored in a part of the table other than the first.
     pub struct RemoteRecords {
         /// The key of the part.
         pub part: String,
@@ -124,9 +125,9 @@ api_types! {
         pub ids: Vec<String>,
     }
 
-    /// Checks writes to a part's records against the rules.
+    /// Asks one part of a table whether the rules allow an end user's writes to the records that it stores.
     ///
-    /// It is a command, so that a retried handler gets the same answer.
+    /// It is a command, whose reply is stored, so that a retried handler gets the same answer.
     pub struct JudgeRequest {
         /// The key of the part.
         #[schemars(transform = KEY.on())]
@@ -141,9 +142,9 @@ api_types! {
         pub writes: Vec<Write>,
     }
 
-    /// The verdicts of a part.
+    /// The results of the rule checks in one part of a table.
     pub struct Judged {
-        /// One verdict for each write whose record the part has.
+        /// One result for each write to a record that this part stores.
         pub verdicts: Vec<Verdict>,
     }
 
@@ -163,7 +164,8 @@ api_types! {
         pub table: String,
     }
 
-    /// Copies records to a part's history, just before the head's next message changes them.
+    /// Makes one part of a table copy records to its history of replaced records. The table's first part sends this
+    /// request just before the message that changes those records.
     pub struct KeepRequest {
         /// The key of the part.
         #[schemars(transform = KEY.on())]
@@ -191,7 +193,7 @@ api_types! {
         /// This has the same meaning as in `Watch`.
         #[schemars(transform = QUERY.on())]
         pub query: String,
-        /// What the query needs besides its text.
+        /// The query's parameters, its end user and its other inputs.
         pub bindings: Bindings,
         /// Whether to return the content of records.
         pub records: bool,
@@ -200,7 +202,8 @@ api_types! {
         pub opened: i64,
     }
 
-    /// Reads the changes after a version, and tests the head's records against a filter.
+    /// Reads a table's changes after a version, and tests the changed records in the table's first part against a
+    /// watcher's filter.
     pub struct FeedRequest {
         /// The id of the table.
         #[schemars(transform = KEY.on())]
@@ -212,22 +215,23 @@ api_types! {
         pub filter: Filter,
     }
 
-    /// A batch of changes, and what the head knows about them.
+    /// A batch of a table's changes, with the filter results that the table's first part could compute.
     pub struct Feed {
         /// The changes, oldest first.
         pub changes: Vec<Logged>,
-        /// The effect of each change. It is empty if the filter needs no records.
+        /// For each change, whether the record matched the filter before and after it. The list is empty if the filter
+        /// does not need the content of records.
         pub effects: Vec<Effect>,
-        /// The other parts, which may know the effects that the head could not determine.
+        /// The table's other parts. If an entry of `effects` is incomplete, one of them may store the changed record.
         pub others: Vec<Other>,
     }
 
-    /// Tests a part's records against a filter, as they were before and after some changes.
+    /// Tests the records in one part of a table against a watcher's filter, as they were before and after some changes.
     pub struct EffectsRequest {
         /// The key of the part.
         #[schemars(transform = KEY.on())]
         pub part: String,
-        /// The part must have applied the message with this sequence number.
+        /// The sequence number of the last message from the table's first part that this part must have applied.
         #[schemars(transform = VERSION.on())]
         pub mark: i64,
         /// What the watcher wants to see.
@@ -237,14 +241,14 @@ api_types! {
         pub changes: Vec<Logged>,
     }
 
-    /// What a part knows about some changes.
+    /// The filter results that one part of a table has computed for a batch of changes.
     pub struct Effects {
-        /// The effects of as many changes as were examined, in order. The list is empty if the part has yet to apply a
-        /// message from the head.
+        /// One result for each change that was examined, in order. The list is empty if this part has not yet applied
+        /// the message that the request's `mark` identifies.
         pub effects: Vec<Effect>,
     }
 
-    /// What a change means for a filter.
+    /// Whether a changed record matched a watcher's filter before and after the change.
     pub struct Effect {
         /// Whether the record matched before the change, if that is known.
         pub before: Option<bool>,

@@ -1,4 +1,7 @@
-//! The internal requests between the handlers, the directory, heads and parts. Clients cannot call them.
+//! The internal requests of `db`. Clients cannot call them.
+//!
+//! The directory maps an account's table names to ids. A table is stored in one or more entities, called its parts. The
+//! first part, the head, decides every write and forwards it to the part that stores the record.
 //!
 //! Nodes of different releases exchange these types, so their names and fields do not change.
 
@@ -54,7 +57,7 @@ pub struct FindRequest {
 /// The table that was looked up.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Found {
-    /// The id of the table, which is the key of its head.
+    /// The id of the table, which is also the entity key of its first part (the head).
     pub table: String,
 }
 
@@ -120,7 +123,7 @@ pub struct EndIndexRequest {
     pub field: String,
 }
 
-/// Set limits.
+/// Sets the limits of a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LimitRequest {
@@ -157,7 +160,7 @@ pub struct Changes {
     pub changes: Vec<Change>,
 }
 
-/// Stores the writes that the head has accepted.
+/// Makes one part of a table store writes that the table's first part (the head) has accepted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StoreRequest {
@@ -175,7 +178,7 @@ pub struct StoreRequest {
     pub patches: Vec<Patch>,
 }
 
-/// An index, as the head describes it to other parts.
+/// An index, as a table's first part describes it to the other parts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Indexed {
@@ -205,7 +208,7 @@ pub struct Patch {
     pub unset: Vec<String>,
 }
 
-/// Applies the deletions that the head has accepted.
+/// Makes one part of a table apply deletions that the table's first part (the head) has accepted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RemoveRequest {
@@ -234,7 +237,7 @@ pub struct EndRequest {
     pub part: String,
 }
 
-/// Advances the background work on a part's indexes by one batch.
+/// Runs the next batch of the background work on the indexes in one part of a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BuildRequest {
@@ -243,7 +246,7 @@ pub struct BuildRequest {
     pub part: String,
 }
 
-/// Reads the state of a part.
+/// Reads the state of one part of a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LookRequest {
@@ -252,16 +255,16 @@ pub struct LookRequest {
     pub part: String,
 }
 
-/// The state of a part.
+/// The state of one part of a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Looked {
-    /// The description of the table. In a part other than the head, only the indexes are meaningful.
+    /// The description of the table. Unless it comes from the table's first part, only the indexes are meaningful.
     pub table: DescribeTableResponse,
-    /// The other parts, if this is the head.
+    /// The table's other parts. Only its first part lists them.
     pub others: Vec<Other>,
 }
 
-/// A part other than the head.
+/// A part of a table other than the first part (the head).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Other {
     /// The key of the part.
@@ -270,14 +273,14 @@ pub struct Other {
     pub mark: i64,
 }
 
-/// Continues a query in one part, for a bounded number of rows.
+/// Runs one step of a query, which reads a bounded number of rows in one part of a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StepRequest {
     /// The key of the part.
     #[schemars(transform = KEY.on())]
     pub part: String,
-    /// The part must have applied the message with this sequence number.
+    /// The sequence number of the last message from the table's first part that this part must have applied.
     #[schemars(transform = VERSION.on())]
     pub mark: i64,
     /// This has the same meaning as in `Read`.
@@ -314,10 +317,11 @@ pub struct StepRequest {
     pub resume: Bytes,
 }
 
-/// What a step found.
+/// The result of one step of a query in one part of a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Stepped {
-    /// Whether the part has yet to apply a message from the head. If so, the other fields are empty.
+    /// Whether this part has not yet applied the message that the request's `mark` identifies. If so, the other fields
+    /// are empty.
     pub behind: bool,
     /// The matches, in the requested order.
     pub hits: Vec<Hit>,
@@ -327,11 +331,11 @@ pub struct Stepped {
     pub plan: ExplainResponse,
     /// The id of the plan.
     pub way: i64,
-    /// The key of the last row that was read. It is empty if the part is finished.
+    /// The key of the last row that was read. It is empty if the query has nothing more to read in this part.
     pub resume: Bytes,
-    /// In the head's first step, the other parts to query.
+    /// The table's other parts, which must be queried too. Only the first step in the table's first part sets this.
     pub others: Vec<Other>,
-    /// In the head's first step, the table's limit of rows per query.
+    /// The table's limit of rows per query, if this is the first step in the table's first part.
     pub scan_rows: i64,
 }
 

@@ -3,7 +3,7 @@
 use super::*;
 
 api_types! {
-    /// Raises the version of a copied table above every version that an earlier table can have given out.
+    /// Raises the version of a restored copy above every version that the table it replaces may have used.
     pub struct AdvanceRequest {
         /// The id of the table.
         #[schemars(transform = TABLE_ID.on())]

@@ -1,9 +1,10 @@
-//! The writes of end users, which the head checks against the table's [rules](super::rules) in the command that makes
-//! them.
+//! Checks an end user's writes against the table's [rules](super::rules). The table's first part (the head) does this
+//! in the command that makes the writes.
 //!
-//! The head does not have the content of records in other parts. For a write to such a record it writes nothing and
-//! names the part. The handler gets that part's *verdict* and sends the writes again. A verdict holds for one version
-//! of the record and one set of rules, so the head asks again if either has changed in the meantime.
+//! The head does not have the content of records in other parts. For a write to such a record, it writes nothing and
+//! replies with the key of that part. The handler asks that part whether the rules allow the write, and sends the
+//! writes again with this *verdict*. A verdict holds for one version of the record and one set of rules, so the head
+//! asks again if either has changed in the meantime.
 //!
 //! All calls of these handlers are commands, so a retried handler makes the same calls (P12).
 
@@ -23,7 +24,7 @@ use service_support_query::sort_key::SortKey;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The maximum number of times that the writes are sent to the head before the caller gets an error and must retry.
+/// The maximum number of attempts to commit the writes before the caller gets an error and must retry.
 const ROUNDS_MAX: u32 = 10;
 
 pub async fn create(cx: Cx, user: EndUser, req: CreateRequest) -> Result<CreateResponse> {
@@ -57,7 +58,8 @@ pub async fn batch(cx: Cx, user: EndUser, BatchRequest { table, mut writes }: Ba
     commit.await.map_err(|error| if error.is(&NO_TABLE) { of_write(hide_table(error), 0, count) } else { error })
 }
 
-/// Readers take a record's id from its fields `id` and `_id`, so an end user must not make it look like another record.
+/// Refuses a write whose `id` or `_id` field could make the record pass for another one. Readers take a record's id
+/// from these fields.
 fn check_id(write: &Write) -> Result<()> {
     let record = &write.record.0;
     if record.contains_key("_id") || record.get("id").is_some_and(|id| id.as_str() != Some(&write.id)) {
@@ -143,12 +145,12 @@ impl Guard {
         })
     }
 
-    /// Checks a write to a record that is in the head or does not exist.
+    /// Checks a write to a record that is stored in the table's first part, or that does not exist.
     pub fn check_local(&self, old: Option<&Record>, write: &Write) -> Result<()> {
         if self.allows(old, write)? { Ok(()) } else { Err(not_allowed()) }
     }
 
-    /// Checks a write to a record that is in another part. `version` is the record's current version.
+    /// Checks a write to a record that another part of the table stores. `version` is the record's current version.
     pub fn check_remote(&self, version: i64, write: &Write) -> Result<()> {
         match (write.op, self.verdict(version)) {
             (Op::Create, _) => self.check_local(None, write),

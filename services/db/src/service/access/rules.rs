@@ -1,7 +1,7 @@
-//! The rules that say what end users may do with a table's records. The head stores them.
+//! The rules that say what end users may do with a table's records. The table's first part (the head) stores them.
 //!
-//! A rule is a query with `$user`. It is parsed on its own and joined to the caller's query as a tree, so that no query
-//! can escape it. For a caller who is not signed in, every comparison with `$user` is unknown.
+//! A rule is a query with `$user`. It is parsed on its own and combined with the caller's query as a syntax tree, so
+//! that no query text can bypass it. For a caller who is not signed in, every comparison with `$user` is unknown.
 //! [`checked`](super::checked) applies the rules to writes.
 
 use crate::api::{inner::*, *};
@@ -47,7 +47,8 @@ pub fn parse(rule: &str, user: &str) -> Result<Query> {
     if rule.is_empty() { Ok(query::NEVER) } else { query::parse_as(user, rule, &Params::new()) }
 }
 
-/// Parses the condition of a request, without the rule and unsimplified. `user` is absent for an ordinary token.
+/// Parses the condition of a request, without adding the read rule or simplifying the result. `user` is absent for an
+/// ordinary token.
 pub fn parse_asked(id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<Query> {
     match user {
         Some(user) if id.is_empty() && !query.trim().is_empty() => query::parse_unsimplified(user, query, params),
@@ -88,8 +89,8 @@ pub fn database_reader(user: &EndUser) -> Reader {
     Reader::default().user(user.id.clone()).email(user.proved_email.clone())
 }
 
-/// If the reader has no rule yet, fills in the read rule that the head stores, and returns whether it did so. It
-/// refuses the reader if no read rule is stored, which is always the case in a part other than the head.
+/// If the reader has no rule yet, fills in the stored read rule, and returns whether it did so. It refuses the reader
+/// if no read rule is stored, which is always the case outside the table's first part.
 pub fn fill_in(view: &View, reader: Option<&mut Reader>) -> Result<bool> {
     let Some(reader) = reader.filter(|reader| reader.rule.is_empty()) else { return Ok(false) };
     reader.rule = view.get_or_default(&RULES)?.rules.read;
@@ -97,7 +98,7 @@ pub fn fill_in(view: &View, reader: Option<&mut Reader>) -> Result<bool> {
 }
 
 /// Fails if the read rule has changed since the handler looked it up, and otherwise returns the version from which it
-/// applies. Only a head has rules, so the check passes in other parts.
+/// applies. Only a table's first part stores rules, so the check always passes in other parts.
 pub fn check_current(view: &View, reader: Option<&Reader>) -> Result<i64> {
     let Some(reader) = reader else { return Ok(0) };
     match view.get(&RULES)? {

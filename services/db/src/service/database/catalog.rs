@@ -22,7 +22,7 @@ pub static DATABASE: Row<[u8; 32]> = Row::new("database");
 pub static SCHEMA: Row<String> = Row::new("schema").large();
 /// This row exists while the database's rows are being imported.
 pub static RESTORE: Row<()> = Row::new("restore");
-/// A random number in each table's section, which tells it apart from earlier tables of the same name.
+/// A random number that is stored with each table, and distinguishes it from earlier tables of the same name.
 pub static INCARNATION: Row<u64> = Row::new("incarnation");
 
 /// The maximum length of a table's full name, which includes the name of its database.
@@ -30,7 +30,8 @@ const NAME_BYTES_MAX: usize = 64;
 const SCHEMAS_CACHED: NonZeroUsize = NonZeroUsize::new(32).unwrap();
 
 thread_local! {
-    /// Parsed schemas by the digest of their text. Equal texts behave alike, so accounts can share the entries.
+    /// A cache of parsed schemas, keyed by the digest of their text. A parsed schema depends only on its text, so
+    /// accounts can share the entries.
     static PARSED: RefCell<LruCache<[u8; 32], Rc<Schema>>> = RefCell::new(LruCache::new(SCHEMAS_CACHED));
 }
 
@@ -50,7 +51,7 @@ pub fn stored(rows: &impl Read) -> Result<Option<Rc<Schema>>> {
     let broken = |why: String| STORAGE.refuse(format!("the stored schema cannot be used: {why}"));
     let source = serde_json::from_str(&text).map_err(|why| broken(why.to_string()))?;
     let schema = Rc::new(Schema::parse(source).map_err(|error| broken(error.detail))?);
-    // An imported row can hold any digest, so the key is computed from the text.
+    // A digest that was imported from a backup may not match the text, so the cache key is computed from the text.
     PARSED.with_borrow_mut(|parsed| parsed.put(Sha256::digest(&text).into(), schema.clone()));
     Ok(Some(schema))
 }
@@ -111,7 +112,7 @@ pub fn check_table_name(rows: &impl Read, name: &str) -> Result<()> {
         return Ok(());
     }
     let why = format!("must consist of letters, digits, _ and -, and fit {NAME_BYTES_MAX} bytes");
-    Err(bad(&format!("tables.{name}"), format!("the name {why} together with that of the database")))
+    Err(bad(&format!("tables.{name}"), format!("the name {why} together with the database's name")))
 }
 
 pub fn set_schema(tx: &mut Tx, req: SetSchemaRequest) -> Result<SetSchemaResponse> {
@@ -173,13 +174,14 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
     Ok(SetSchemaResponse { changed, ready, warnings: [schema.warnings, failed].concat() })
 }
 
-/// Brings the rows of a table's section in line with its definition.
+/// Updates a table's stored rules, indexes and other state to match its definition in the schema.
 fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema) -> Result<()> {
     if tx.get(&INCARNATION)?.is_none() {
         let incarnation = tx.random();
         tx.put(&INCARNATION, &incarnation)?;
     }
-    // Rules are enforced from the schema. This copy serves `ReadRules`, and makes the table keep a history.
+    // The rules that are enforced come from the schema. This copy is what `ReadRules` returns, and a read rule in it
+    // makes the table keep a history of replaced records for watchers.
     if tx.get_or_default(&RULES)?.rules != table.rules {
         tx.put(&RULES, &StoredRules { rules: table.rules.clone(), read_since: 0 })?;
     }

@@ -1,8 +1,9 @@
-//! `DeleteWhere`, which deletes any number of records in steps that each are a small transaction.
+//! `DeleteWhere`, which deletes any number of records in steps. Each step is a small transaction.
 //!
-//! A record whose cascades do not fit into a step is *opened*: the records that refer to it are dealt with first, and
-//! may be opened in turn. Every step therefore leaves all references intact. Before that begins, a [survey](super::survey)
-//! checks that no `restrict` reference would stop it halfway.
+//! If a record's cascading deletions do not fit into one step, the record is pushed onto the stack `opened`. The
+//! records that refer to it are deleted or updated first, and may be pushed in turn. Every step therefore leaves all
+//! references intact. Before such a cascade begins, [`survey`](super::survey) checks that no `restrict` reference would
+//! stop it halfway.
 
 use super::references::{self, Plan};
 use super::schema::{OnDelete, Schema, Setter, TableSchema};
@@ -24,7 +25,8 @@ pub static DELETIONS: Table<String, Deletion> = Table::new("deletions").large();
 
 /// The most records that one step changes. Tests use few, so that small deletions take many steps.
 const STEP_RECORDS: usize = if cfg!(test) { 8 } else { 200 };
-/// The most bytes of index entries that the records of one step have, unless it changes only one record.
+/// The limit on the total size of the index entries of the records that one step changes. A step that changes only one
+/// record is exempt.
 const STEP_ENTRIES_BYTES: usize = 1 << 20;
 /// After this many records are deleted, the rest are found by a table scan that keeps its position. A query starts from
 /// the beginning in every step, so the storage engine has to skip all the rows deleted so far.
@@ -32,7 +34,7 @@ const SEARCHED_MAX: i64 = if cfg!(test) { 16 } else { 50_000 };
 /// The pause between steps, in which the shard serves other calls.
 pub const STEP_PAUSE: Duration = Duration::from_millis(2);
 const RUNNING_MAX: usize = 10;
-/// The most deletions that are stored. The oldest that has ended makes room for a new one.
+/// The most deletions that are stored. When a new deletion needs room, the oldest finished one is removed.
 const KEPT_MAX: usize = 20;
 
 #[derive(Serialize, Deserialize)]
@@ -41,7 +43,7 @@ pub struct Deletion {
     began: Time,
     query: String,
     params: JsonObject,
-    /// The table's version when the deletion began. Later records are spared.
+    /// The table's version when the deletion began. Records that are created later are not deleted.
     until: i64,
     /// The `created` version up to which the table has been scanned. It is `None` while a query finds the records
     /// cheaply.
@@ -139,7 +141,8 @@ pub fn delete_more(tx: &mut Tx, req: DeleteMoreRequest) -> Result<Done> {
     save(tx, &deletion).map(|()| Done {})
 }
 
-/// Takes one step. Returns the refusal that ends the deletion, if there is one. The writes before it can be committed.
+/// Runs one step of a deletion. Returns the refusal that ends the deletion, if there is one. The writes that the step
+/// made before that refusal are safe to commit.
 fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Option<Error>> {
     let transaction = Transaction::new(schema, None);
     let mut step = Step { schema, deletion, transaction, entries_bytes: 0, is_writing: false };
@@ -165,7 +168,8 @@ struct Step<'a> {
     deletion: &'a mut Deletion,
     transaction: Transaction<'a>,
     entries_bytes: usize,
-    /// Whether a plan is half carried out, so that an error must discard the command.
+    /// Whether the changes for one record and its cascades are only partly written. An error must then roll back the
+    /// whole command.
     is_writing: bool,
 }
 
@@ -200,7 +204,7 @@ impl<'a> Step<'a> {
         Ok(())
     }
 
-    /// Returns the next records that may match, and whether no others can.
+    /// Returns the next batch of records that may match, and whether it is the last batch.
     fn candidates(
         &mut self,
         rows: &View,
@@ -238,7 +242,8 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Fails if a plan does not fit into the step. A command that changes too much would be refused as a whole.
+    /// Fails if the changes in `plan` would exceed the limits of this step. Without this check, a command that changes
+    /// too much would be refused as a whole.
     fn reserve(&mut self, tx: &Tx, plan: &Plan) -> Result<()> {
         let deleted = plan.deleted.iter().map(|(table, record)| (table, record));
         for (table, record) in deleted.chain(plan.updated.iter().map(|(table, record, _)| (table, record))) {

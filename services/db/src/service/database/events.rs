@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 const EVENT_BYTES_MAX: usize = 128 << 10;
 /// An event also omits its records if the records in all events of its commit would exceed this size.
 const COMMIT_BYTES_MAX: usize = 512 << 10;
-/// With this many events, a batch stays within the size limit of a request.
+/// The most events in one batch. This keeps the batch within the size limit of a request.
 const EVENTS_AT_ONCE: usize = 100;
 
 /// The events of one commit.

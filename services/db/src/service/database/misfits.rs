@@ -98,7 +98,7 @@ pub fn check_records(tx: &mut Tx, req: CheckRecordsRequest) -> Result<Done> {
 /// Parses the position in a cursor, which is 0 at the start.
 pub fn position(cursor: &str) -> Result<i64> {
     let position = if cursor.is_empty() { Some(0) } else { cursor.parse().ok().filter(|position| *position >= 0) };
-    position.ok_or_else(|| BAD_CURSOR.because("cursor: it is not from a page of this endpoint"))
+    position.ok_or_else(|| BAD_CURSOR.because("cursor: not a cursor that this endpoint returned"))
 }
 
 pub fn validate_records(view: &View, req: ValidateRecordsRequest) -> Result<ValidateRecordsResponse> {

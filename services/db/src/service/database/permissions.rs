@@ -1,4 +1,4 @@
-//! Evaluates the rules of a database for one end user, against the rows of the command or query that asks.
+//! Evaluates the rules of a database for one end user, against the rows that the current command or query sees.
 
 use super::catalog;
 use super::schema::Schema;
@@ -14,7 +14,8 @@ use sdk::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// What one test of a lookup may read while its index is still being built.
+/// The read budget for testing whether a lookup contains one value. It matters while the lookup's index is still being
+/// built.
 const PROBE_BUDGET: Budget = Budget { rows: 2000, bytes: 4 << 20 };
 
 pub fn user_of(reader: &Reader) -> User {
@@ -51,10 +52,11 @@ pub fn allows(
     })
 }
 
-/// The read rules of one caller. It keeps the values of lookups, so it must not be used across writes.
+/// The read rules as they apply to one caller. This type caches the values of lookups, so it must not be used across
+/// writes.
 pub struct Visibility<'a> {
     schema: &'a Schema,
-    /// It is absent for an ordinary token.
+    /// The end user, or `None` for an ordinary token.
     user: Option<User>,
     /// The values of the lookups that the rules have needed so far.
     pub values: BTreeMap<String, Keys>,

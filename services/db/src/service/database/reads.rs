@@ -53,7 +53,7 @@ fn digest(view: &View, schema: &Schema, table: &str, reader: Option<&Reader>, se
     Ok(hash.finalize()[..16].iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
-/// Returns the caller's read rule, unless the caller is a watcher whose access has changed.
+/// Returns the caller's read rule. Fails if the caller is a watcher whose access has changed.
 fn rule(view: &View, schema: &Schema, table: &str, bindings: &Bindings, seen: &mut Visibility) -> Result<Query> {
     let rule = seen.need_rule(view, table)?;
     let Bindings { access, reader, .. } = bindings;
@@ -120,13 +120,13 @@ fn too_large() -> Error {
     EXPANSION_TOO_LARGE.because(format!("expand: the page needs over {rows} rows or {bytes} bytes: lower `limit`"))
 }
 
-/// A name in `expand`.
+/// One entry of a request's `expand` list, resolved to the reference that it follows.
 struct Link<'a> {
     name: &'a str,
     /// The table whose records are added.
     table: &'a str,
     part: Part,
-    /// Its read rule.
+    /// The read rule of `table`.
     rule: Query,
     /// For a name of the form `table.field`, the reference from `table` to the table being read. Otherwise it is
     /// `None`, and `name` is a reference field of the table being read.
@@ -169,7 +169,7 @@ impl<'a> Link<'a> {
 }
 
 fn expand(view: &View, section: &View, links: &[Link], hit: &mut Hit, budget: &mut Budget) -> Result<()> {
-    // The hit has only the fields that were asked for, which need not include the references.
+    // Read the whole record, because `hit` has only the requested fields, which may not include the reference fields.
     let Some(record) = part::record(section, &hit.id)? else { return Ok(()) };
     let (data, mut expanded) = (part::object(&record.json)?, Map::new());
     for link in links {

@@ -1,7 +1,7 @@
 //! Lets the requests of standalone tables work on the tables of a database.
 //!
-//! A request with a slash in its table's id arrives at the database's entity. It then runs in the table's section, or
-//! edits the schema. Every other request goes to the function of standalone tables, unchanged.
+//! A request with a slash in its table's id arrives at the database's entity. It then runs on that table's section of
+//! the entity's rows, or edits the schema. Every other request is passed unchanged to the code for standalone tables.
 
 use super::events::Events;
 use super::{catalog, deletion, misfits};

@@ -70,7 +70,7 @@ pub struct Schema {
 pub struct TableSchema {
     pub name: String,
     pub json_schema: Option<Value>,
-    /// It is compiled on first use, because reads do not need it.
+    /// The validator for `json_schema`. It is compiled on first use, because reads do not need it.
     validator: OnceCell<Result<Validator, String>>,
     pub rules: Rules,
     pub fields: BTreeMap<String, Setter>,
@@ -206,7 +206,8 @@ fn is_required(schema: &Value, field: &str) -> bool {
     schema["required"].as_array().is_some_and(|names| names.iter().any(|name| name == field))
 }
 
-/// Returns the canonical form of the name of a top-level field. A path is refused, because it would protect nothing.
+/// Returns the canonical form of the name of a top-level field. A nested path is refused, because only top-level fields
+/// can be protected.
 fn top_level(place: &str, name: &str) -> Result<String> {
     if name.is_empty() || name.len() > NAME_BYTES_MAX || name.contains(['.', '`', '"']) || name == "id" {
         return Err(bad(place, "must be the plain name of a top-level field other than id"));
@@ -253,7 +254,7 @@ impl Parser<'_> {
             let keeps_case = lookup.is_some_and(|lookup| field::lower_path(&lookup.field).is_none());
             if keeps_case && rule::looks_up_address(text, &names, name) {
                 self.warnings.push(format!(
-                    "{place}: $user.email is in lower case, so it misses values of ${name} that are not. Put the \
+                    "{place}: $user.email is in lower case, so values of ${name} with capitals never match. Put the \
                      lookup's field in lower(), as in invites.lower(email)"
                 ));
             }

@@ -12,7 +12,8 @@ use std::collections::BTreeSet;
 /// The deepest cascade that a deletion follows in steps.
 pub const DEPTH_MAX: usize = 32;
 
-/// The path from the deleted record to the one whose referring records are being visited.
+/// The stack of a depth-first walk: the path from the record to be deleted to the record whose referring records are
+/// being visited.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Survey(Vec<Visit>);
 
@@ -20,7 +21,7 @@ pub struct Survey(Vec<Visit>);
 struct Visit {
     table: String,
     id: String,
-    /// The number of the table's cascades that are finished.
+    /// How many of the `cascade` references to this table have been walked completely.
     cascade: usize,
     /// The sort key of the last record that was visited in the current cascade.
     after: Bytes,
@@ -30,7 +31,7 @@ pub fn too_deep() -> Error {
     TRANSACTION_TOO_LARGE.because(format!("the cascades form a large cycle, or are over {DEPTH_MAX} levels deep"))
 }
 
-/// Fails if a `restrict` reference names this record.
+/// Fails if another record has a `restrict` reference to this record.
 pub fn check_unrestricted(rows: &impl Read, schema: &Schema, table: &TableSchema, id: &str) -> Result<()> {
     for (child, field, reference) in schema.referrers(&table.name) {
         if reference.on_delete == OnDelete::Restrict
@@ -42,7 +43,7 @@ pub fn check_unrestricted(rows: &impl Read, schema: &Schema, table: &TableSchema
     Ok(())
 }
 
-/// Returns whether a `restrict` reference names `table`, or a table that its cascades reach.
+/// Returns whether a `restrict` reference points to `table`, or to a table to which deletions from `table` cascade.
 fn can_be_restricted(schema: &Schema, table: &str) -> bool {
     let (mut seen, mut waiting) = (BTreeSet::from([table]), vec![table]);
     while let Some(table) = waiting.pop() {
@@ -57,7 +58,8 @@ fn can_be_restricted(schema: &Schema, table: &str) -> bool {
     false
 }
 
-/// Returns the cascades of `table` that can lead to a `restrict` reference. The others need no visit.
+/// Returns the `cascade` references to `table` that can lead to a `restrict` reference. Other cascades cannot block the
+/// deletion, so they are skipped.
 fn cascades<'a>(schema: &'a Schema, table: &str) -> impl Iterator<Item = (&'a TableSchema, &'a Reference)> {
     let all = schema.referrers(table).into_iter().map(|(child, _, reference)| (child, reference));
     all.filter(|(child, reference)| reference.on_delete == OnDelete::Cascade && can_be_restricted(schema, &child.name))
@@ -72,7 +74,7 @@ impl Survey {
         self.0.is_empty()
     }
 
-    /// Visits up to `count` records, and fails at the first that is restricted.
+    /// Visits up to `count` records, and fails at the first one that a `restrict` reference protects.
     pub fn advance(&mut self, rows: &impl Read, schema: &Schema, count: usize) -> Result<()> {
         for _ in 0..count {
             let Some(visit) = self.0.last_mut() else { break };

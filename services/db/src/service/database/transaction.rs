@@ -1,7 +1,8 @@
-//! Transactions. Every write to a database is one, and it is one command, so transactions run one after another.
+//! Transactions. Every write to a database is a transaction. Each transaction is one command, so they run one after
+//! another.
 //!
-//! A write is tested in this order: the end user's rule, the record's existence and version, protected fields, the
-//! JSON Schema, unique indexes, references. Rules are evaluated before the write changes anything, so a write sees the
+//! A write is tested in this order: the end user's rule, the record's existence and version, protected fields, the JSON
+//! Schema, unique indexes, references. Rules are evaluated before the write changes anything, so a write sees the
 //! earlier writes of its transaction but never its own effect.
 
 use super::events::Events;
@@ -51,7 +52,7 @@ pub fn charge(budget: &mut Budget, record: &Record) -> Result<()> {
     budget.spend(0, record.json.len())
 }
 
-/// Returns an error as the caller gets it, with `place` in front.
+/// Converts an error to the form that the caller receives, and puts `place` in front of its detail.
 pub fn explained(error: Error, is_end_user: bool, place: &str) -> Error {
     let error = match error {
         error if error.is(&NEEDS_INDEX) => too_large("reads"),
@@ -105,7 +106,7 @@ pub fn apply(tx: &mut Tx, ApplyRequest { transaction, user }: ApplyRequest) -> R
     for (at, write) in writes.iter_mut().enumerate() {
         check(write).map_err(|error| of_write(error, at))?;
     }
-    // To an end user, a database that does not exist must look like one whose rules refuse the first step.
+    // To an end user, a database that does not exist must look like one whose rules refuse the first check or write.
     let schema = catalog::load(tx).map_err(|error| match (is_end_user, checks.is_empty()) {
         (true, true) => of_write(error, 0),
         (true, false) => explained(error, true, "checks[0]: "),
@@ -135,7 +136,8 @@ fn check(write: &mut TableWrite) -> Result<()> {
     writes::check_depth(record)?;
     writes::check_depth(&write.add.0)?;
     writes::complete_id(write.op, record, &mut write.id)?;
-    // Readers take a record's id, and the records that it refers to, from these fields.
+    // These fields are reserved, because readers take a record's id from `id` or `_id`, and the records that it refers
+    // to from `_expand`.
     let is_other_id = record.get("id").is_some_and(|id| write.id.is_empty() || id.as_str() != Some(&write.id));
     if is_other_id || record.contains_key("_id") || record.contains_key("_expand") {
         return Err(BAD_ID.because("record: cannot have `_id`, `_expand`, or an `id` other than the record's id"));
@@ -151,7 +153,7 @@ pub struct Transaction<'a> {
     /// The number of records that have been changed.
     pub changed: usize,
     written_bytes: usize,
-    /// The recorder of each changed table that keeps a history.
+    /// For each changed table that keeps a history, the recorder that adds the replaced records to it.
     recorders: BTreeMap<&'a str, Option<Recorder>>,
     recorded_bytes: u64,
     events: Events,
@@ -223,7 +225,8 @@ impl<'a> Transaction<'a> {
         if let Some(old) = &old {
             self.need(tx, rule, id, old)?;
             held.iter().try_for_each(|held| charge(&mut self.budget, held))?;
-            // Whether an increment succeeds reveals something about the stored value.
+            // The user must also pass the read rule, because whether an increment succeeds reveals something about the
+            // stored value.
             if fields::has_operators(write) {
                 self.need(tx, &table.rules.read, id, old)?;
             }
@@ -322,7 +325,8 @@ impl<'a> Transaction<'a> {
         data: &Data,
     ) -> Result<i64> {
         let json = exact::print(Value::Object(data.clone()).to_string());
-        // An object with only the reserved key is printed as a number, which no later read could parse as a record.
+        // An object whose only key is `$commons:integer` is printed as a number, which no later read could parse as a
+        // record.
         if !json.starts_with('{') {
             return Err(BAD_RECORD.because("record: would have only the reserved field $commons:integer"));
         }
@@ -368,7 +372,8 @@ impl<'a> Transaction<'a> {
         if !self.recorders.contains_key(&*table.name) {
             self.recorders.insert(&table.name, Recorder::if_wanted(section)?);
         }
-        // Each recorder has this limit too, but a transaction can have a recorder for every table.
+        // Each recorder enforces `COMMAND_BYTES` for its own table. A transaction can change many tables, so the total
+        // is limited here too.
         let bytes = self.recorded_bytes + old.json.len() as u64;
         if let Some(Some(recorder)) = self.recorders.get_mut(&*table.name).filter(|_| bytes <= history::COMMAND_BYTES) {
             self.recorded_bytes = bytes;

@@ -32,7 +32,8 @@ impl Measure {
         measure.visit(schema, schema, 0, 1).map(|()| measure)
     }
 
-    /// Every object counts as a subschema, because a `$ref` can point at any. `weight` is how often it is evaluated.
+    /// Adds `value` and everything in it to the measurement. Every object counts as a subschema, because a `$ref` can
+    /// point at any object. `weight` is how many times `value` is evaluated during validation.
     fn visit(&mut self, root: &Value, value: &Value, depth: usize, weight: usize) -> Result<(), String> {
         if depth > DEPTH_MAX {
             return Err(format!("is recursive, or nested deeper than {DEPTH_MAX} levels"));

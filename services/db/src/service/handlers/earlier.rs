@@ -1,5 +1,6 @@
-//! Answers an end user's `Aggregate` that a node of release 0.1.1 forwards. That release sends it to the end-user
-//! function of `AggregateV2`, which `AggregateV3` has replaced.
+//! Compatibility with release 0.1.1. A node of that release forwards an end user's `Aggregate` call to the internal
+//! endpoint `AggregateV2~User`. This module still answers that endpoint, although `AggregateV3` has replaced
+//! `AggregateV2`.
 
 use super::reads;
 use crate::api::{AggregateResponse, AggregateV2Request};

@@ -25,7 +25,7 @@ pub async fn create_index_v2(cx: Cx, req: CreateIndexV2Request) -> Result<Create
 }
 
 pub async fn drop_index(cx: Cx, DropIndexRequest { table, field }: DropIndexRequest) -> Result<DropIndexResponse> {
-    // An invalid field is passed on unchanged. The head then reports that the field has no index.
+    // An invalid field is passed on unchanged, so the caller gets the error that the field has no index.
     let field = definition::name(std::slice::from_ref(&field), false).unwrap_or(field);
     call(&cx, EndIndexRequest { table: pin(&cx, table).await?, field }).await.map(|_| DropIndexResponse {})
 }

@@ -59,7 +59,7 @@ pub fn shown(found: &Merged, order_by: &str, direction: Direction) -> Result<Rea
     if let (Some((last, _)), Some(_)) = (found.hits.last_key_value(), &found.beyond) {
         reply.cursor = SortKey(last.0.clone()).cursor(order_by, direction);
     }
-    // A record that moved between two steps can appear twice, so duplicates are removed.
+    // A record that moved in the sort order while the query ran can appear twice, so duplicates are removed.
     let mut seen = BTreeSet::new();
     for hit in found.hits.values().filter(|hit| seen.insert(&hit.id)) {
         reply.records.push(JsonObject(part::object(&hit.json)?));
@@ -110,8 +110,8 @@ async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadV2Request) -> Result<Mer
     merge::run(cx, first, &bindings, limit).await
 }
 
-/// Reads an end user's record from a standalone table. The head applies its own read rule, which saves the query that
-/// looks the rule up, unless the record is in another part.
+/// Reads one record of a standalone table for an end user. The table's first part applies the read rule that it stores,
+/// which saves a query for the rule. The rule is fetched separately only if the record is in another part.
 async fn by_id(
     cx: &Cx,
     user: &EndUser,

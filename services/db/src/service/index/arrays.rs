@@ -31,7 +31,7 @@ const COMPLETE: i64 = i64::MAX;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Extra {
     Nothing = 0,
-    /// The records in the index's list.
+    /// The records that the index lists separately, because its path passes through an array in them.
     Listed = 1,
     /// The records that are indexed as "missing". They are tested while the list is incomplete.
     Missing = 2,
@@ -62,7 +62,8 @@ fn needs_scan(index: &FieldIndex) -> bool {
     field::is_nested(&index.field) && !keys::is_compound(&definition::layout(&index.field))
 }
 
-/// Whether writes must maintain the list of `index`. Starts the scan if it is due.
+/// Whether writes must maintain the index's list of records whose path passes through an array. Starts the background
+/// scan that fills this list if it is due.
 pub fn is_tracked(tx: &mut Tx, index: &FieldIndex) -> Result<bool> {
     if !needs_scan(index) || index.has_failed() {
         return Ok(false);
@@ -85,7 +86,7 @@ pub fn track_new(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
     Ok(())
 }
 
-/// Lists the record if the path of `index` passes through an array in it.
+/// Adds the record to the index's separate list if the indexed path passes through an array in the record.
 pub fn add(tx: &mut Tx, index: &FieldIndex, document: &Document, created: i64) -> Result<()> {
     if document.passes_through_array(&index.field) {
         tx.put_at(&ENTRIES, &index.through_arrays().then(&place(created)), &created)?;

@@ -14,20 +14,20 @@ use service_support_query::sort_key::SortKey;
 use service_support_query::syntax::is_scalar;
 use std::collections::BTreeSet;
 
-/// The longest name. It equals the limit on a field name in the head's messages to other parts.
+/// The longest name of an index. It equals the limit on a field name in the messages between the parts of a table.
 const NAME_BYTES_MAX: usize = 256;
 /// The entries of one record in one index take at most this many bytes, so that a command can always write them.
 const RECORD_ENTRIES_BYTES: usize = 64 << 10;
 /// An estimate of the size of an entry without its value and id.
 const ENTRY_BYTES: usize = 100;
-/// The size of the largest entries of a record in an index of one field.
+/// The maximum total size of one record's entries in an index of one field.
 const FIELD_ENTRIES_BYTES: usize = 1400;
 
 /// Validates the fields of an index, and returns its name.
 pub fn name(fields: &[String], unique: bool) -> Result<String> {
     let lists = fields.iter().map(|field| keys::parse(field)).collect::<Result<Vec<_>>>()?;
     let mut list = lists.concat();
-    // An index can be read in both directions.
+    // An index can be read in both directions, so one whose keys are all descending is stored as ascending.
     if list.iter().all(|key| key.is_descending) {
         keys::end_ascending(&mut list);
     }
@@ -101,12 +101,12 @@ fn items(document: &Document, field: &str) -> BTreeSet<SortKey> {
     found
 }
 
-/// Estimates the size of a record's entries. There are two for each value, and one of them has the id.
+/// Estimates the size of a record's index entries. Each value has two entries, one of which contains the record's id.
 pub fn entries_bytes(values: &BTreeSet<SortKey>, id: &str) -> usize {
     values.iter().map(|value| 2 * (value.0.len() + ENTRY_BYTES) + id.len()).sum()
 }
 
-/// Returns the size of the largest entries that one record can have in an index.
+/// Returns the maximum total size of one record's entries in an index.
 pub fn entries_bytes_max(name: &str) -> usize {
     let layout = layout(name);
     if layout.iter().any(|key| key.has_items) {

@@ -15,7 +15,7 @@ use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
 
 /// The `created` version of the last record that the scan has checked, keyed by index number. Once this row exists,
-/// writes index such times by their value instead of as "missing".
+/// writes index a time with an offset like `+00` by its value instead of as "missing".
 pub static REFILED: Table<i64, i64> = Table::new("instants_refiled");
 const COMPLETE: i64 = i64::MAX;
 
@@ -58,8 +58,8 @@ pub fn track_new(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
     Ok(())
 }
 
-/// Checks the next batch of records for the first index that is not up to date. A unique index keeps the duplicates
-/// that this reveals, because their writes were accepted.
+/// Migrates the next batch of records in the first index that is not up to date. If this reveals duplicates in a unique
+/// index, they are kept, because their writes were already accepted.
 pub fn scan(tx: &mut Tx, indexes: &[FieldIndex]) -> Result<()> {
     for index in indexes.iter().filter(|index| !index.has_failed()) {
         if files_as_released(tx, index)? {
@@ -81,7 +81,7 @@ pub fn scan(tx: &mut Tx, indexes: &[FieldIndex]) -> Result<()> {
     Ok(())
 }
 
-/// Keeps an unfinished scan going without checking any records now.
+/// Schedules the next batch of an unfinished scan, without checking any records now.
 pub fn resume(tx: &mut Tx, indexes: &[FieldIndex]) -> Result<()> {
     for index in indexes.iter().filter(|index| !index.has_failed()) {
         if is_outdated(tx, index)? {

@@ -7,7 +7,7 @@
 //! | index, `1`, value, place | pages of one value in the order of creation; a unique index needs none |
 //! | index, `2`, place | the records in which the path passes through an [array](arrays) |
 //!
-//! The value of a [compound](definition) index consists of the values of its keys.
+//! `place` is the record's [key](place). The value of a [compound](definition) index consists of its fields' values.
 //!
 //! A table's [search index](postings) is managed like the others, but has other keys.
 
@@ -33,7 +33,8 @@ pub static ENTRIES: Table<SortKey, i64> = Table::new("entries");
 /// middle of a build.
 pub const BUILD_ROWS: usize = if cfg!(test) { 5 } else { 1000 };
 pub const BUILD_BYTES: usize = 2 << 20;
-/// The most bytes of entries that one command writes or deletes for a build, or for a message from the head.
+/// The most bytes of index entries that one command writes or deletes, either to build an index or to apply writes that
+/// the table's first part has forwarded.
 const ENTRIES_BYTES: usize = 2300 << 10;
 pub const BUILD_PAUSE: Duration = Duration::from_millis(1);
 
@@ -99,7 +100,7 @@ impl FieldIndex {
         self.entries(value, id, created).try_for_each(|key| tx.delete_at(&ENTRIES, &key))
     }
 
-    /// Moves the entries of a record from its old to its new content. Returns the size of those that it wrote.
+    /// Updates a record's index entries from its old to its new content. Returns the size of the entries that it wrote.
     fn refile(&self, tx: &mut Tx, id: &str, created: i64, documents: [Option<&Document>; 2]) -> Result<usize> {
         let ([old, new], layout) = (documents, definition::layout(&self.field));
         let [was, is] = documents.map(|of| of.map_or(Some(BTreeSet::new()), |of| definition::values(&layout, of, id)));
@@ -198,8 +199,8 @@ pub fn entries_bytes(indexes: &[FieldIndex], record: &Record) -> Result<usize> {
     Ok(indexes.iter().filter_map(values).map(|values| definition::entries_bytes(&values, &record.id)).sum())
 }
 
-/// Returns how many records one message may change in a part that has these indexes. A part must not refuse a message,
-/// so even the largest possible entries have to fit into one command.
+/// Returns how many records one message from a table's first part may change in another part that has these indexes.
+/// That part must not refuse the message, so even the largest possible entries have to fit into one command.
 pub fn changes_at_once(indexes: &[FieldIndex]) -> usize {
     let record_bytes: usize = indexes.iter().map(|index| definition::entries_bytes_max(&index.field)).sum();
     // A change deletes the old entries and writes the new ones.
@@ -228,7 +229,8 @@ pub fn reconcile(tx: &mut Tx, indexes: &mut Vec<FieldIndex>, wanted: &[(String, 
     Ok(())
 }
 
-/// Moves a record's entries. Values are always read from the stored text, so that what is removed is what was inserted.
+/// Updates a record's entries in all indexes. Values are always read from the stored JSON text, so that the entries
+/// that are removed are exactly those that were inserted.
 pub fn update(
     tx: &mut Tx,
     indexes: &[FieldIndex],

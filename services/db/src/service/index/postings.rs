@@ -27,7 +27,8 @@ pub static INDEXED: Table<i64, BTreeSet<String>> = Table::new("indexed_words").l
 pub const INDEX_DELAY: Duration = Duration::from_millis(100);
 const TIMER: &str = "words";
 const NAME_START: &str = "search[";
-/// The longest name of a search index. It equals the limit on a field name in the head's messages to other parts.
+/// The longest name of a search index. It equals the limit on a field name in the messages between the parts of a
+/// table.
 const NAME_BYTES_MAX: usize = 256;
 /// Postings store only a prefix of a long word. That is enough, because every record that is found is then tested
 /// against the search.

@@ -30,7 +30,7 @@ pub fn feed_of(view: &View, after: i64, filter: &Filter, query: Query, rule: Que
     }
     let effects = examine(view, filter, (query, rule), &changes)?;
     changes.truncate(effects.len());
-    // A part that is empty now may still have a history.
+    // Empty parts of the table are listed too, because their history may still hold a replaced record.
     Ok(Feed { changes, effects, others: state.parts().into_iter().map(|part| state.other(part)).collect() })
 }
 
@@ -51,7 +51,7 @@ fn conditions(filter: &Filter) -> Result<(Query, Query)> {
     Ok((rules::condition("", &filter.query, &filter.bindings)?, rules::condition("", "", &filter.bindings)?))
 }
 
-/// Returns the effects of as many leading changes as the work limit allows. At least one change is examined.
+/// Tests the changes against the filter, in order, until the work limit is reached. At least one change is tested.
 fn examine(view: &View, filter: &Filter, (query, rule): (Query, Query), changes: &[Logged]) -> Result<Vec<Effect>> {
     let (examiner, mut effects) = (Examiner { view, filter, query, rule, work: Cell::new(0) }, vec![]);
     for change in changes {

@@ -1,8 +1,8 @@
-//! The records that recent writes have replaced or deleted. A watcher needs them to tell whether a record has left its
-//! query or its rule.
+//! The records that recent writes have replaced or deleted. A watcher needs them to tell whether a record has stopped
+//! matching its query or its read rule.
 //!
-//! A table keeps a history only while it has a read rule, or for a day after a watcher asked for it. Each part keeps
-//! its own. The history is bounded in age and size, so readers must cope with a record that is not in it.
+//! A table keeps a history only while it has a read rule, or for a day after a watcher asked for it. Each part of the
+//! table keeps its own. The history is bounded in age and size, so readers must cope with a record that is not in it.
 
 use crate::api::inner::*;
 use crate::service::access::rules::RULES;
@@ -52,7 +52,7 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// Returns a recorder for the head, if the table keeps a history.
+    /// Returns a recorder for the table's first part, if the table keeps a history.
     pub fn if_wanted(tx: &Tx) -> Result<Option<Recorder>> {
         let is_wanted = !tx.get_or_default(&RULES)?.rules.read.is_empty() || tx.get(&WATCHED)?.is_some();
         is_wanted.then(|| Recorder::load(tx)).transpose()
@@ -75,7 +75,7 @@ impl Recorder {
         tx.put_at_until(&PAST, &old.version, old, due)
     }
 
-    /// Deletes the oldest records until the history fits its size.
+    /// Deletes the oldest records until the history is within its size limit.
     pub fn finish(mut self, tx: &mut Tx) -> Result<()> {
         if self.tally.bytes == self.start {
             return Ok(());

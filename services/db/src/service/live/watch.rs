@@ -27,7 +27,8 @@ use sdk::{Closed, EndUser};
 use service_support_common::inner::{as_own, call};
 use std::time::Duration;
 
-/// The existing records are read in pages of this size. Tests use small pages, so that they have several.
+/// The existing records are read in pages of this size. Tests use a small size, so that a few records fill several
+/// pages.
 const PAGE_ROWS: i32 = if cfg!(test) { 3 } else { 1000 };
 /// A watcher gets a `sync` once this many changes have passed without an item, so that its position stays recent.
 pub const SYNC_AFTER: i64 = 100;
@@ -236,7 +237,8 @@ impl Watcher {
         }
     }
 
-    /// Sends the existing records if they are wanted, and the version from which the changes follow.
+    /// Sends the existing records if they are wanted, and then a `sync` item with the version after which changes are
+    /// streamed.
     async fn start(&mut self, filter: &Filter) -> Result<(), Stop> {
         let sends_existing = self.req.existing || self.is_outdated;
         if sends_existing {
@@ -268,8 +270,8 @@ impl Watcher {
         }
     }
 
-    /// Asks the other parts for the effects that the head could not determine. The feed is truncated to the changes
-    /// that every part has examined.
+    /// Completes the filter results in `feed` by asking the table's other parts, which store the records that the first
+    /// part does not have. The feed is truncated to the changes that every part has examined.
     async fn ask_other_parts(&mut self, feed: &mut Feed, filter: &Filter) -> Result<(), Stop> {
         if feed.effects.iter().all(|effect| effect.before.is_some() && effect.after.is_some()) {
             return Ok(());

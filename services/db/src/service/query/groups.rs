@@ -66,7 +66,7 @@ impl Groups {
 
     pub fn into_hits(self) -> Result<Vec<Hit>> {
         let hit = |(key, totals): (SortKey, Totals)| {
-            // JSON has no infinity.
+            // Refuse a sum that has overflowed, because JSON cannot represent infinity.
             check_sum(&totals.numbers)?;
             Ok(Hit { key: Bytes(key.0), json: serde_json::json!(totals).to_string(), ..Default::default() })
         };

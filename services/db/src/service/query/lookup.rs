@@ -21,7 +21,7 @@ use std::sync::Arc;
 /// The read budget for listing a lookup's values. It allows more rows than values, because several records can have the
 /// same value.
 const LISTING: Budget = Budget { rows: 10_000, bytes: 16 << 20 };
-/// Most users have few values.
+/// The likely number of matches when a lookup's values are listed. Most users have few values.
 const EXPECTED_VALUES: usize = 16;
 
 #[derive(Clone)]
@@ -44,7 +44,7 @@ impl Lookup {
         if !is_name || has_condition == rest.is_empty() {
             return Err(malformed());
         }
-        // The spaces make the positions in errors refer to the whole text.
+        // Pad the condition with spaces, so that positions in parse errors refer to the whole text of the lookup.
         let indent = " ".repeat(text.trim_end().chars().count() - rest.chars().count());
         let condition = if has_condition { indent + rest } else { "true".into() };
         rule::parse(&condition, &User::default(), &[])?;
@@ -120,10 +120,11 @@ impl Lookup {
     }
 }
 
-/// Returns the key of an index that a condition fixes to one value, and whether that value depends on the caller.
+/// If `condition` restricts a field to one value, returns whether that value depends on the caller, and the index key
+/// for the field.
 fn fixed_key(condition: &Query) -> Option<(bool, String)> {
     match condition {
-        // A test of `$user` itself concerns no field.
+        // A condition that tests only `$user` restricts no field.
         _ if *condition == query::unknown() => None,
         Expr::Is(Comparison { field, test: Test::In(values), .. }) if values.len() == 1 => {
             Some((values[0] == NOBODY, field.clone()))

@@ -1,4 +1,5 @@
-//! Runs a whole query: it takes steps in every part that the query concerns, and merges the results into one page.
+//! Runs a whole query. It queries each relevant part of the table in bounded steps, and merges the results into one
+//! page.
 
 use super::Query;
 use super::find::Budget;
@@ -30,8 +31,8 @@ pub struct Merged {
     bytes: usize,
 }
 
-/// Runs the query in `first`, starting at the table's head, and returns the first `limit` matches. With a limit of 0,
-/// it returns the totals of all matches.
+/// Runs the query in `first`, starting in the table's first part, and returns the first `limit` matches. With a limit
+/// of 0, it returns the totals of all matches.
 pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -> Result<Merged> {
     // Ask for one extra match, which shows whether there is another page.
     let first = StepRequest { want: if limit == 0 { 0 } else { limit + 1 }, ..first };
@@ -77,10 +78,11 @@ pub fn here(
     Ok(merged)
 }
 
-/// Takes one step in each of several parts, and waits for those that lag behind their head.
+/// Runs one query step in each of several parts of a table. If a part has not yet applied all the writes that were
+/// forwarded to it, this waits until it has.
 async fn steps(cx: &Cx, requests: &[StepRequest], bindings: &Bindings) -> Result<Vec<Stepped>> {
     let bound = |step: &StepRequest| BoundStepRequest { step: step.clone(), bindings: bindings.clone() };
-    // Nodes of the previous release only know the step without bindings.
+    // Nodes of the previous release do not know `BoundStepRequest`, so it is only sent if there are bindings.
     let is_unbound = *bindings == Bindings::default();
     let answers = match is_unbound {
         true => cx.call_all(requests).await,

@@ -63,8 +63,8 @@ pub enum Test {
     Contains(Value),
     StartsWith(String),
     Exists,
-    /// The field, or the given value in its place, is among the values of the lookup with this name. It is unknown until
-    /// it is [bound](rule::bind).
+    /// The field is among the values of the lookup with this name. If a value is given, it is tested instead of the
+    /// field. The result is unknown until the lookup is [bound](rule::bind) to its values.
     Lookup(String, Option<Value>),
     /// The field is among the values of a lookup.
     Among(Keys),
@@ -85,7 +85,8 @@ pub fn parse_as(user: &str, query: &str, params: &Params) -> Result<Query> {
     parse_unsimplified(user, query, params).map(simplify)
 }
 
-/// Like [`parse_as`], but keeps the parts that cannot affect this user. [`simplify`] it before evaluating it.
+/// Like [`parse_as`], but keeps the subexpressions that cannot affect this user. [`simplify`] the result before
+/// evaluating it.
 pub fn parse_unsimplified(user: &str, query: &str, params: &Params) -> Result<Query> {
     let mut params = params.clone();
     params.insert("user".into(), if user.is_empty() { NOBODY } else { user }.into());
@@ -112,8 +113,8 @@ fn user_comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
     Ok(about_user(&tested("id", input, params)?, &params["user"]))
 }
 
-/// Decides a comparison that has the user's id or address in place of a field. It was parsed as a test of the field
-/// `id`, so it is evaluated against a dummy record with that id.
+/// Evaluates a comparison that has the user's id or email address in place of a field. It was parsed as a test of the
+/// field `id`, so it is evaluated against a dummy record with that id.
 fn about_user(test: &Query, value: &Value) -> Query {
     let is_known = value != NOBODY && !depends_on_nobody(test);
     match holds(test, &Document { id: value.clone(), data: Params::new() }).filter(|_| is_known) {
