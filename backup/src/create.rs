@@ -50,8 +50,8 @@ pub async fn create<C: Cluster>(
     store.put(&marker, "This backup is being written, or was interrupted.\n".into()).await?;
     let mut may_have_manifest = false;
     let created = copy_and_commit(cluster, store, options, progress, &marker, &mut may_have_manifest).await;
-    // The chunks of a failed backup could fill the store. Once a manifest may have named them, another backup may have
-    // reused them, and only pruning can tell whether they are needed.
+    // Delete the chunks of a failed backup, because they could fill the store. If its manifest may have been written,
+    // keep them: another backup may have reused them, and only pruning can tell whether they are needed.
     if !may_have_manifest && let Err(error) = delete_chunks(store, &options.name).await {
         tracing::warn!(%error, "could not delete the chunks of a failed backup");
     }
@@ -103,8 +103,8 @@ async fn copy_and_commit<C: Cluster>(
     }
 }
 
-/// Writes the manifest. If the marker still exists afterwards, no chunk has been pruned, and every later prune sees the
-/// manifest.
+/// Writes the manifest, and checks that the backup's `running` marker still exists. If it does, no chunk has been
+/// pruned, and every later prune sees the manifest.
 async fn commit(store: &dyn Store, manifest: &Manifest, marker: &str) -> Result<(), Error> {
     let path = format!("{MANIFESTS}/{}", manifest.name);
     store.put(&path, manifest.encode().into()).await?;

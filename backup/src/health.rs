@@ -12,13 +12,13 @@ const WHY_CHARS_MAX: usize = 500;
 /// A change to a cluster's [`BackupHealth`]. Applying it twice is safe. Variants are encoded by position.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Report {
-    /// The schedule's last attempt failed for this reason, or did not fail.
+    /// Why the last scheduled backup failed, or `None` if it did not fail.
     ScheduleFailed(Option<String>),
     /// `commons backup create` failed for this reason.
     CreateFailed(String),
     Scheduled(ScheduledBackup),
     Missing(Option<ScheduledBackup>),
-    /// The operator has the secret with this id.
+    /// The operator has saved a copy of the secret with this id.
     SecretSaved(String),
 }
 
@@ -49,9 +49,9 @@ pub(crate) fn completed(health: &mut BackupHealth, secret: String, replaced: Opt
 /// A reason why the backups may be useless.
 #[derive(Debug)]
 pub struct Problem {
-    /// A few words for the console.
+    /// A short title for the console.
     pub title: &'static str,
-    /// Whether backups go on being useless until the operator acts.
+    /// Whether the problem persists until the operator acts.
     pub is_error: bool,
     pub what: String,
     pub remedy: &'static str,

@@ -17,7 +17,7 @@ pub(crate) const MANIFESTS: &str = "manifests";
 pub(crate) const CHUNKS: &str = "chunks";
 pub(crate) const RUNNING: &str = "running";
 
-/// Ends the name of a backup that was made only because the log archive had a gap.
+/// The suffix in the name of a backup that was made only because the log archive had a gap.
 pub const AFTER_GAP: &str = "-gap";
 
 const MAGIC: &str = "commons-backup";

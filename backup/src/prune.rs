@@ -65,7 +65,7 @@ pub async fn prune(store: &dyn Store, options: &Options) -> Result<Pruned, Error
     if !pruned.running.is_empty() {
         return Ok(pruned);
     }
-    // A backup whose marker was already gone may have been completed in the meantime.
+    // A backup may have completed and removed its marker since the manifests were listed, so keep its chunks too.
     spare(store, read::complete(store).await?.difference(&names), &mut unused).await?;
     let mut kept = read::readable(store).await?;
     kept.retain(|backup| options.cluster.as_ref().is_none_or(|only| *only == backup.cluster));

@@ -11,9 +11,9 @@ pub struct Case {
     pub workers: &'static [usize],
     pub ours: (Kind, Work),
     pub theirs: (Kind, Work),
-    /// The floor and the goal for the ratio.
+    /// The floor (the lowest acceptable value) and the goal for the throughput ratio.
     pub target: Option<(f64, f64)>,
-    /// The same for the ratio to release 0.1.1.
+    /// The floor and the goal for the throughput ratio when the other side is release 0.1.1.
     pub target_over_release: Option<(f64, f64)>,
     /// Whether each side runs one long round, whose CPU time includes the compaction that it causes.
     pub is_long: bool,
@@ -86,7 +86,7 @@ pub const CASES: &[Case] = &[
         ..case("actor", "actors in JavaScript", Scripts, Scripts, Work::Count).aim(0.5, 2.0)
     },
     case("worker", "actors on a Rust worker", Worker, Restate, Work::Count).aim(1.0, 3.0),
-    case("workers4", "computing actors, 4 workers", CappedWorkers(4), CappedWorkers(1), Work::Compute)
+    case("workers4", "CPU-bound actors, 4 workers", CappedWorkers(4), CappedWorkers(1), Work::Compute)
         .by(&[32])
         .aim(3.0, 3.8),
     case("e1", "publish, consume, ack", Rpc(1), Redis, Work::Relay).aim(0.6, 1.1),

@@ -52,7 +52,8 @@ impl Cap {
 
 impl Drop for Cap {
     fn drop(&mut self) {
-        // Only an empty group can be removed. If that fails, the next run removes it.
+        // Move the process out first, because only an empty control group can be removed. If this fails, the next run
+        // removes the group.
         let _ = fs::write(self.origin.join("cgroup.procs"), self.pid.to_string());
         let _ = fs::remove_dir(&self.group);
     }

@@ -60,8 +60,8 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> 
     Ok(compared)
 }
 
-/// Runs a round of one store on an otherwise idle machine. If every attempt is disturbed, it returns the least
-/// disturbed.
+/// Runs a round of one store on an otherwise idle machine. If other processes disturb every attempt, it returns the
+/// result of the least disturbed attempt.
 pub async fn round(bench: &Bench, store: &Store, load: Load) -> Result<Round> {
     let mut best: Option<Round> = None;
     for _ in 0..if bench.args.busy { 1 } else { TRIES } {

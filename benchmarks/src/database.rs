@@ -45,7 +45,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let client = ours.client(&ours.account_token).await?;
     for (table, expected) in [("app/tasks", records), ("app/later", written)] {
         let count = call(&client, "Count", json!({"table": table})).await?;
-        ensure!(count["count"] == expected, "LOST: {count} of the {expected} records of {table} are on the new node");
+        ensure!(count["count"] == expected, "LOST: the new node has {count} records of {table}, expected {expected}");
     }
     Ok(vec![
         figure("dbsize", format!("records loaded per second, of {records}"), per_second),
@@ -76,7 +76,7 @@ async fn fill(client: &Client, records: u64) -> Result<()> {
         "indexes": [{"fields": ["owner", "status", "score"]}],
     });
     let lookups = json!({"joined": "members.team where user == $user"});
-    // Ten million records fill a table, so the writes during the move go to another one.
+    // Ten million records are a table's limit, so the writes during the replica's move go to a second table, `later`.
     let tables = json!({"members": {}, "tasks": tasks, "later": tasks});
     let schema = json!({"database": "app", "lookups": lookups, "tables": tables});
     call(client, "SetSchema", schema).await?;
@@ -89,7 +89,8 @@ async fn fill(client: &Client, records: u64) -> Result<()> {
     try_join_all((0..LOADERS).map(loader)).await.map(drop)
 }
 
-/// Returns the rows that the page examines, and the milliseconds that it takes for a member of two teams.
+/// Returns how many rows the query for one page examines, and how many milliseconds a member of two teams needs to read
+/// a page.
 async fn page(ours: &Commons, client: &Client) -> Result<(f64, f64)> {
     let (user, token) = records::sign_up(ours).await?;
     for team in ["team-0", "team-1"] {

@@ -104,7 +104,8 @@ async fn flat(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     for keys in [1000, keys] {
         let ours = Commons::start(bench, binary, 1).await?;
         ours.fill(0..keys).await?;
-        // The compaction that the fill causes is not a cost of the writes that are measured.
+        // Wait for the compaction that the preloading causes, so that it is not counted as a cost of the measured
+        // writes.
         until(async || ours.ensure_compacted().await).await?;
         let node = &ours.nodes[0].process;
         figures.push(figure("memory", format!("MiB resident with {keys} keys"), node.resident_mib()?));

@@ -41,7 +41,8 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let (greedy, modest) =
         (ours.create_account("greedy", json!([])).await?, ours.create_account("modest", json!([])).await?);
     load::fill(ours.rpc(256, &greedy).await?, 0..load::KEYS, VALUE_BYTES).await?;
-    // The control measurement, which shows the cost of sharing the machine without sharing any queue in Commons.
+    // A second cluster is the control. Flooding it shows the cost of sharing the machine without sharing any queue in
+    // Commons.
     let apart = Arc::new(Commons::start(bench, binary, 1).await?);
     let other_cluster = apart.create_account("greedy", json!([])).await?;
     load::fill(apart.rpc(256, &other_cluster).await?, 0..load::KEYS, VALUE_BYTES).await?;

@@ -64,7 +64,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     Ok(figures)
 }
 
-/// Starts Node, and returns the milliseconds until its first response.
+/// Starts Node.js, and returns the milliseconds until its first response.
 async fn start_node(bench: &Bench) -> Result<(Process, SocketAddr, f64)> {
     let (at, folder, began) = (free_address()?, bench.scratch.folder("node")?, Instant::now());
     let script = format!("{HANDLER} require('http').createServer(exports.hello).listen({}, '127.0.0.1')", at.port());

@@ -26,7 +26,7 @@ impl CpuTime {
         Ok(CpuTime::of(pid)?.all() + CpuTime::read(pid, 16)?.all())
     }
 
-    /// Reads this field of `/proc/PID/stat` and the next one.
+    /// Reads the user time from field number `field` of `/proc/PID/stat`, and the kernel time from the next field.
     fn read(pid: u32, field: usize) -> Result<CpuTime> {
         let text = fs::read_to_string(format!("/proc/{pid}/stat")).with_context(|| format!("process {pid} is gone"))?;
         // The second field is the process name in parentheses, which may contain any character.

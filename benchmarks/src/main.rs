@@ -20,7 +20,7 @@
 //! - *Redis's rewriting of its append-only file is off*, because it would affect only some rounds. The flushes and
 //!   compactions of Commons are on and may overlap a peer's round, so each round waits for the machine to be idle.
 //! - *Runs are short and the data is small.* The keys (4,096 for reads) fit in every cache. Compactions that a round
-//!   causes but that run after it are not counted. The case `long` has neither this limit nor the one above.
+//!   causes but that run after it are not counted. The case `long` is an exception to this item and the one above.
 //! - *Redis gets one connection per worker*, while the workers of Commons share one. In `w1pipe`, `r1pipe` and `long`,
 //!   those of Redis share one too, which makes it much faster.
 

@@ -28,7 +28,8 @@ pub const NAMES: &[&str] = &["scale6", "scale9", "hscale6", "hscale9", "dbscale6
 /// Three, six and nine nodes can each lead an equal share of this many groups.
 const GROUPS: u16 = 18;
 const KEYS: u64 = 10_000;
-/// The longest wait for the last leaderships to move. An uneven cluster is still measured, and the report shows it.
+/// The longest wait for the leaders to be spread evenly. An unbalanced cluster is still measured, and the report shows
+/// the imbalance.
 const BALANCED_WITHIN: Duration = Duration::from_secs(20);
 
 /// A series of measurements that runs the same load on clusters of several sizes.
@@ -169,9 +170,9 @@ async fn measure(
     let busiest = median(rounds.iter().map(|round| round.busiest.as_secs_f64()).collect());
     report("µs of CPU time per call on the busiest node", busiest * 1e6);
     if let Work::Set { .. } = series.work {
-        report("log bytes per call, the most of any node", most(0) / calls);
-        report("Raft frames sent per call, the most of any node", most(1) / calls);
-        report("groups led, the most of any node", after.iter().map(|node| node[2]).fold(0.0, f64::max));
+        report("log bytes per call, maximum over all nodes", most(0) / calls);
+        report("Raft frames sent per call, maximum over all nodes", most(1) / calls);
+        report("groups led, maximum over all nodes", after.iter().map(|node| node[2]).fold(0.0, f64::max));
     }
     Ok((rounds, is_capped))
 }

@@ -76,7 +76,7 @@ pub async fn streams(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
 
 /// Measures memory and disk use per million keys. Memory is mostly fixed-size caches, so the memory figure falls with
 /// more keys (see `flat`). The newest rows are only in memory and in the log, so the figure for the state on disk rises
-/// with more keys. The ballast file is not counted.
+/// with more keys. The `ballast` file, which only reserves disk space, is not counted.
 pub async fn keys(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let keys = (bench.args.keys / 2).min(1_000_000);
     let ours = Commons::start(bench, binary, 1).await?;
@@ -92,9 +92,9 @@ pub async fn keys(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
         figure("size", what, mib * 1e6 / keys as f64)
     };
     Ok(vec![
-        scaled("more resident", node.process.resident_mib()? - memory),
+        scaled("of additional resident memory", node.process.resident_mib()? - memory),
         scaled("of flushed state on disk", state()? - disk),
-        figure("size", "MiB of log in addition, not scaled", disk_mib(&node.data.join("log"))?),
+        figure("size", "MiB of log on disk in total, not per million keys", disk_mib(&node.data.join("log"))?),
     ])
 }
 

@@ -250,8 +250,8 @@ impl Client {
                 continue;
             }
             let at = Instant::now() + budget::wait(tries, asked);
-            // The first retry after a lost connection is free. A node that dies loses all its calls in flight, which
-            // may be more than the retry budget covers.
+            // The first retry after a lost connection is not charged to the retry budget. A node that dies loses all
+            // its calls in flight, which may be more than the budget covers.
             let is_free = tries == 0 && matches!(error, Error::Lost { .. });
             if at >= deadline || !(is_free || self.inner.budget.spend()) {
                 return Err(error.after_unknown(maybe_ran));

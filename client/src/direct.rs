@@ -131,7 +131,7 @@ impl Direct {
     pub fn is_due(&self) -> bool {
         let mut state = self.lock();
         let now = Instant::now();
-        // An idle connection has closed. Refresh soon, because more nodes may leave before any call notices.
+        // An idle connection has closed. Refresh the topology soon, because more nodes may leave before a call fails.
         let gone = |entry: &&mut LinkState| matches!(entry, LinkState::Up(link) if !link.is_alive());
         if state.links.values_mut().filter(gone).map(|entry| *entry = LinkState::Down(now)).count() > 0 {
             state.due = state.due.min(now + EARLY_REFRESH_DELAY);

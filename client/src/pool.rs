@@ -158,7 +158,7 @@ impl Pool {
         self.nodes.iter().chain(learned).cloned().collect()
     }
 
-    /// Returns one former address, a different one for each `turn`.
+    /// Returns one of the addresses that the topology no longer lists. Successive values of `turn` cycle through them.
     fn former(&self, turn: u32) -> Option<String> {
         let learned = self.learned.read().unwrap_or_else(PoisonError::into_inner);
         let at = (turn as usize).checked_rem(learned.former.len())?;

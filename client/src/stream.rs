@@ -202,7 +202,7 @@ impl Open {
 }
 
 impl<T> Drop for Items<T> {
-    /// Acknowledges the items that were consumed before the stream is cancelled.
+    /// Before the stream is cancelled, acknowledges the items that the reader has consumed.
     fn drop(&mut self) {
         if self.taken > 0 {
             self.open.link.credit(self.open.stream, self.taken);

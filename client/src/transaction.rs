@@ -19,7 +19,8 @@ const PAGE_FIELDS: [&str; 7] = ["query", "params", "orderBy", "order", "limit", 
 pub struct Transaction {
     client: Client,
     database: String,
-    /// The closure owns this value, because a future that borrows its argument cannot be shown to be `Send`.
+    /// The reads and writes so far. They are shared because the closure must own its `Transaction`: a future that
+    /// borrows its argument cannot be shown to be `Send`.
     steps: Arc<Mutex<Steps>>,
 }
 

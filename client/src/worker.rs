@@ -8,7 +8,7 @@ use std::time::Duration;
 use wire::Source;
 
 pub(crate) const REOPEN_PAUSE: Duration = Duration::from_millis(500);
-/// A longer reason could exceed the limit of `Nack`.
+/// The longest failure reason. A longer one could exceed the limit of `event.Nack`.
 const REASON_CHARS_MAX: usize = 256;
 
 /// Takes the events of a consumer group one at a time, so that no event waits here while another worker is idle.
@@ -45,8 +45,8 @@ pub struct Job {
 }
 
 impl Client {
-    /// Returns a worker for a consumer group. A new group starts with the next event, so call `event.ConfigureGroup`
-    /// before you publish.
+    /// Returns a worker for a consumer group. A new group receives only the events that are published after its
+    /// creation, so create it with `event.ConfigureGroup` before you publish.
     pub fn worker(&self, topic: impl Into<String>, group: impl Into<String>) -> Worker {
         Worker { client: self.clone(), topic: topic.into(), group: group.into(), ack_wait_secs: 30 }
     }

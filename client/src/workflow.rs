@@ -111,7 +111,7 @@ impl Run {
     }
 
     fn request(&self, mut fields: Value) -> Result<Value, Error> {
-        // `Start` would generate an id, and the other methods would not know it.
+        // For an empty id, `workflow.Start` would generate one, which the other methods of this `Run` would not know.
         if self.id.is_empty() {
             return Err(Error::Unsendable("the id of a run must not be empty".into()));
         }

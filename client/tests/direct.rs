@@ -19,14 +19,14 @@ wire::endpoints! { who:
     Query Leads(LeadsRequest) -> LeadsResponse, key entity;
 }
 
-/// For tests.
+/// Asks which node answers for an entity.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 struct LeadsRequest {
     entity: String,
 }
 
-/// For tests.
+/// Identifies the node that answered.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 struct LeadsResponse {
@@ -113,7 +113,7 @@ impl MockCluster {
     }
 }
 
-/// An entity of the group.
+/// Returns the id of an entity that belongs to the group.
 fn entity(group: u64) -> String {
     let mut names = (0..).map(|n| format!("e{n}"));
     names.find(|name| wire::slot::owner(2, "local", "who", name).0 == group).unwrap()
@@ -123,11 +123,11 @@ async fn ask(client: &Client, group: u64) -> u64 {
     client.call(LeadsRequest { entity: entity(group) }).await.unwrap().node
 }
 
-/// Calls until both groups' entities are answered by these nodes.
+/// Repeats calls until `nodes[0]` answers for group 1 and `nodes[1]` answers for group 2.
 async fn until(client: &Client, nodes: [u64; 2]) {
     let give_up = Instant::now() + Duration::from_secs(30);
     while [ask(client, 1).await, ask(client, 2).await] != nodes {
-        assert!(Instant::now() < give_up, "it never came to {nodes:?}");
+        assert!(Instant::now() < give_up, "the calls were not routed to the nodes {nodes:?} in time");
     }
 }
 

@@ -30,8 +30,8 @@ pub struct Contact<'a> {
 }
 
 impl Contact<'_> {
-    /// Whether the node is in contact with the group's leader, or with enough replicas to elect one. Meta records
-    /// changes of voters with a short delay, so a majority of all placed replicas is enough too.
+    /// Whether the node is in contact with the group's leader, or with enough replicas to elect one. The meta group
+    /// records changes of voters with a short delay, so a majority of all the group's replicas is enough too.
     pub fn reaches(&self, group: GroupId) -> bool {
         let topology = &self.meta.topology;
         let hears_most = |counts: &dyn Fn(&&Placement) -> bool| {
@@ -39,7 +39,7 @@ impl Contact<'_> {
             counted.clone().filter(|placed| (self.hears)(placed.node)).count() * 2 > counted.count()
         };
         // Ignore a recorded set of voters that names no other node. If this node were still the only voter, it would be
-        // the leader. Otherwise the record is out of date, and stays so for as long as meta has no quorum.
+        // the leader. Otherwise the record is out of date, and stays so for as long as the meta group has no quorum.
         let has_others = |set: &&BTreeSet<ReplicaId>| {
             topology.of(group).any(|placed| placed.node != self.me && set.contains(&placed.replica))
         };

@@ -56,7 +56,7 @@ pub struct ProposalId {
 /// An entry could not be decoded. The node must stop, and must never skip the entry.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
-    #[error("entry of version {0}; this program reads {VERSION}: upgrade it")]
+    #[error("a log entry has version {0}, but this program reads version {VERSION}: upgrade the program")]
     Newer(u8),
     #[error("the `{0}` field of a log entry is malformed")]
     Malformed(&'static str),

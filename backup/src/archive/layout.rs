@@ -38,7 +38,7 @@ pub(crate) fn summary(groups: &[Position]) -> LogPosition {
     LogPosition { entries, rebuilds }
 }
 
-/// Hashes a group's fencing marks, which record the last applied entry of each writer.
+/// Hashes a group's fencing marks, which record the last log entry that was applied for each service.
 pub(crate) fn marks_hash(rows: &Rows<'_>) -> Result<u64, storage::replica::Error> {
     let mut hash = Xxh3::new();
     for (writer, mark) in marks_in(rows)? {
@@ -48,7 +48,7 @@ pub(crate) fn marks_hash(rows: &Rows<'_>) -> Result<u64, storage::replica::Error
     Ok(hash.digest())
 }
 
-/// The properties of a chain that are encoded in the path of its folder.
+/// The properties of a chain (an unbroken series of archived entries) that are encoded in the path of its folder.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Chain {
     pub cluster: String,
@@ -59,7 +59,8 @@ pub(crate) struct Chain {
     pub secret: String,
 }
 
-/// The properties of a span that are encoded in the names of its files. Spans sort by where they end.
+/// The properties of a span (the entries between two restore points) that are encoded in the names of its files. Spans
+/// sort by where they end.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Span {
     /// [`LogPosition::entries`] at its end.
@@ -67,11 +68,11 @@ pub(crate) struct Span {
     /// The time of the point at its end.
     pub point_ns: i64,
     pub from: u64,
-    /// Distinguishes the attempts to write it.
+    /// Distinguishes between several attempts to write the same span.
     pub id: u32,
 }
 
-/// The name of a part.
+/// The parsed path of a part, which is one file of a span.
 pub(crate) struct PartName {
     pub chain: Chain,
     pub span: Span,
@@ -117,13 +118,13 @@ impl PartName {
     }
 }
 
-/// Describes the entries of a part.
+/// Describes the log entries in a part (one file of the archive).
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Index {
     /// The part's own path, so that its name is authenticated too.
     pub path: String,
     pub runs: Vec<Run>,
-    /// The point at which the span ends. Only its last part has it.
+    /// The restore point that follows these entries. It is empty unless this is the last file before that point.
     pub point: Vec<Position>,
 }
 
@@ -142,7 +143,7 @@ pub(crate) fn pack(entry: &[u8], packed: &mut Vec<u8>) {
     packed.extend_from_slice(entry);
 }
 
-/// Returns the file of a part. `packed` has the entries of all its runs.
+/// Returns the contents of an archive file. `packed` holds the entries of all runs in `index`.
 pub(crate) fn encode(index: &Index, packed: &[u8], keys: &Keys) -> Result<Bytes, String> {
     let mut plain = Vec::new();
     pack(&serde_json::to_vec(index).expect("strings and numbers encode"), &mut plain);
@@ -152,7 +153,7 @@ pub(crate) fn encode(index: &Index, packed: &[u8], keys: &Keys) -> Result<Bytes,
     Ok([hash(&encrypted).as_bytes(), &encrypted].concat().into())
 }
 
-/// Checks the checksum of a part, which needs no secret, and returns the encrypted rest.
+/// Verifies the checksum of an archive file, which needs no secret, and returns the encrypted data after the checksum.
 pub(crate) fn checked(file: &[u8]) -> Option<&[u8]> {
     let (checksum, encrypted) = file.split_at_checked(CHECKSUM_BYTES)?;
     (checksum == hash(encrypted).as_bytes()).then_some(encrypted)

@@ -1,4 +1,4 @@
-//! Reads the spans from a backup to a restore point, and applies them.
+//! Reads the archived log entries between a backup and a restore point, and applies them.
 
 use super::layout::{self, Position, marks_hash};
 use crate::keys::Keys;
@@ -20,7 +20,7 @@ pub struct Route {
     pub point_ns: i64,
     /// Reasons why the point may not be the one that the operator expects.
     pub warnings: Vec<String>,
-    /// The path and the size of each part, in order.
+    /// The path and the size of each archive file, in order.
     pub(super) parts: Vec<(String, u64)>,
 }
 
@@ -32,7 +32,7 @@ fn decode(path: &str, file: &[u8], keys: &Keys) -> Result<(layout::Index, Vec<By
     layout::decode(path, file, keys).ok_or_else(|| damaged(path, "was altered or renamed"))
 }
 
-/// Fetches parts in order, and checks their checksums.
+/// Fetches archive files in order, and verifies their checksums.
 fn fetch<'a>(store: &'a dyn Store, paths: Vec<&'a str>) -> impl Stream<Item = Result<(&'a str, Bytes), Error>> + Unpin {
     let read = move |path: &'a str| async move {
         let file = store.get(path).await?.ok_or_else(|| damaged(path, "is missing"))?;
@@ -43,7 +43,7 @@ fn fetch<'a>(store: &'a dyn Store, paths: Vec<&'a str>) -> impl Stream<Item = Re
 }
 
 impl Route {
-    /// The size of the backup and of the parts.
+    /// The total size of the backup and the archive files.
     pub fn bytes(&self) -> u64 {
         self.manifest.bytes().saturating_add(self.log_bytes())
     }
@@ -56,8 +56,8 @@ impl Route {
         self.parts.iter().map(|(path, _)| path.as_str())
     }
 
-    /// Checks the checksum of every part, and with `backup` also that it was not altered. Paths in `verified` are
-    /// skipped, and the others are added to it.
+    /// Verifies the checksum of every archive file. If `backup` is given, its keys are also used to check that no file
+    /// was altered. Paths in `verified` are skipped, and the others are added to it.
     pub async fn verify(
         &self,
         store: &dyn Store,
@@ -90,7 +90,8 @@ impl Route {
             for run in index.runs {
                 let at = reached.get_mut(run.group as usize).filter(|at| **at >= run.after);
                 let at = at.ok_or_else(|| damaged(path, "does not continue the entries before it"))?;
-                // A span may begin before the backup, or overlap one that another node wrote.
+                // Skip the entries that are already applied. A file may begin before the backup, or overlap a file that
+                // another node wrote.
                 let mut fresh: Vec<_> = entries.by_ref().take(run.count as usize).collect();
                 fresh.drain(..(*at - run.after).min(run.count) as usize);
                 *at += fresh.len() as u64;

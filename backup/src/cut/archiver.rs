@@ -25,13 +25,14 @@ use wire::ids::{GroupId, Index, NodeId};
 /// The initial limit on how long taking a restore point may pause writes. The limit doubles after each failure, so that
 /// a cluster with slow disks gets restore points too.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
-/// After a failed attempt to take a restore point, the archiver waits this many times the limit of the pause.
+/// After a failed attempt to take a restore point, the archiver waits for the pause limit multiplied by this factor.
 const REST_FACTOR: u32 = 10;
-/// The longest wait before a span is tried again.
+/// The longest wait before the archiver retries a failed write to the store.
 const RETRY_WAIT: Duration = Duration::from_secs(5);
-/// The most points that wait for the store. Later ones are dropped, which only makes a span longer.
+/// The most restore points that may wait to be stored. Further points are dropped, which only lengthens the interval
+/// between two stored points.
 const QUEUE_MAX: usize = 360;
-/// A part ends when its entries reach this size.
+/// An archive file ends when its entries reach this size.
 const PART_BYTES: usize = 8 << 20;
 /// A restore point is taken early when this node retains this many bytes of log for the archive. That is checked once
 /// per [`TICK`].
@@ -40,7 +41,8 @@ const TICK: Duration = Duration::from_secs(1);
 /// An idle cluster stores a restore point this often, to show that archiving still works.
 const IDLE_NS: i64 = 60_000 * MS;
 
-/// Opens the store. It is called for each span, so that it notices new credentials or a disk that is gone.
+/// Opens the store. It is called for each restore point, so that the archiver notices new credentials or a missing
+/// disk.
 pub type OpenStore = Box<dyn Fn() -> BoxFuture<'static, Result<Arc<dyn Store>, Error>> + Send + Sync>;
 
 /// How the archive is doing. The node that archives sends this to all others. Times are nanoseconds since 1970.
@@ -73,18 +75,18 @@ pub struct Archiver {
     state: Mutex<(Report, Vec<u64>)>,
 }
 
-/// The end of the chain that is being written.
+/// The end of the chain (an unbroken series of archived entries) that is being written.
 struct Tip {
     chain: Chain,
     point: Point,
     base: Option<String>,
-    /// The backups that were checked and cannot be the base of this chain.
+    /// The backups that were checked, and on which this chain cannot be replayed.
     unfit: BTreeSet<String>,
 }
 
-/// Why a span was not stored.
+/// Why the entries up to a restore point were not stored.
 enum Failure {
-    /// It may succeed later.
+    /// Another attempt may succeed.
     Retry(String),
     /// The chain cannot be continued.
     Broken(&'static str),
@@ -93,7 +95,7 @@ enum Failure {
 const REBUILT: Failure = Failure::Broken("a group was rebuilt");
 const OTHER_HISTORY: Failure = Failure::Broken("the cluster has lost writes that were archived");
 const DROPPED: Failure = Failure::Broken("the nodes dropped log entries before they could be archived");
-const UNREADABLE: Failure = Failure::Broken("its newest file cannot be read");
+const UNREADABLE: Failure = Failure::Broken("the newest archive file cannot be read");
 const NEW_SECRET: Failure = Failure::Broken("the cluster secret was changed");
 const CLOCK_SET_BACK: Failure = Failure::Broken("the clock was set back");
 
@@ -123,7 +125,7 @@ impl Agent {
 impl Archiver {
     /// `every` is the time between points. Format 5 must be active.
     pub fn new(agent: Agent, every: Duration, open: OpenStore) -> Archiver {
-        // Until the end of the chain is known, the replicas retain all that they have.
+        // Until the archiver knows where the archive ends, the replicas retain their whole logs.
         let state = Mutex::new((agent.archive_report(), vec![0; agent.parts.groups.len()]));
         Archiver { agent, every, open, state }
     }
@@ -194,7 +196,8 @@ impl Archiver {
                             let open = report.gap.take().filter(|gap| gap.to_ns.is_none());
                             report.gap = open.or(Some(Gap { from_ns, to_ns: None, why: why.into() }));
                         });
-                        // The next backup is later than all waiting points, so none of them could be restored.
+                        // Skip to the newest queued point. The archive now needs a new backup, so none of the queued
+                        // points could be restored.
                         point = std::iter::from_fn(|| queue.try_recv().ok()).last().unwrap_or(point);
                     }
                 }
@@ -223,7 +226,7 @@ impl Archiver {
         let tip = match tip {
             Some(tip) if tip.chain.secret != secret => return Err(NEW_SECRET),
             Some(tip) if tip.point.groups.len() != point.groups.len() => return Err(UNREADABLE),
-            // No backup from now on could be the base of a chain that is dated in the future.
+            // If the archive ends in the future, it could not be replayed on any backup that is taken now.
             Some(tip) if tip.point.ns > self.latest_ns() => return Err(CLOCK_SET_BACK),
             Some(tip) => {
                 if self.agent.has(Mutant::StopByClock) {
@@ -274,7 +277,7 @@ impl Archiver {
         } else if pairs().any(|(tip, point)| tip.rebuilds != point.rebuilds) {
             Err(REBUILT)
         } else if is_behind && point.ns < tip.ns.saturating_add(SKEW_NS) {
-            // The node that archived before has stored a later point.
+            // The node that was archiving before this one has already stored a later restore point.
             Ok(false)
         } else if is_behind || pairs().any(differs) {
             Err(OTHER_HISTORY)
@@ -283,7 +286,8 @@ impl Archiver {
         }
     }
 
-    /// Stores the entries between two points, and returns the second with the hashes of its entries.
+    /// Stores the log entries between two restore points. Returns the later point, with the hash of each group's last
+    /// entry filled in.
     async fn store_span(
         &self,
         store: &dyn Store,
@@ -359,8 +363,8 @@ async fn find_tip(store: &dyn Store, catalog: &Catalog, keys: &Keys, latest_ns: 
     Ok(Some(Tip { chain: chain.clone(), point, base: None, unfit: BTreeSet::new() }))
 }
 
-/// Checks that the chain's base backup still exists, or else looks for another. Returns the time of a base backup that
-/// it has just found.
+/// Checks that the chain's base (the backup on which its entries are replayed) still exists, or else looks for another.
+/// If it finds a new base, it returns that backup's time.
 async fn find_base(store: &dyn Store, tip: &mut Tip, latest_ns: i64) -> Result<Option<i64>, Error> {
     let names = read::complete(store).await?;
     tip.base.take_if(|base| !names.contains(base.as_str()));
@@ -370,7 +374,8 @@ async fn find_base(store: &dyn Store, tip: &mut Tip, latest_ns: i64) -> Result<O
             continue;
         }
         match read::manifest(store, &name).await {
-            // A backup that is dated in the future cannot be the base, because the spans stored now would predate it.
+            // A backup that is dated in the future cannot be the base, because the entries that are archived now would
+            // predate it.
             Ok(manifest) if manifest.taken_ns > latest_ns => {}
             Ok(manifest) if tip.chain.base(&manifest).is_some() => {
                 tip.base = Some(name);

@@ -151,7 +151,8 @@ impl Agent {
         Ok(ResumeResponse { was_paused: self.record(Change::Resume, deadline).await? })
     }
 
-    /// Applies `change` to the cluster's metadata, and returns whether the cluster was paused before.
+    /// Applies `change` to the cluster's metadata. Returns whether the cluster was paused before the change, as a
+    /// restored cluster is until it is resumed.
     pub(super) async fn record(&self, change: Change, deadline: Instant) -> Result<bool, Error> {
         let attempt = || async {
             let leader = self.leaders(&[GroupId::META]).await?.into_keys().next().unwrap_or(self.parts.me);

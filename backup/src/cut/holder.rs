@@ -26,20 +26,20 @@ use wire::ids::{GroupId, Index, ReplicaId};
 
 /// A cut (a backup's snapshot) that nobody reads is released after this long, because it keeps deleted rows on disk.
 const IDLE_MAX: Duration = Duration::from_secs(120);
-/// How often a node whose groups are being read reminds the other nodes to keep their parts of the cut.
+/// How often a node whose groups are being read reminds the other nodes to keep their parts of the snapshot.
 const KEEP_EVERY: Duration = Duration::from_secs(20);
-/// The most cuts that one node holds. Beyond this limit, a new cut replaces the least recently used one.
+/// The most backup snapshots that one node holds. Beyond this limit, a new one replaces the least recently used one.
 const CUTS_MAX: usize = 4;
 
-/// The cuts on this node, each with the time of its last use.
+/// The backup snapshots on this node, each with the time of its last use.
 pub(super) type Cuts = BTreeMap<String, (Instant, Arc<HeldCut>)>;
 
 pub(super) struct HeldCut {
     keys: Arc<Keys>,
     groups: BTreeMap<GroupId, Pinned>,
-    /// Dropping the sender ends the pause.
+    /// Dropping the sender lets the paused groups accept writes again.
     pause: Mutex<Option<oneshot::Sender<()>>>,
-    /// When the other nodes were last reminded to keep their parts of the cut.
+    /// When the other nodes were last reminded to keep their parts of the snapshot.
     reminded: Mutex<Instant>,
 }
 
@@ -49,9 +49,9 @@ struct Pinned {
     reader: tokio::sync::Mutex<Reader>,
 }
 
-/// The position in a group's chunks.
+/// How far a group's chunks have been read.
 struct Reader {
-    /// The view and the key at which the next chunk begins, until the last chunk has been read.
+    /// The group's snapshot and the key at which the next chunk begins. It is `None` once the last chunk has been read.
     rest: Option<(Snapshot, Bytes)>,
     count: u64,
     latest: BackupChunk,
@@ -221,8 +221,8 @@ impl Reader {
     }
 }
 
-/// Closes the gates, and waits for the proposals that have passed them. The gates open when the result is dropped, or
-/// after `limit`.
+/// Pauses writes by closing the gates, and waits for the proposals in flight to finish. The gates open when the result
+/// is dropped, or after `limit`.
 pub(super) async fn pause(gates: Vec<Arc<Gate>>, limit: Duration) -> Result<oneshot::Sender<()>, Error> {
     let closed: Option<Vec<_>> = gates.iter().map(Gate::close).collect();
     let closed = closed.ok_or_else(|| NO_CUT.refuse("another backup is taking its snapshot"))?;

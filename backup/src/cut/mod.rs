@@ -7,10 +7,10 @@
 //! Take any moment between the two steps. Each pinned entry had been committed by then, and step 2 shows that no later
 //! one had. The views are therefore the state of the whole cluster at that moment, including the messages in outboxes.
 //!
-//! The argument uses no clock, and does not care who leads. To make it likely that step 2 succeeds, the views are taken
-//! on the leaders, and those hold back new proposals in a [`Gate`] meanwhile. If anything moves, the cut is discarded.
+//! This proof depends on no clock and on no particular leader. To make step 2 likely to succeed, the views are taken
+//! on the leaders, which hold back new proposals in a [`Gate`] meanwhile. If an index has moved, the cut is discarded.
 //!
-//! The [`Archiver`] takes cuts without rows in the same way, as restore points.
+//! The [`Archiver`] takes restore points in the same way, but keeps only the log positions and no rows.
 
 mod archiver;
 mod coordinator;
@@ -90,13 +90,13 @@ pub enum Mutant {
     StopByClock,
     /// A replica hands entries to the archive that it does not know to be committed.
     ArchiveUncommitted,
-    /// The archive continues its chain although entries were dropped before they were archived.
+    /// The archive records no gap although entries were dropped before they were archived.
     AcceptGap,
-    /// The archive continues its chain although a group was rebuilt.
+    /// The archive records no gap although a group was rebuilt.
     ChainAcrossRebuild,
 }
 
-/// The part of a node that takes part in backups. Clones share the state.
+/// The component of a node that takes part in backups. Clones share the state.
 #[derive(Clone)]
 pub struct Agent {
     parts: Arc<Parts>,
@@ -110,7 +110,7 @@ pub struct Agent {
 pub(crate) enum PeerRequest {
     /// Returns the groups that the node leads.
     Led,
-    /// Pauses and pins these groups, and returns the estimated size of each.
+    /// Pauses writes to these groups, pins a snapshot of each, and returns their estimated sizes.
     Pin {
         cut: String,
         secret: KeyId,
@@ -122,8 +122,8 @@ pub(crate) enum PeerRequest {
     /// Asks the node to keep its part of the snapshot, because another node's part is still being read.
     Keep(String),
     Release(String),
-    /// Changes the cluster's metadata, on the meta leader. Returns whether the cluster was paused before, and the
-    /// metadata's new version.
+    /// Changes the cluster's metadata, on the meta leader. Returns whether the cluster was still paused after a
+    /// restore, and the metadata's new version.
     Record(Change),
     /// Pauses these groups and notes their applied indexes, for a restore point. Format 5 introduced this request and
     /// the following ones.

@@ -20,7 +20,7 @@ use wire::ids::{GroupId, Index, NodeId, ReplicaId};
 
 /// How long a node gets to send entries, before the next replica is asked.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(3);
-/// The most bytes of entries in one reply, unless it has only one.
+/// The most bytes of entries in one reply. A reply with a single entry may be larger.
 const REPLY_BYTES_MAX: usize = 2 << 20;
 
 /// The committed index of every group at one moment.
@@ -30,11 +30,11 @@ pub(super) struct Point {
     pub groups: Vec<Position>,
 }
 
-/// This node's part of the point that is being taken.
+/// This node's part of the restore point that is being taken.
 pub(super) struct PinnedPoint {
     pub id: String,
     pub groups: Vec<(GroupId, ReplicaId, Index)>,
-    /// Dropping it ends the pause.
+    /// Dropping the sender lets the paused groups accept writes again.
     pub pause: oneshot::Sender<()>,
 }
 
@@ -102,7 +102,7 @@ impl Agent {
         join_all(reads).await.into_iter().flatten().map(|slice| slice.held_bytes).sum()
     }
 
-    /// Answers from this node's replica. `None` means that it will never have the entries.
+    /// Returns the requested entries from this node's replica, or `None` if that replica will never have them.
     pub(super) async fn entries(&self, request: EntriesRequest) -> Result<Option<Entries>, Error> {
         let EntriesRequest { group, after, to, rebuilds } = request;
         let not_yet = || NO_CUT.refuse(format!("{} does not have the entries of group {} yet", self.parts.me, group.0));
@@ -130,8 +130,8 @@ impl Agent {
         Ok(Some(Entries { previous, count, packed: wire::Bytes(packed), last }))
     }
 
-    /// Asks the group's replicas in turn: this node's, then that of `source`, which remembers the last node that
-    /// answered. `None` means that the entries are lost.
+    /// Requests entries from the group's replicas, one after another. This node is asked first, and then `source`,
+    /// which is updated to the last other node that answered. `None` means that the entries are lost.
     pub(super) async fn fetch(&self, request: EntriesRequest, source: &mut NodeId) -> Result<Option<Entries>, Error> {
         let mut nodes: Vec<_> = self.meta().topology.of(request.group).map(|placed| placed.node).collect();
         nodes.sort_by_key(|node| (*node != self.parts.me, *node != *source));
@@ -149,7 +149,7 @@ impl Agent {
         failure
     }
 
-    /// The mutant `StopByClock`: each group ends at its last entry that is dated before the point.
+    /// Implements the deliberate bug `StopByClock`: each group ends at its last entry that is dated before the point.
     pub(super) async fn stop_by_clock(&self, from: &Point, point: &mut Point) {
         for (group, (from, to)) in (0..).zip(from.groups.iter().zip(&mut point.groups)) {
             let request =

@@ -24,7 +24,7 @@ pub struct File {
     pub modified_ns: i64,
 }
 
-/// A set of files. It is displayed as its location.
+/// A directory or bucket that holds backup files. Its `Display` output is its location.
 #[async_trait::async_trait]
 pub trait Store: std::fmt::Display + Send + Sync {
     /// Writes a file atomically. It is durable when this returns.

@@ -32,13 +32,14 @@ fn add_backup(store: &Memory, name: &str, second: u64) {
     store.files().insert(format!("{MANIFESTS}/{name}"), manifest.encode().into());
 }
 
-/// Returns the path of a part of the span that ends at `to`, in the chain that began at `start`.
+/// Returns the path of an archive file for the restore point at `to`, in an archive that is unbroken since `start`.
 fn part(start: u64, to: u64, number: u64, is_last: bool) -> String {
     let chain = Chain { cluster: "c1".into(), start_ns: start as i64 * SECOND, start: at(start), secret: "s1".into() };
     chain.path(&Span { from: start.max(to - 10), to, point_ns: to as i64 * SECOND, id: 7 }, number, is_last)
 }
 
-/// Two chains with a point every ten seconds, and a gap between them.
+/// Returns an archive with two unbroken periods and a gap between them. Each period has a restore point every ten
+/// seconds.
 fn archive() -> Memory {
     let store = Memory::default();
     for (start, end) in [(100, 200), (500, 550)] {
@@ -53,7 +54,7 @@ async fn ranges(store: &Memory) -> Vec<(i64, i64)> {
     ranges.iter().map(|range| (range.start_ns() / SECOND, range.end_ns() / SECOND)).collect()
 }
 
-/// Returns the base, the point and the warnings, or the error.
+/// Returns the chosen backup, the restore point and the warnings as one string, or else the error.
 async fn chosen(store: &Memory, name: Option<&str>, second: Option<i64>) -> String {
     let wanted = Wanted { name: name.map(Into::into), cluster: String::new(), at_ns: second.map(|at| at * SECOND) };
     match choose(store, &wanted, NOW).await {
@@ -63,7 +64,7 @@ async fn chosen(store: &Memory, name: Option<&str>, second: Option<i64>) -> Stri
 }
 
 #[tokio::test]
-async fn the_last_point_at_or_before_a_time_is_chosen() {
+async fn the_last_restore_point_at_or_before_the_requested_time_is_chosen() {
     let store = archive();
     assert_eq!(ranges(&store).await, [(105, 200), (505, 550)]);
     for (name, second, expected) in [
@@ -102,7 +103,7 @@ async fn a_missing_archive_file_ends_the_restorable_range_and_causes_a_warning()
 }
 
 #[tokio::test]
-async fn a_lost_span_is_damage_but_a_gap_or_a_span_that_is_being_written_is_not() {
+async fn a_lost_archive_file_is_damage_but_a_gap_or_an_unfinished_write_is_not() {
     let store = archive();
     let check = async |catalog: &Catalog, name: &str, until_ns: i64| {
         let backup = read::manifest(&store, name).await.unwrap();
@@ -117,7 +118,7 @@ async fn a_lost_span_is_damage_but_a_gap_or_a_span_that_is_being_written_is_not(
     for (name, until_ns) in [("a", NOW), ("d", NOW), ("c-gap", 520 * SECOND)] {
         assert_eq!(check(&catalog, name, until_ns).await, Ok(()), "{name}");
     }
-    // The listing has missed a span that was stored while it ran.
+    // A file that was stored during the listing, and is therefore missing from `catalog`, does not count as lost.
     store.files().insert(part(500, 530, 0, true), "part".into());
     assert_eq!(check(&catalog, "c-gap", NOW).await, Ok(()));
 }

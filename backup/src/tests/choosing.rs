@@ -28,7 +28,7 @@ async fn store_with(backups: &[(&str, &str, i64)]) -> Memory {
 }
 
 #[tokio::test]
-async fn one_of_several_clusters_must_be_named() {
+async fn a_cluster_must_be_chosen_if_the_store_holds_backups_of_several() {
     let store = store_with(&[("1", "aa11", 1), ("2", "aa11", 2), ("3", "aa22", 3)]).await;
     let newest = |cluster| read::newest(&store, cluster, 9 * HOUR_NS);
     for ambiguous in ["", "aa"] {
@@ -40,7 +40,7 @@ async fn one_of_several_clusters_must_be_named() {
 }
 
 #[tokio::test]
-async fn a_backup_from_the_future_is_not_chosen_and_displaces_no_other() {
+async fn a_backup_dated_in_the_future_does_not_count_as_the_newest() {
     let store = store_with(&[("1", "a", 1), ("2", "a", 2), ("9", "a", 9)]).await;
     assert!(matches!(read::newest(&store, "", 3 * HOUR_NS).await, Err(Error::Future(name)) if name == "9"));
     let options = Options { keep: NonZeroUsize::MIN, cluster: None, incomplete: false, now_ns: 3 * HOUR_NS };

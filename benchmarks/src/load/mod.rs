@@ -70,7 +70,7 @@ pub async fn round<W: Writer + 'static>(writers: Vec<W>, load: Load, pids: &[u32
     let owed = try_join_all(done.iter_mut().map(|(worker, ..)| worker.check())).await?;
     for wallet in 0..WALLETS {
         let missing: i64 = owed.iter().map(|owed| owed[wallet]).sum();
-        ensure!(missing == 0, "LOST: wallet or item {wallet} lacks {missing} of what was acknowledged");
+        ensure!(missing == 0, "LOST: wallet or item {wallet} is {missing} below its acknowledged total");
     }
     let answered = done.iter().map(|(.., answered)| answered).sum();
     summary(done.into_iter().flat_map(|(_, seen, _)| seen).collect(), answered, load.length, before, after)

@@ -141,8 +141,9 @@ impl<W: Writer> Worker<W> {
         }
     }
 
-    /// Runs after all workers have stopped. It reads back a sample of this worker's writes and returns its difference
-    /// for each wallet. The differences of all workers must add up to 0.
+    /// Runs after all workers have stopped. It reads back a sample of this worker's writes. For each wallet, it returns
+    /// the change that was acknowledged to this worker minus the change that this worker read back. The sum over all
+    /// workers must be 0.
     pub async fn check(&mut self) -> Result<Vec<i64>> {
         if let Work::Set { .. } = self.work {
             for (key, value) in self.expected.sample(READ_BACK.div_ceil(self.expected.writers()), &mut self.random) {

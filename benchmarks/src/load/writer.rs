@@ -46,7 +46,7 @@ pub trait Writer {
         bail!("this store has no records")
     }
 
-    /// Adds to a counter that is an actor, and returns its new count.
+    /// Adds `amount` to a counter actor, and returns its new count.
     async fn count(&mut self, _counter: &str, _amount: i64) -> Result<i64> {
         bail!("this store has no actors")
     }

@@ -87,7 +87,7 @@ fn said(output: Output) -> Result<String> {
 
 fn sum(csv: &str) -> Result<f64> {
     // Without permission to profile the kernel, perf counts only in user mode, where no context switches occur.
-    ensure!(!csv.contains("context-switches:u"), "kernel.perf_event_paranoid hides the kernel");
+    ensure!(!csv.contains("context-switches:u"), "kernel.perf_event_paranoid forbids profiling the kernel");
     let counts = csv.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once(','));
     counts.map(|(count, _)| count.parse::<f64>().with_context(|| format!("perf: {count}"))).sum()
 }

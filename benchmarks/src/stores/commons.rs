@@ -13,8 +13,8 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// The quota of calls in flight on a node for the benchmark's account. With it, the node admits 256 of the account's
-/// calls at a time.
+/// The benchmark account's quota of calls in flight on a node. The node derives the account's admission window from
+/// this quota, and so admits 256 of its calls at a time.
 const IN_FLIGHT: u32 = 4096;
 
 pub struct Commons {
@@ -164,7 +164,7 @@ impl Commons {
         .await
     }
 
-    /// Fails if a compaction is due or the nodes are busy. Idle nodes show that no compaction is running.
+    /// Fails if a compaction is due, or if the nodes use enough CPU that one may still be running.
     pub async fn ensure_compacted(&self) -> Result<()> {
         let (before, length) = (CpuTime::together(&self.pids()), Duration::from_millis(500));
         load::wait(length).await;

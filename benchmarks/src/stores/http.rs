@@ -1,4 +1,5 @@
-//! A minimal HTTP/1.1 client for Commons. It keeps its connection open, and sends an `Idempotency-Key` only where asked.
+//! A minimal HTTP/1.1 client for Commons. It keeps its connection open, and sends an `Idempotency-Key` only if the
+//! caller supplies one.
 
 use super::exchange::{Exchange, find};
 use crate::load::Writer;

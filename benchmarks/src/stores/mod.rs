@@ -45,7 +45,7 @@ pub enum Kind {
     Scripts,
     /// Actors on one Rust worker, over HTTP.
     Worker,
-    /// The same on this many workers, each capped to a share of a core.
+    /// Actors on this many Rust workers, each capped to a share of a core.
     CappedWorkers(usize),
     Restate,
     /// Redis with a connection for each worker.

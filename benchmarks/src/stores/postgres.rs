@@ -137,7 +137,7 @@ impl Writer for Session {
     }
 
     async fn transfer(&mut self, from: &str, to: &str) -> Result<()> {
-        // Rows are locked in one order, or transfers would deadlock.
+        // Always lock the two rows in the same order, or concurrent transfers would deadlock.
         let (first, second, gain) = if from < to { (from, to, -1) } else { (to, from, 1) };
         let (remember, change) = match &mut self.last_request {
             Some((session, number)) => {

@@ -34,7 +34,8 @@ pub async fn sign_up(commons: &Commons) -> Result<(String, String)> {
 }
 
 impl Records {
-    /// Unless `is_end_user`, the calls have an ordinary token, and their queries name the owner.
+    /// Starts a node and fills the table. If `is_end_user` is false, the calls use an ordinary token, and their queries
+    /// filter by owner.
     pub async fn start(bench: &Bench, binary: &Path, is_end_user: bool) -> Result<Records> {
         let commons = Commons::start(bench, binary, 1).await?;
         let ((owner, access_token), records) = (sign_up(&commons).await?, bench.args.keys.min(RECORDS_MAX));
@@ -115,7 +116,7 @@ impl Writer for RecordWriter {
                 (json!({"table": self.table, "query": query, "orderBy": "score"}), PAGE)
             }
         };
-        // Counting the owner's id checks the reply with less CPU time than parsing it would take.
+        // Check the reply by counting the occurrences of the owner's id, which takes less CPU time than parsing it.
         let reply = std::str::from_utf8(self.http.post(format_args!("/v1/db/Read"), format_args!("{request}")).await?)?;
         ensure!(reply.matches(&self.owner).count() == expected, "db.Read answered {reply}");
         Ok(())

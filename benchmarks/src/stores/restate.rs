@@ -34,7 +34,8 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
 pub struct Restate {
     process: Process,
-    /// The server's directory. A socket's path must be short, so it is reached through this descriptor.
+    /// The server's directory. The server's socket is opened through this file descriptor, because the path of a Unix
+    /// socket must be short.
     folder: File,
 }
 

@@ -61,7 +61,8 @@ impl<C: Class> ActorRef<C> {
         self.post("Send", message).await.map(drop)
     }
 
-    /// Follows the events after the one with this id. `Some(0)` gives all that are kept, and `None` only new ones.
+    /// Subscribes to the actor's events after the event id `after`. `Some(0)` delivers all retained events, and `None`
+    /// only new ones.
     pub async fn watch(&self, after: Option<u64>) -> Result<Updates, Error> {
         let request = json!({"class": C::NAME, "key": self.key, "after": after});
         let items = Some(self.client.stream_json("actor", "Watch", &request).await?);

@@ -46,7 +46,7 @@ pub struct User {
     pub email: String,
     /// Whether the address is verified.
     pub verified: bool,
-    /// The address in lower case if the user has proved that it is theirs. Grant access by this field.
+    /// The address in lower case, if the user has proved that it is theirs. Use this field for access checks.
     pub proved_email: String,
 }
 

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use std::fmt;
 
-/// A longer text could exceed the limit of `actor.Commit`.
+/// The longest error detail. A longer one could exceed the limit of `actor.Commit`.
 const DETAIL_CHARS_MAX: usize = 1000;
 
 /// The error with which a message fails, so that it has no effect. The operator `?` turns any error into a failure with
@@ -21,7 +21,8 @@ impl Failure {
         Failure { code: 400, reason: reason.into(), detail: shorten(detail) }
     }
 
-    /// Gives a refusal the status 403, 404, 409 or 422. Any other status but 400 makes it an exception.
+    /// Sets the HTTP status of a refusal to 400, 403, 404, 409 or 422. Any other status turns the refusal into a
+    /// [`Failure::exception`].
     pub fn status(self, code: u16) -> Failure {
         match code {
             400 | 403 | 404 | 409 | 422 => Failure { code, ..self },

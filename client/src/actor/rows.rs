@@ -23,9 +23,9 @@ pub struct Rows {
     pub(super) key: String,
     /// The writes of the current message. Null is a deleted row.
     pub(super) written: BTreeMap<String, Value>,
-    /// The writes of the turn's earlier messages.
+    /// The writes of earlier messages that will be committed together with the current one.
     pub(super) earlier: BTreeMap<String, Value>,
-    /// The error of a read. It is not the message's fault, so the message is handled again later.
+    /// The error of a failed read. The message did not cause it, so the message is handled again later.
     pub(super) interruption: Option<Error>,
 }
 

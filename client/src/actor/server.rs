@@ -20,7 +20,7 @@ const TAKE_MAX: usize = 8;
 const TAKE_WAIT: Duration = Duration::from_secs(3);
 const CALL_DEADLINE: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
-/// Another copy of the program is registering the class at the same moment.
+/// The error that means that another copy of the program is registering the class at the same moment.
 const BUSY: Reason = Reason::conflict("busy");
 
 /// A worker for the class `A`. Await it to run it.
@@ -53,8 +53,8 @@ impl Client {
 }
 
 impl<A: Actor> Server<A> {
-    /// Sets how many actors this worker runs at once. The default is 32. If the methods mostly compute, use about the
-    /// number of cores, so that no turn waits here while another worker is idle.
+    /// Sets how many actors this worker runs at once. The default is 32. If the methods are CPU-bound, use about the
+    /// number of cores, so that no message waits here while another worker is idle.
     pub fn concurrency(self, actors: usize) -> Server<A> {
         Server { concurrency: actors.max(1), ..self }
     }
@@ -114,7 +114,7 @@ impl<A: Actor> Runner<A> {
         call_until(&self.client, "Deploy", &request, None).await.map(drop)
     }
 
-    /// Keeps up to `slots` turns running.
+    /// Fetches turns (batches of one actor's messages) and runs up to `slots` of them at a time.
     async fn take_turns(self: Arc<Self>, slots: usize) -> Result<(), Error> {
         let mut running = JoinSet::new();
         while !self.is_stopping.load(Ordering::Relaxed) {
@@ -149,14 +149,14 @@ impl<A: Actor> Runner<A> {
         let fields = ran.unwrap_or_else(|_| turn::crash(format_args!("the turn took more than {:?}", self.timeout)));
         let message = turn::only_message(&fields);
         let committed = match self.commit(&key, &revision, fields, deadline).await {
-            // The state or an effect is invalid or too large.
+            // The commit was rejected because the state or an effect is invalid or too large.
             Err(error) if !may_pass(&error) => {
                 self.commit(&key, &revision, turn::after_refusal(message, &error), deadline).await
             }
             committed => committed,
         };
         if let Err(error) = committed {
-            tracing::warn!(class = A::NAME, key, %error, "cannot commit a turn, so it will run again");
+            tracing::warn!(class = A::NAME, key, %error, "cannot commit a batch of messages; it will run again");
         }
     }
 

@@ -1,4 +1,4 @@
-//! Runs turns against stored rows in memory.
+//! Tests that run batches of an actor's messages against rows in memory.
 
 use super::rows::Reader;
 use super::*;
@@ -153,7 +153,7 @@ async fn a_failed_message_or_a_watch_request_changes_no_state_and_has_no_effects
 }
 
 #[tokio::test]
-async fn a_watch_that_returns_false_keeps_the_user_out() {
+async fn a_watch_handler_that_returns_false_denies_access() {
     #[derive(Default, Serialize, Deserialize)]
     struct Room;
     #[derive(Deserialize)]
@@ -195,14 +195,14 @@ async fn a_listing_sees_the_writes_of_earlier_messages() {
 }
 
 #[tokio::test]
-async fn a_failed_read_leaves_its_message_for_a_later_turn_even_if_the_method_ignores_it() {
+async fn a_message_is_retried_after_a_failed_read_even_if_the_method_ignores_the_error() {
     let commit = run(Value::Null, 0, &[step(""), step("read"), step("")]).await;
     assert_eq!((commit["outcomes"].as_array().unwrap().len(), &commit["state"]["count"]), (1, &json!(1.0)));
     assert!(run(Value::Null, 0, &[step("read")]).await["crash"].is_string());
 }
 
 #[tokio::test]
-async fn a_message_beyond_a_limit_fails_alone_instead_of_crashing() {
+async fn a_single_message_that_exceeds_a_limit_fails_instead_of_being_retried() {
     let too_long = Error::Answered(wire::error::reasons::BAD_FIELD.refuse("outcomes[0].result: too long"));
     let one = turn::only_message(&run(Value::Null, 0, &[step("")]).await);
     let error = json!({"code": 500, "reason": "limit_exceeded", "detail": "result: too long"});

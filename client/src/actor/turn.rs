@@ -77,7 +77,7 @@ pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Read
     json!({"state": state, "state_version": state_version, "outcomes": outcomes})
 }
 
-/// Returns the fields of a commit that reports a turn without outcomes.
+/// Returns the fields for `actor.Commit` which report that the whole batch of messages failed.
 pub(super) fn crash(why: impl std::fmt::Display) -> Value {
     json!({"crash": shorten(why)})
 }
@@ -87,8 +87,9 @@ pub(super) fn only_message(commit: &Value) -> Option<Value> {
     commit["outcomes"].as_array().filter(|outcomes| outcomes.len() == 1).map(|outcomes| outcomes[0]["id"].clone())
 }
 
-/// Returns the fields of the commit that replaces a refused one. A single message that broke a limit fails. Otherwise
-/// the turn crashes, and its messages are run again with a turn each.
+/// Returns the fields to commit after the cluster has rejected a commit. If the batch had a single message and it
+/// exceeded a limit, that message fails. Otherwise the batch is reported as crashed, and its messages are run again one
+/// at a time.
 pub(super) fn after_refusal(message: Option<Value>, error: &Error) -> Value {
     match (message, error.answer()) {
         (Some(id), Some(answer)) if matches!(answer.code, 400 | 413) => {

@@ -136,7 +136,7 @@ impl Driver {
         }
     }
 
-    /// Handles a cancellation or a credit. Returns false if the connection is dead.
+    /// Handles a cancellation or a grant of flow-control credit. Returns false if the connection is dead.
     fn handle_control(&mut self, control: Control) -> bool {
         match control {
             Control::Cancel(stream) => {

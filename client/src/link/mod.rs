@@ -65,8 +65,8 @@ enum Control {
 /// The handle through which callers use a connection.
 pub struct Link {
     outgoing: mpsc::Sender<Outgoing>,
-    /// Cancellations and credits. They have their own channel so that they never wait for queued calls. It is unbounded
-    /// because each call sends only a few small messages.
+    /// The channel for cancellations and flow-control credits. It is separate so that they never wait for queued calls.
+    /// It is unbounded because each call sends only a few small messages.
     control: mpsc::UnboundedSender<Control>,
     next: AtomicU64,
     /// The request types for which this node has a different schema. They are sent as JSON.

@@ -25,7 +25,8 @@ impl ArchiveHold {
         ArchiveHold { after: after.0, until: now + HOLD_MAX }
     }
 
-    /// A log that is longer than usual when its replica opens may have been held before the restart.
+    /// Returns a temporary hold for a replica that opens with an unusually long log, because the archive may have been
+    /// retaining that log before the restart.
     pub(super) fn at_start(log_bytes: usize, now: Duration, settings: &Settings) -> Option<ArchiveHold> {
         let is_held = log_bytes > settings.window_bytes_max && !settings.archive_start_hold.is_zero();
         is_held.then(|| ArchiveHold { after: 0, until: now + settings.archive_start_hold })
@@ -39,7 +40,7 @@ impl Replica {
         LogSlice { replica, first, entries, applied, held_bytes }
     }
 
-    /// The memory that the hold costs, beyond what the log may use anyway.
+    /// The memory that is retained for the archive, beyond the log's normal limit.
     fn archive_bytes(&self, settings: &Settings) -> usize {
         self.archive_hold.map_or(0, |_| self.node.store().bytes().saturating_sub(settings.window_bytes_max))
     }
@@ -49,7 +50,7 @@ impl Replica {
     }
 }
 
-/// Ends the most expensive hold if all holds of the node together exceed their limit.
+/// If the node retains too much log for the archive, stops retaining it on the replica that retains the most.
 pub(super) fn limit_holds<'a>(replicas: impl Iterator<Item = &'a mut Replica>, settings: &Settings) {
     let mut total = 0;
     let costs = replicas.map(|replica| (replica.archive_bytes(settings), replica));

@@ -25,7 +25,7 @@ pub(super) struct Commits {
 }
 
 impl Commits {
-    /// Records the replica's state. The core calls this after each turn of the replica.
+    /// Records the replica's state. The core calls this each time it has run the replica's ready loop.
     pub(super) fn note(&mut self, replica: &Replica, now: Duration) {
         let (raft, group) = (&replica.node.raft, replica.group);
         if raft.state != StateRole::Leader || raft.prs().iter().len() == 1 {

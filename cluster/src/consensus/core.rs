@@ -1,4 +1,5 @@
-//! [`Core`] holds all replicas of a node. Each turn takes a batch of inputs and produces a list of effects.
+//! [`Core`] holds all replicas of a node. Each call of [`Core::turn`] takes a batch of inputs and produces a list of
+//! effects.
 
 use super::archive::{self, ArchiveHold};
 use super::commits::Commits;
@@ -43,11 +44,11 @@ pub struct Core {
     /// The log batches in flight, in order.
     batches: BTreeMap<BatchId, Vec<BatchMember>>,
     next_batch: BatchId,
-    /// Destroyed replicas whose logs this turn's batch will delete.
+    /// Destroyed replicas whose logs the next log batch will delete.
     destroyed: Vec<ReplicaId>,
     next_tick: Duration,
-    /// The limit on the total size of the in-memory logs applies only from this time, so that the archive can first
-    /// renew its holds on log entries after a restart.
+    /// The limit on the total size of the in-memory logs applies only from this time. After a restart, this gives the
+    /// log archive time to ask again for its entries to be retained.
     limit_windows_from: Duration,
     rolled_back: Option<Damage>,
     /// When the node's lease ends, if it needs one. A node takes part in consensus only while it has a lease (P29).
@@ -66,8 +67,8 @@ impl ReplicaEntry {
 }
 
 impl Core {
-    /// Opens all replicas of the node. An inconsistent seed is an error that names the replica. The caller must then
-    /// open that replica as [`LogHealth::Damaged`] or refuse to start (P17).
+    /// Opens all replicas of the node from their stored data (`seeds`). If a replica's data is inconsistent, the error
+    /// names the replica. The caller must then open that replica as [`LogHealth::Damaged`] or refuse to start (P17).
     pub fn open(settings: Settings, seeds: Vec<ReplicaSeed>, now: Duration) -> Result<Core, Damage> {
         let mut core = Core {
             next_tick: now + settings.tick,
@@ -94,7 +95,8 @@ impl Core {
         self.destroyed.push(replica);
     }
 
-    /// Runs one turn. The caller must read `now` after it has collected `inputs` (Raft §1.1).
+    /// Handles a batch of inputs, and adds the resulting effects to `out`. The caller must read `now` after it has
+    /// collected `inputs` (Raft §1.1).
     pub fn turn(&mut self, inputs: Vec<Input>, now: Duration, out: &mut Vec<Effect>) {
         self.check_lease(now);
         for input in inputs {
@@ -129,7 +131,7 @@ impl Core {
         self.next_tick
     }
 
-    /// Returns when a turn is needed even without input, which is at the next tick or earlier.
+    /// Returns when [`Core::turn`] must be called even without input, which is at the next tick or earlier.
     pub fn next_turn(&self) -> Duration {
         self.commits.due().map_or(self.next_tick, |due| due.min(self.next_tick))
     }
@@ -205,7 +207,7 @@ impl Core {
         }
     }
 
-    /// Returns the group's replica, and marks it so that this turn runs its ready loop.
+    /// Returns the group's replica, and marks it so that the current call of [`Core::turn`] runs its ready loop.
     fn touch(&mut self, group: GroupId) -> Option<&mut Replica> {
         match self.groups.get_mut(&group)? {
             ReplicaEntry::Live(replica) => {
@@ -319,8 +321,8 @@ impl Core {
         }
     }
 
-    /// Raft §1.3: missed ticks are dropped (`next = now + tick`, never `next += tick`), so one turn never runs two
-    /// ticks.
+    /// Raft §1.3: missed ticks are dropped (`next = now + tick`, never `next += tick`), so one call of [`Core::turn`]
+    /// never runs two ticks.
     fn tick(&mut self, now: Duration, out: &mut Vec<Effect>) {
         if now < self.next_tick {
             return;
@@ -343,7 +345,8 @@ impl Core {
         }
     }
 
-    /// Handles synced batches in queue order: first the hard state, then the readies, then their messages (Raft §1.6).
+    /// Handles synced log batches in queue order. For each, it records the hard state as durable, reports each `Ready`
+    /// as persisted, and then sends its messages (Raft §1.6).
     fn synced(&mut self, id: BatchId, now: Duration, out: &mut Vec<Effect>) {
         let later = self.batches.split_off(&BatchId(id.0 + 1));
         for (batch, members) in std::mem::replace(&mut self.batches, later) {
@@ -358,7 +361,7 @@ impl Core {
         }
     }
 
-    /// Combines all writes of this turn into one batch.
+    /// Combines the pending log writes of all replicas into one batch.
     fn append(&mut self, touched: &BTreeSet<GroupId>, out: &mut Vec<Effect>) {
         let mut batch = LogBatch::default();
         let mut members = Vec::new();

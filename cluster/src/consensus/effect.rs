@@ -26,12 +26,12 @@ pub enum Sync {
 pub enum Effect {
     /// Send a message to the node that holds replica `to`. The message may be lost.
     Send { group: GroupId, to: ReplicaId, bytes: Bytes },
-    /// Write a batch to the log. A turn produces at most one, for all replicas together.
+    /// Write a batch to the log. Each call of [`super::Core::turn`] produces at most one, for all replicas together.
     Append { id: BatchId, batch: LogBatch, sync: Sync },
     /// Apply these entries in order. They are committed and on this node's disk.
     Apply { group: GroupId, entries: Vec<Committed> },
-    /// Make a staged generation of rows the live one, with position `applied` and membership `conf`. Then sync, and
-    /// delete the old generation.
+    /// Switch the replica to the rows of a received snapshot, which are stored as `generation`, with position `applied`
+    /// and membership `conf`. Then sync, and delete the old rows.
     Flip { group: GroupId, replica: ReplicaId, generation: Generation, applied: Start, conf: Conf },
     /// Delete the rows of a staged snapshot that arrived too late or is a duplicate.
     Discard { group: GroupId, generation: Generation },
@@ -55,7 +55,8 @@ pub struct Committed {
     pub index: Index,
     pub term: Term,
     pub what: EntryPayload,
-    /// The ticket of the proposal, if this process proposed the entry. It is answered when `Applied` covers the entry.
+    /// The ticket of the proposal, if this process proposed the entry. It is answered once the driver reports the entry
+    /// as applied.
     pub ticket: Option<Ticket>,
 }
 

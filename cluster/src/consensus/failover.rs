@@ -15,7 +15,8 @@ use wire::ids::ReplicaId;
 /// Voters campaign one after another, this many ticks apart. Nodes tick at different moments, so one tick would not
 /// keep them apart.
 const TURN_TICKS: usize = 2;
-/// The most early campaigns of a replica until it has a leader again. After that only its election timeout applies.
+/// The most early campaigns (those that do not wait for the election timeout) that a replica starts before it has a
+/// leader again. After that only its election timeout applies.
 const CAMPAIGNS_MAX: u32 = 6;
 
 /// What a node knows after it has failed to connect to a peer.
@@ -36,11 +37,11 @@ impl FailedDial {
     }
 }
 
-/// A replica's early campaigns.
+/// The state of a replica's early campaigns, which are elections that do not wait for the election timeout.
 #[derive(Default)]
 pub(super) struct Failover {
     next: Option<NextCampaign>,
-    /// How many there have been since the replica last had a leader.
+    /// The number of early campaigns since the replica last had a leader.
     campaigns: u32,
 }
 
@@ -57,7 +58,7 @@ impl Replica {
     pub(super) fn peer_down(&mut self, peer: ReplicaId, settings: &Settings) {
         let mutants = settings.mutants;
         let is_leader = self.leader() == Some(peer) || mutants.has(Mutant::ForgetAnyLeader);
-        // P25: a lease relies on every voter's waiting for the whole election timeout.
+        // P25: a lease is safe only if every voter waits for the whole election timeout.
         let has_leases = settings.lease_drift.is_some() && !mutants.has(Mutant::ForgetUnderLease);
         if self.node.raft.state != StateRole::Follower || !is_leader || has_leases {
             return;
@@ -97,8 +98,9 @@ impl Replica {
         }
     }
 
-    /// Plans a campaign for this replica's turn among the voters other than `down`. The first turn is `after_ticks`
-    /// from now. The order depends on the group and the term, so that the groups of a lost node get different leaders.
+    /// Schedules this replica's campaign. The voters other than `down` campaign one after another, starting
+    /// `after_ticks` from now. The order depends on the group and the term, so that the groups of a lost node get
+    /// different leaders.
     fn plan_campaign(&mut self, down: Option<ReplicaId>, after_ticks: usize, settings: &Settings) {
         let raft = &self.node.raft;
         let voters = raft.prs().conf().voters().ids();

@@ -37,7 +37,7 @@ pub enum Input {
     Applied { group: GroupId, index: Index },
     /// The state up to `index` is on disk.
     Flushed { group: GroupId, index: Index },
-    /// All chunks of a peer's snapshot are stored in a new generation (Raft §3).
+    /// All chunks of a peer's snapshot are stored, as a new [`Generation`] of the replica's rows (Raft §3).
     Staged(StagedSnapshot),
     /// The generation named in [`super::Effect::Flip`] is now live, and that change is on disk.
     Flipped { group: GroupId, generation: Generation },
@@ -59,7 +59,8 @@ pub enum Input {
     Open(ReplicaSeed),
     /// Retain the entries after this index for the log archive.
     HoldLog { group: GroupId, after: Index },
-    /// Destroy the replica. Meta orders this only after a quorum of the new members has flushed its removal (Raft §4).
+    /// Destroy the replica. The meta group orders this only after a quorum of the new members has flushed its removal
+    /// (Raft §4).
     Destroy { group: GroupId, replica: ReplicaId },
 }
 

@@ -26,7 +26,7 @@ pub(super) struct Install {
 enum InstallPhase {
     /// The driver is making the generation live. All writes of this group are held.
     Flipping,
-    /// The log reset is in flight in this batch.
+    /// The log reset is being written in this log batch.
     Resetting(BatchId),
 }
 
@@ -57,8 +57,8 @@ impl Replica {
         }
     }
 
-    /// Handles the `Ready` that carries a snapshot. The in-memory log is reset at once. On disk, the state is flipped
-    /// first and the log is reset afterwards.
+    /// Handles the `Ready` that carries a snapshot. The in-memory log is reset at once. On disk, the replica first
+    /// switches to the snapshot's rows, and the log is reset afterwards.
     pub(super) fn begin_install(
         &mut self,
         metadata: &pb::SnapshotMetadata,
@@ -68,8 +68,8 @@ impl Replica {
         let start = Start { index: Index(metadata.index), term: Term(metadata.term) };
         let generation = self.staged_generation.take().expect("raft-rs sees a snapshot only after it is staged");
         self.node.mut_store().reset(start);
-        // Earlier writes of this turn must be written with the log reset or after it, never before the switch to the
-        // new generation (the flip).
+        // Log writes that are still pending must be written with the log reset or after it, never before the switch to
+        // the snapshot's rows (the flip).
         self.unsynced.hold(next_batch);
         let append = self.append.get_or_insert_with(|| empty_append(self.id));
         append.entries.clear();
@@ -81,7 +81,8 @@ impl Replica {
         out.push(Effect::Flip { group: self.group, replica: self.id, generation, applied: start, conf });
     }
 
-    /// Called once the new generation is on disk. Releases the writes that were held back, starting with the log reset.
+    /// Called once the switch to the snapshot's rows is on disk. Releases the writes that were held back, starting with
+    /// the log reset.
     pub(super) fn flipped(&mut self, generation: Generation, next_batch: BatchId) {
         let Some(install) = self.install.as_mut().filter(|install| install.generation == generation) else { return };
         if install.phase == InstallPhase::Flipping {

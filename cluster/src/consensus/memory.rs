@@ -16,7 +16,8 @@ use wire::ids::{Index, ReplicaId, Term};
 /// The memory that an entry uses in addition to its data.
 const ENTRY_OVERHEAD: usize = 128;
 
-/// The entries after `cut`. They include everything that was handed to the log, synced or not (Raft §1.4).
+/// A replica's log in memory. It includes every entry after `cut` that was handed to the log engine, synced or not
+/// (Raft §1.4).
 pub(super) struct Memory {
     /// The position before the first entry. raft-rs may ask for its term at any time (Raft §1, `Storage`).
     cut: Start,

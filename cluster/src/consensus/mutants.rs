@@ -17,11 +17,11 @@ pub enum Mutant {
     TickInstalling,
     /// Never reports a lost snapshot as failed (Raft §3).
     NoSnapshotDeadline,
-    /// The log is purged up to the applied index (Raft §3).
+    /// The log is purged up to the applied index instead of the flushed index (Raft §3).
     PurgeToApplied,
     /// A leader that is no longer a voter keeps leading (Raft §4).
     NonVoterLeads,
-    /// A sole voter sends before its vote is durable (Raft §4).
+    /// A sole voter sends messages before its vote is durable (Raft §4).
     SoleVoterSends,
     /// A sole voter ticks while its log has unsynced entries (Raft §4).
     SoleVoterTicks,
@@ -43,7 +43,7 @@ pub enum Mutant {
     RandomTimeouts,
     /// A voter is removed without checking that the remaining voters are alive.
     ShrinkUnasked,
-    /// Any failed dial means that the peer is down (Raft §11).
+    /// Any failed connection attempt is taken to mean that the peer is down (Raft §11).
     DownWithoutRefusal,
     /// A peer counts as down although its own connection is still open (Raft §11).
     DownDespiteInbound,
@@ -53,11 +53,11 @@ pub enum Mutant {
     ForgetUnderLease,
     /// A replica that has just started refuses votes even after its leader is down (Raft §11).
     KeepRefusingVotes,
-    /// An early campaign raises the term without a pre-vote (Raft §11).
+    /// An early campaign (one that starts before the election timeout) raises the term without a pre-vote (Raft §11).
     SkipPreVote,
     /// All voters campaign at the same time (Raft §11).
     CampaignTogether,
-    /// An early pre-vote is not repeated (Raft §11).
+    /// The pre-vote of an early campaign is not repeated (Raft §11).
     CampaignOnce,
     /// Early campaigns have no limit (Raft §11).
     CampaignForEver,

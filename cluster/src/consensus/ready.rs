@@ -8,7 +8,7 @@
 //! 3. Take the results of ReadIndex rounds.
 //! 4. Begin to install the snapshot, if there is one.
 //! 5. Take the committed entries.
-//! 6. Add the new entries, any truncation and the hard state to this turn's batch, as one atomic write.
+//! 6. Add the new entries, any truncation and the hard state to the next log batch, as one atomic write.
 //! 7. Hold the messages that may be sent only after that write is on disk.
 //! 8. Add the new entries to the in-memory log, and only then let raft-rs advance.
 //! 9. Record which batch the ready waits for, and emit the committed entries of step 5 for applying.
@@ -31,7 +31,8 @@ use std::time::Duration;
 use wire::ids::{Index, ReplicaId, Term};
 
 impl Replica {
-    /// Processes readies until none is left (Raft §1.8). The writes collect in `append`, for batch `next_batch`.
+    /// Processes each `Ready` of raft-rs until none is left (Raft §1.8). Their log writes are collected in `append`,
+    /// for batch `next_batch`.
     pub(super) fn process_ready(
         &mut self,
         now: Duration,
@@ -58,8 +59,8 @@ impl Replica {
         let number = ready.number();
         // The steps are numbered as in the module header. Step 1.
         self.emit_role(out);
-        // Step 2. A sole voter wins and sends in the same ready. If its messages left before its hard state is durable,
-        // it could lead the same term again after a crash (Raft §4, P27).
+        // Step 2. A sole voter wins its election and sends messages in the same `Ready`. If they were sent before its
+        // hard state is durable, it could lead the same term again after a crash (Raft §4, P27).
         let mut held = Vec::new();
         let messages = ready.take_messages();
         let term_is_durable = self.durable_term >= self.node.raft.term;
@@ -94,7 +95,7 @@ impl Replica {
         }
         let append = self.append.get_or_insert_with(|| empty_append(self.id));
         if let Some(first) = entries.first() {
-            // A later `Ready` of the same turn may truncate the entries of an earlier one.
+            // A later `Ready` in the same log batch may truncate the entries of an earlier one.
             let keep = append.entries.partition_point(|entry| entry.index.0 < first.index);
             append.entries.truncate(keep);
             append.entries.extend(Memory::entries_to_log(entries));
@@ -172,7 +173,7 @@ impl Replica {
         let Some(last) = committed.last() else { return };
         assert!(
             committed[0].index == self.emitted + 1,
-            "entry {} handed out after {}",
+            "committed entries must be consecutive, but raft-rs returned entry {} after entry {}",
             committed[0].index,
             self.emitted
         );

@@ -31,7 +31,7 @@ pub(super) struct Replica {
     pub(super) node: RawNode<Memory>,
     pub(super) unsynced: Unsynced,
     pub(super) proposals: Proposals,
-    /// The proposals of this turn. They are appended together when the ready loop runs.
+    /// The proposals since the ready loop last ran. They are appended together when it runs next.
     pub(super) queued_proposals: Vec<(Ticket, Term, Bytes)>,
     pub(super) reads: Reads,
     pub(super) lease: Lease,
@@ -42,9 +42,9 @@ pub(super) struct Replica {
     pub(super) archive_hold: Option<ArchiveHold>,
     /// The snapshot being installed. Meanwhile ticks, `MsgTimeoutNow` and other snapshots are ignored (Raft §3).
     pub(super) install: Option<Install>,
-    /// The generation of a snapshot that raft-rs has accepted but not yet returned in a ready.
+    /// Identifies the stored rows of a snapshot that raft-rs has accepted but not yet returned in a `Ready`.
     pub(super) staged_generation: Option<Generation>,
-    /// The pending log write. It goes into this turn's batch, unless it is held back until a snapshot's rows become
+    /// The pending log write. It goes into the next log batch, unless it is held back until a snapshot's rows become
     /// live (the flip).
     pub(super) append: Option<ReplicaAppend>,
     pub(super) append_must_sync: bool,
@@ -75,7 +75,8 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    /// Checks and repairs the seed, then opens the replica. The first turn writes the repair (Raft §2).
+    /// Checks and repairs the stored data in `seed`, then opens the replica. The repair is written with the first log
+    /// batch (Raft §2).
     pub(super) fn open(seed: &ReplicaSeed, now: Duration, settings: &Settings) -> Result<Replica, Damage> {
         let recovered = recover(seed)?;
         let applied = seed.state.applied.0;
@@ -96,7 +97,7 @@ impl Replica {
             skip_bcast_commit: true,
             // With batching, raft-rs 0.7.0 merges entries into an empty append that has another index (`try_batching`
             // with `is_continuous_ents`), and a follower then acknowledges entries that it lacks. So `propose_all`
-            // combines a turn's proposals into one message instead.
+            // combines the queued proposals into one message instead.
             batch_append: settings.mutants.has(Mutant::BatchAppend),
             priority: 0,
             max_uncommitted_size: settings.uncommitted_bytes_max,
@@ -183,7 +184,7 @@ impl Replica {
         self.flush_requested = false;
     }
 
-    /// Takes this turn's log write, unless it is held back until a snapshot's rows become live (Raft §3).
+    /// Takes the pending log write, unless it is held back until a snapshot's rows become live (Raft §3).
     pub(super) fn take_append(&mut self) -> Option<(ReplicaAppend, bool)> {
         if self.install.as_ref().is_some_and(|install| install.holds_writes()) {
             return None;
@@ -214,7 +215,7 @@ impl Replica {
         }
     }
 
-    /// Purges the log down to `keep` bytes, as far as its entries are flushed and not held.
+    /// Purges the log down to `keep` bytes. It keeps entries that are not flushed, or that a peer or the archive needs.
     pub(super) fn purge(&mut self, keep: usize, settings: &Settings) {
         let safe = if settings.mutants.has(Mutant::PurgeToApplied) { self.applied } else { self.flushed };
         let limit = safe.min(self.archived()).min(self.outgoing.hold().unwrap_or(u64::MAX));

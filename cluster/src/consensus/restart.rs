@@ -17,7 +17,8 @@ pub(super) struct Recovered {
     pub(super) durable_term: u64,
 }
 
-/// Checks the seed and repairs a crash between a snapshot's flip and the reset of its log.
+/// Checks a replica's stored data. It repairs the log if the node crashed between switching to a snapshot's rows and
+/// resetting the log.
 pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     let damaged = |what: String| Damage { group: seed.group, replica: seed.replica, what };
     let log = &seed.log;
@@ -41,7 +42,10 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     }
     let applied = Start { index: seed.state.applied, term: seed.state.applied_term };
     if applied.index < log.start.index {
-        return Err(damaged(format!("the log starts after {}, the state ends at {}", log.start.index, applied.index)));
+        return Err(damaged(format!(
+            "the log starts after {}, but the state ends at {}",
+            log.start.index, applied.index
+        )));
     }
     let mut hard_state = hard_state_from_log(&log.hard_state);
     let log_term = term_at(seed, applied.index);
@@ -61,8 +65,8 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     Ok(reset_to_state(seed, applied, hard_state))
 }
 
-/// Restarts the log at the applied state, after a crash between a flip and its log reset. The term and vote are
-/// preserved (Raft §2).
+/// Restarts the log at the applied state, after a crash between the switch to a snapshot's rows and the log reset. The
+/// term and vote are preserved (Raft §2).
 fn reset_to_state(seed: &ReplicaSeed, applied: Start, mut hard_state: pb::HardState) -> Recovered {
     // The snapshot may have brought a newer term, which was to be written together with the log reset. This replica
     // cast no vote in that term.

@@ -40,8 +40,8 @@ impl Conf {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogHealth {
     Whole,
-    /// The log may have lost acknowledged data. The replica never votes, acknowledges or leads again, and meta replaces
-    /// it.
+    /// The log may have lost acknowledged data. The replica never votes, acknowledges or leads again, and the meta
+    /// group replaces it.
     Damaged,
 }
 

@@ -21,8 +21,8 @@ pub struct Settings {
     /// A queued or running snapshot transfer that shows no progress for this long is reported as failed (Raft §3). The
     /// log is also retained this long for an interrupted transfer to resume.
     pub snapshot_max: Duration,
-    /// Like `snapshot_max`, but for a snapshot that has been delivered and only needs a flip and an fsync to be
-    /// installed. The limit is needed because the receiver may be killed before it installs the snapshot.
+    /// Like `snapshot_max`, but for a snapshot that has been delivered, so that the receiver only has to switch to its
+    /// rows and fsync. The limit is needed because the receiver may be killed before it installs the snapshot.
     pub install_max: Duration,
     /// Whether a leader may propose its own removal. Only the simulator enables this, to test the consequences
     /// (Raft §4).
@@ -48,7 +48,7 @@ pub struct Settings {
     /// The most bytes that may be proposed but uncommitted. Further proposals get `NotRun`.
     pub uncommitted_bytes_max: u64,
     /// The allowed clock drift over one lease. `None`, the default, disables leases in groups with several voters. They
-    /// stay off until the directed lease simulations run in CI (Raft §6).
+    /// stay off until simulations that specifically test leases run in CI (Raft §6).
     pub lease_drift: Option<Duration>,
     /// Deliberate bugs, for tests only.
     pub mutants: Mutants,

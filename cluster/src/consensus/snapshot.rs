@@ -100,7 +100,7 @@ impl Outgoing {
     }
 
     /// See [`super::GroupView::pressure`]. After the retention limit was exceeded, the pressure stays at its maximum
-    /// until all peers have caught up. Otherwise the writes would outrun the next snapshot too.
+    /// until all peers have caught up. Otherwise the log would exceed the limit during the next snapshot transfer too.
     pub(super) fn pressure(&self, log_bytes: usize, settings: &Settings) -> u8 {
         match (self.streams.is_empty(), self.outrun) {
             (true, _) => 0,
@@ -155,7 +155,7 @@ impl Replica {
         let mut snapshot_cache = self.node.store().snapshot_cache.borrow_mut();
         snapshot_cache.retire();
         snapshot_cache.built = Some(handle);
-        // This snapshot satisfies any request made in this turn, so clear the request. Otherwise a second build would
+        // This snapshot satisfies any request that is still pending, so clear it. Otherwise a second build would
         // be queued and then replaced by this snapshot's stream. That build would never finish, and other peers'
         // requests would wait until its deadline.
         snapshot_cache.wanted = None;

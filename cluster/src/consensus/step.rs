@@ -105,7 +105,7 @@ impl Replica {
         self.expire_snapshots(now, settings);
     }
 
-    /// Advances the replica's Raft timers. This runs at most once per turn (Raft §1.3).
+    /// Advances the replica's Raft timers. This runs at most once per batch of inputs (Raft §1.3).
     pub(super) fn tick(&mut self, settings: &Settings) {
         if self.must_not_campaign(settings) {
             return;
@@ -140,8 +140,8 @@ impl Replica {
         (ticks + parts.into_iter().fold(0, mix) % ticks) as usize
     }
 
-    /// Appends this turn's proposals, so that each peer gets them in one message. A proposal is rejected unless this
-    /// replica leads in exactly its term (Raft §5).
+    /// Appends all queued proposals together, so that each peer gets them in one message. A proposal is rejected unless
+    /// this replica leads in exactly the proposal's term (Raft §5).
     pub(super) fn propose_all(&mut self, out: &mut Vec<Effect>) {
         let (leads, term) = (self.node.raft.state == StateRole::Leader, Term(self.node.raft.term));
         let mut entries = Vec::with_capacity(self.queued_proposals.len());

@@ -32,7 +32,7 @@ impl Unsynced {
         self.queue.back()
     }
 
-    /// Takes everything that waited for `batch` or an earlier one.
+    /// Removes and returns every `Ready` that waited for `batch` or an earlier one.
     pub(super) fn take_until(&mut self, batch: BatchId) -> Vec<Pending> {
         let done = self.queue.iter().take_while(|pending| pending.batch.is_some_and(|id| id <= batch)).count();
         self.queue.drain(..done).collect()

@@ -26,8 +26,8 @@ pub struct GroupView {
     pub term: Term,
     /// The group's leader, as far as this replica knows.
     pub leader: Option<ReplicaId>,
-    /// Whether the replica leads and has applied an entry of its own term. Only then may writers open a view of
-    /// uncommitted writes (P1) and membership changes be proposed.
+    /// Whether the replica leads and has applied an entry of its own term. Only then may services start to propose
+    /// writes (P1), and only then may membership changes be proposed.
     pub serving: bool,
     pub last: Index,
     /// The term of the entry at `last`.

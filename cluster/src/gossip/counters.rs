@@ -46,10 +46,11 @@ pub struct Counters {
     pub largest: u64,
     /// Datagrams that were accepted.
     pub received: u64,
-    /// The number of authentic datagrams that lacked our token and were answered with a hello. Each incarnation of a
-    /// peer causes one or two, so a high count suggests replays.
+    /// The number of authentic datagrams that lacked this node's session token, and were answered with a hello that
+    /// carries it. Each incarnation of a peer causes one or two, so a high count suggests replays.
     pub introduced: u64,
-    /// Authentic datagrams that had no effect: a hello or bye to an earlier incarnation of this node, or a replay.
+    /// Authentic datagrams that had no effect: a `hello` or `bye` message for an earlier incarnation of this node, or a
+    /// replay.
     pub stale: u64,
     pub malformed: u64,
     pub wrong_version: u64,
@@ -67,15 +68,15 @@ pub struct Counters {
     pub own: u64,
     pub send_errors: u64,
     pub receive_errors: u64,
-    /// Failed attempts to resolve the name of a seed.
+    /// Failed attempts to resolve the host name of a seed node.
     pub unresolved: u64,
-    /// Polls that ran late, and were therefore not allowed to declare any node dead.
+    /// Polls of the failure detector that ran late, and were therefore not allowed to declare any node dead.
     pub late: u64,
     /// The longest gap between two polls.
     pub longest_gap: Duration,
     /// The longest silence of a live member.
     pub longest_silence: Duration,
-    /// The incarnations in chitchat's table, including dead ones.
+    /// The number of node incarnations that the gossip library, chitchat, keeps track of, including dead ones.
     pub entries: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Tests of the order of steps within one turn (Raft §1).
+//! Tests of the order in which the core writes, sends and applies (Raft §1).
 
 use super::harness::{GROUP, Harness, encode, message};
 use crate::consensus::*;

@@ -71,7 +71,7 @@ fn proposals_during_a_transfer_are_not_run() {
 }
 
 #[test]
-fn a_turns_proposals_share_one_message_and_keep_their_order() {
+fn proposals_that_arrive_together_are_sent_in_order_in_one_message() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     let term = harness.view(1).term;

@@ -122,7 +122,7 @@ fn a_new_leader_reads_only_after_its_first_commit() {
 /// The leader drops a read request until it has committed an entry of its term. A follower that asked earlier would
 /// wait for the round's deadline after every change of leader.
 #[test]
-fn a_follower_asks_a_new_leader_only_after_its_first_commit() {
+fn a_follower_requests_a_read_index_only_after_the_new_leader_has_committed() {
     let mut harness = Harness::of(3);
     harness.elect(1);
     harness.give(1, Input::Transfer { group: super::harness::GROUP, to: wire::ids::ReplicaId(2) });

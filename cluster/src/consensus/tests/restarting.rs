@@ -75,7 +75,7 @@ fn commit_is_the_greater_of_the_stored_and_the_applied_index() {
 /// A node crashes after a snapshot's rows became live (the flip) and before the log was reset. The log then restarts at
 /// the state's index, and the vote is kept.
 #[test]
-fn a_crash_between_snapshot_flip_and_log_reset_is_repaired() {
+fn a_crash_between_switching_to_a_snapshot_and_resetting_the_log_is_repaired() {
     let mut core = open(seed(log((4, 1), vec![entry(5, 1)], hard_state(6, 2, 5)), 90, 5)).expect("opens");
     let view = core.view(GROUP).expect("a view");
     assert_eq!((view.last, view.commit, view.applied, view.term), (Index(90), Index(90), Index(90), Term(6)));
@@ -107,7 +107,7 @@ fn a_repaired_log_is_never_in_an_older_term_than_its_state() {
 /// The first replicas of a group start at index 1 and term 1, with the log truncated there. An empty replica that joins
 /// later can therefore never learn the membership by replaying the log.
 #[test]
-fn founders_start_at_index_one_and_joiners_have_no_membership() {
+fn initial_replicas_start_at_index_one_and_later_ones_start_without_a_membership() {
     let harness = Harness::of(3);
     assert_eq!(harness.view(1).last, Index(1));
     let mut joiner = Harness::of(0);

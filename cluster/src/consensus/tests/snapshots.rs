@@ -48,10 +48,11 @@ fn flips(harness: &Harness, id: u64) -> usize {
     harness.stands[&id].effects.iter().filter(|effect| matches!(effect, Effect::Flip { .. })).count()
 }
 
-/// A peer's message that triggers a snapshot request arrives in the same turn as the built snapshot, which satisfies
-/// it. A second request would build nothing, and would block snapshots for all other peers until its deadline.
+/// A peer's message that triggers a snapshot request arrives in the same batch of inputs as the built snapshot, which
+/// satisfies it. A second request would build nothing, and would block snapshots for all other peers until its
+/// deadline.
 #[test]
-fn a_request_in_the_same_turn_as_its_snapshot_builds_no_second_one() {
+fn a_snapshot_request_that_arrives_with_the_built_snapshot_starts_no_second_build() {
     let mut harness = Harness::with(3, small());
     harness.elect(1);
     harness.cut.insert(3);
@@ -121,7 +122,7 @@ fn the_log_is_purged_only_below_what_is_flushed() {
 /// Raft §3: the state is installed before the log is reset. The group writes nothing until the snapshot's rows are live
 /// (the flip), and the log reset is its first write after that.
 #[test]
-fn the_snapshot_flip_precedes_the_log_reset_and_holds_back_all_writes() {
+fn the_log_reset_and_all_other_writes_wait_until_a_snapshots_rows_are_live() {
     let (mut harness, staged) = third_behind();
     harness.at(3).holds_syncs = true;
     let generation = staged.generation;
@@ -150,7 +151,7 @@ fn the_snapshot_flip_precedes_the_log_reset_and_holds_back_all_writes() {
 /// Raft §3: a campaign between accepting a snapshot and installing it would panic. So ticks, `MsgTimeoutNow` and a
 /// second snapshot are ignored meanwhile.
 #[test]
-fn nothing_campaigns_while_a_snapshot_installs() {
+fn a_replica_does_not_campaign_while_it_installs_a_snapshot() {
     let (mut harness, staged) = third_behind();
     let (second, generation) = (StagedSnapshot { generation: Generation(5_000), ..staged.clone() }, staged.generation);
     harness.turn(3, vec![Input::Staged(staged), Input::Staged(second)]);
@@ -365,7 +366,7 @@ fn a_queued_snapshot_is_requested_once_while_it_reports_progress() {
 
 /// Raft §5: the outcome of a proposal is `Unknown` if a snapshot skipped its entry.
 #[test]
-fn a_proposal_skipped_by_a_snapshot_is_unknown() {
+fn the_outcome_of_a_proposal_skipped_by_a_snapshot_is_unknown() {
     let mut harness = Harness::with(3, small());
     harness.elect(1);
     harness.cut.insert(1);

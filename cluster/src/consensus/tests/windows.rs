@@ -24,7 +24,7 @@ fn write(harness: &mut Harness, entries: usize) {
 }
 
 #[test]
-fn logs_shrink_to_the_budget_and_no_further() {
+fn logs_are_purged_only_as_far_as_the_memory_budget_requires() {
     let mut harness = elected(Duration::ZERO);
     write(&mut harness, 60);
     assert!(harness.view(1).log_bytes > 2 * BUDGET);
