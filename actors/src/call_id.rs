@@ -29,16 +29,16 @@ const TAGS: [(&str, Origin); 2] = [("\tsession", Origin::Session), ("\tjob", Ori
 pub enum Origin {
     /// A caller with an ordinary token chose the id.
     Caller,
-    /// An end user chose it.
+    /// An end user chose the id.
     EndUser,
-    /// A function or an app derived it from the id of its invocation.
+    /// A function or an app derived the id from the id of its own invocation.
     Guest,
     /// A service passed the id to [`sdk::Cx::under`]. It may be derived from a caller's id, so it must be retained as
     /// long as a caller's id.
     Service,
-    /// A client library or a node generated it, and retries only until the call's deadline.
+    /// A client library or a node generated the id, and retries only until the call's deadline.
     Session,
-    /// A job generated it. This includes the jobs that run functions for events and schedules.
+    /// A job generated the id. This includes the jobs that run functions for events and schedules.
     Job,
 }
 
@@ -161,7 +161,7 @@ mod tests {
 
     /// The expected keys are those that the release at commit `db3261c` stores.
     #[test]
-    fn keys_match_the_release_and_origins_survive_encoding_and_inner_calls() {
+    fn request_ids_keep_their_released_keys_and_their_origins() {
         let (ann, session) = (sdk::EndUser::default().id("ann".into()), RequestId::Session { client: 7, n: 3, low: 1 });
         let end_user = |user| CallId::end_user(user, b"body", &caller("k")).unwrap();
         let (anonymous, client) = (sdk::EndUser::default(), " 00000000000000000000000000000007");
@@ -185,7 +185,7 @@ mod tests {
             let sent = RequestId::from(id);
             assert_eq!(sent != caller(&key), needs_tag, "{sent:?}");
             assert_eq!(describe(&sent), Some(format!("caller {key}")));
-            let RequestId::Caller(inner) = CallId::inner(&sent, 2).unwrap().into() else { panic!("it has a text") };
+            let RequestId::Caller(inner) = CallId::inner(&sent, 2).unwrap().into() else { panic!("not a text id") };
             assert_eq!(CallId::parse(&inner), CallId { origin, key: format!("{key} 2").into() });
         }
     }

@@ -99,7 +99,7 @@ impl Delivery {
     /// Passes a batch to its shard and waits for the acknowledgement. This node must lead the shard's group.
     pub(crate) async fn receive(&self, batch: MessageBatch, deadline: Instant) -> Result<Ack, Error> {
         let (sender, receiver) = oneshot::channel();
-        // Sending the acknowledgement fails if the wait below has timed out.
+        // The result of `send` is ignored, because it fails only if the wait below has ended.
         self.enqueue(self.local_receiver(&batch)?, batch, Box::new(move |ack| drop(sender.send(ack))));
         match tokio::time::timeout_at(deadline.into(), receiver).await {
             Ok(Ok(Some(ack))) => Ok(ack),

@@ -16,23 +16,24 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 use wire::Kind;
 
-/// The number of turns of an account, which is a quarter of its default limit on concurrent calls. Fewer turns shorten
-/// a modest account's wait, but cost the busy account more throughput.
+/// The number of permits ("turns") of an account, which is a quarter of its default limit on concurrent calls. Fewer
+/// permits shorten the wait of a lightly loaded account, but cost a busy account more throughput.
 pub const TURNS: usize = 32;
-/// A call that holds its turn for this long is slow. The threshold is fixed, because an account that calls only during
-/// overload has no normal latency to compare with. On a cluster where every write takes this long, busy accounts yield
-/// to every modest account that writes.
+/// A call that holds its permit for this long is slow. The threshold is fixed, because an account that calls only
+/// during overload has no normal latency to compare with. On a cluster where every write takes this long, busy accounts
+/// yield to every lightly loaded account that writes.
 pub const SLOW: Duration = Duration::from_millis(5);
-/// The longest wait for a turn. It limits what a busy account loses when calls are slow because of disks or networks.
+/// The longest wait for a permit. It limits the throughput that a busy account loses when the real cause of slow calls
+/// is a disk or the network.
 pub const WAIT_MAX: Duration = Duration::from_millis(20);
 /// How long an account counts as active after a call, and as busy after it ran out of turns.
 const RECENT: Duration = Duration::from_millis(250);
-/// How long busy accounts keep yielding to an account after one slow call. Its later calls may be fast only because
-/// they yield.
+/// How long busy accounts keep yielding to an account that had one slow call. That account's later calls may be fast
+/// only because the busy accounts are yielding.
 const PROTECTED: Duration = Duration::from_secs(1);
 
-/// The two delayed accounts that called this node most recently, the latest first. Two entries are enough for any
-/// account to find out whether a different account is delayed.
+/// The two most recent callers, the latest first, among the lightly loaded accounts that are *delayed* (had a slow
+/// call). Two entries are enough for any account to find out whether a different account is delayed.
 #[derive(Default)]
 pub struct DelayedAccounts(Mutex<[Option<LastCall>; 2]>);
 
@@ -87,13 +88,13 @@ impl Activity {
     }
 }
 
-/// The turns of one kind of an account's callers, such as its tokens or its end users.
+/// The permits for concurrent calls that one kind of an account's callers share, such as its tokens or its end users.
 pub struct Turns {
     activity: Arc<Activity>,
     free: Semaphore,
 }
 
-/// The turn that a call holds while it runs.
+/// The permit that a call holds while it runs.
 pub struct Turn {
     turns: Arc<Turns>,
     began: Instant,
@@ -104,7 +105,7 @@ impl Turns {
         Arc::new(Turns { activity, free: Semaphore::new(TURNS) })
     }
 
-    /// Waits until a call may run, and returns its turn if it got one.
+    /// Waits until a call may run, and returns its permit if it got one.
     pub async fn take(self: &Arc<Turns>, kind: Kind, deadline: Instant) -> Option<Turn> {
         if !matches!(kind, Kind::Command | Kind::Query | Kind::Gather) {
             return None;
@@ -157,7 +158,7 @@ mod tests {
             advance(time).await;
         }
 
-        /// Starts a command for every turn.
+        /// Starts as many commands as the account has permits.
         async fn fill(&self) -> Vec<Turn> {
             let calls = futures::future::join_all((0..TURNS).map(|_| self.call(Kind::Command))).await;
             calls.into_iter().map(Option::unwrap).collect()
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_busy_account_waits_only_after_a_modest_one_had_a_slow_call() {
+    async fn a_busy_account_waits_only_after_a_lightly_loaded_account_had_a_slow_call() {
         let [busy, modest] = two_accounts();
         let _running = busy.fill().await;
         assert!(!busy.must_wait(Kind::Command));
@@ -183,11 +184,11 @@ mod tests {
         modest.call_for(SLOW).await;
         assert!(busy.must_wait(Kind::Command) && !modest.must_wait(Kind::Command));
         advance(RECENT).await;
-        assert!(!busy.must_wait(Kind::Command), "the modest account has stopped calling");
+        assert!(!busy.must_wait(Kind::Command), "the lightly loaded account has stopped calling");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_slow_call_protects_the_fast_calls_that_follow_it_for_a_while() {
+    async fn a_busy_account_keeps_yielding_for_a_while_after_another_accounts_slow_call() {
         let [busy, modest] = two_accounts();
         let _running = busy.fill().await;
         modest.call_for(SLOW).await;
@@ -201,7 +202,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_call_that_ends_passes_its_turn_to_the_call_that_has_waited_longest() {
+    async fn a_call_that_ends_passes_its_permit_to_the_call_that_has_waited_longest() {
         let [busy, modest] = two_accounts();
         modest.call_for(SLOW).await;
         let mut running = busy.fill().await;
@@ -214,7 +215,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_call_that_gets_no_turn_runs_after_a_short_wait_and_before_its_deadline() {
+    async fn a_call_that_gets_no_permit_runs_after_a_short_wait_and_before_its_deadline() {
         let [busy, modest] = two_accounts();
         let _stuck = busy.fill().await;
         modest.call_for(SLOW).await;
@@ -226,7 +227,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn handlers_and_streams_neither_hold_a_turn_nor_wait_for_one() {
+    async fn handlers_and_streams_neither_hold_a_permit_nor_wait_for_one() {
         let [busy, modest] = two_accounts();
         modest.call_for(SLOW).await;
         let kinds = [Kind::Handler, Kind::Stream, Kind::Local];

@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_stays_within_one_account() {
+    fn a_range_deletion_must_stay_within_one_account() {
         let rows = |account| keys::RowKey::table(account, "s", "t");
         let range = |from, to| [Op::DeleteRange { from: rows(from).into_bytes(), to: rows(to).end().into() }];
         assert!(own_rows("b", &range("b", "b")).is_ok());

@@ -101,8 +101,8 @@ pub trait OutboxRelay: Send + Sync + 'static {
     /// progress on its channel, and lengthens the wait before this one.
     fn send(&self, batch: MessageBatch, failures: u32, done: AckCallback);
 
-    /// Runs a handler on some node, on a best-effort basis. A job that needs it to run checks later and launches it
-    /// again.
+    /// Runs a handler on some node, on a best-effort basis. If the handler belongs to a job and does not run, the job's
+    /// timer launches it again.
     fn launch(&self, launch: Launch);
 
     /// Returns the conditions that currently keep the timers of `group` from firing.

@@ -47,14 +47,14 @@ pub enum Mutant {
     WrongAccount,
     /// A message is delivered locally although older ones wait in the outbox (P7).
     OvertakeOutbox,
-    /// When local delivery stops within a chain, the remaining messages are not stored (P7).
+    /// When local delivery stops partway through a chain of messages, the rest are not stored in the outbox (P7).
     DropRestOfChain,
-    /// Several messages that are sent by one message all reuse its saga id, so the first of them to finish ends the
-    /// saga (P9).
+    /// All messages that one message sends inherit its id within the saga, so the first of them to finish ends the saga
+    /// (P9).
     ShareSagaId,
     /// An entry's range deletions also delete the rows that were written after them (P3).
     RangeDeletesLast,
-    /// A retry matches only a record with the kind of hash that the shard would write now (P5).
+    /// A retry is not recognised if its idempotency record was hashed with another format's algorithm (P5).
     OneKindOfHash,
 }
 

@@ -23,7 +23,7 @@ pub trait Peers: Send + Sync + 'static {
         None
     }
 
-    /// The current time in nanoseconds, based on the first wall clock reading of this incarnation that the peers agreed
+    /// The current time in nanoseconds, based on the first wall clock reading since start-up that the peers agreed
     /// with. Returns `None` until they have agreed (P13).
     fn clock_agreed(&self, wall_ns: i64) -> Option<i64> {
         Some(wall_ns)

@@ -25,7 +25,7 @@ pub(crate) enum PeerRequest {
     Fence(GroupsRequest),
     /// Reads the idempotency records of the request id in the body.
     Records(GroupsRequest),
-    /// Leases a worker number to this incarnation of the sender.
+    /// Leases a worker number to the sender's current run, which the [`Incarnation`] identifies.
     Lease(Incarnation),
     /// Runs a stateless endpoint or a handler of a service that the sender does not run.
     Run(CallRequest),
@@ -143,7 +143,7 @@ pub(crate) struct StreamItems {
 pub(crate) struct GroupsResponse {
     /// Each group's result, and whether it may be stale.
     pub groups: Vec<(GroupId, PeerResponse<(GroupResult, bool)>)>,
-    /// For requests about a request id: whether a call with that id is in flight on the responding node.
+    /// For `Fence` and `Records`: whether the responding node has a call in flight under the given request id.
     pub running: bool,
 }
 

@@ -139,7 +139,7 @@ impl PubSub {
             let mut local = self.local();
             let (subscriber, queue) = local.queues.channel();
             local.subscribers.entry(topic.clone()).or_default().push(subscriber);
-            // The entries are not removed, because any other new subscriber must wait for the same nodes.
+            // Keep the entries of `muted_by`, because other new subscribers must also wait for these nodes to unmute.
             (local.muted_by.get(&topic).cloned().unwrap_or_default(), queue)
         };
         let subscription = Subscription { pubsub: self.clone(), topic: topic.clone(), queue };

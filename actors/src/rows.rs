@@ -63,9 +63,9 @@ pub(crate) fn engine_error(error: impl std::fmt::Display) -> Error {
     reasons::STORAGE.refuse(error.to_string())
 }
 
-/// Returns the group's time for a read of `rows`. It is never earlier than the time that any command of the group has
-/// seen. A restarted node's own clock may be earlier, because at start-up the node knew only what had been flushed
-/// (P13).
+/// Returns the group's time for a read of `rows`. It is never earlier than the time of the service's last applied log
+/// entry. A restarted node's own clock may be earlier, because at start-up the node knew only the entries that had been
+/// flushed (P13).
 pub fn group_time(rows: &replica::Rows<'_>, service: &str, now: Time) -> Result<Time, Error> {
     let mark = cluster::runtime::mark_in(rows, service).map_err(engine_error)?;
     Ok(mark.map_or(now, |mark| now.max(wire::Rfc3339(mark.now_ns))))

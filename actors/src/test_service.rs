@@ -35,7 +35,7 @@ pub const DENIED: Reason = Reason::conflict("denied");
 
 macro_rules! types {
     ($($name:ident { $($(#[$limit:meta])? $field:ident: $type:ty),* })*) => {$(
-        /// For tests.
+        /// A request or reply of the test service.
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
         #[serde(default)]
         pub struct $name { $($(#[$limit])? pub $field: $type),* }
@@ -174,7 +174,7 @@ pub fn service() -> Service {
         })
 }
 
-/// It panics if `by` is −1, and returns an application error if `by` is −2.
+/// The command that a timer runs. It panics if `by` is −1, and returns an application error if `by` is −2.
 fn ring(tx: &mut Tx, RingRequest { by, due_ns, .. }: RingRequest) -> Result<Counted> {
     let mut alarms = tx.get_or_default(&ALARMS)?;
     alarms.fired += 1;
@@ -187,8 +187,8 @@ fn ring(tx: &mut Tx, RingRequest { by, due_ns, .. }: RingRequest) -> Result<Coun
     }
 }
 
-/// The entity `full` rejects everything, `shut` rejects until it has been bumped, and `boom` panics. If `then` is set,
-/// the amount is passed on to that entity.
+/// Receives a transfer. The entity `full` rejects every transfer, `shut` rejects them until `Bump` has raised its
+/// count, and `boom` panics. If `then` is set, the amount is passed on to that entity.
 fn take(tx: &mut Tx, TakeRequest { entity, by, then }: TakeRequest) -> Result<Counted> {
     match entity.as_str() {
         "full" => Err(DENIED.because("full")),

@@ -126,7 +126,7 @@ impl State {
         if matches!(message, ActorMessage::Wake) && !self.driver.is_open() {
             // A log that was just replayed may hold a much later time than the node's clock. Rows that the shard wrote
             // before the clock caught up would expire early. An error is ignored here, because the shard itself reports
-            // a failure to read its own high-water mark.
+            // it if it cannot read the time of its last log entry.
             drop(self.clock.follow_replicas());
         }
         let Some(time) = self.clock.now_after(self.driver.latest()) else {

@@ -49,8 +49,8 @@ impl Actor for NodeSupervisor {
         (): &mut (),
     ) -> Result<(), ActorProcessingErr> {
         if let SupervisionEvent::ActorFailed(who, error) = event {
-            // A service's supervisor only starts shards. Running shards continue, and this log explains why no new one
-            // starts.
+            // A service's supervisor only starts shards, so running shards continue. This log line tells the operator
+            // why no new shard starts.
             tracing::error!(actor = %who.get_id(), %error, "a service's supervisor failed");
         }
         Ok(())

@@ -130,8 +130,8 @@ impl Rows for Budgeted<'_> {
     }
 
     fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
-        // If the reduced limit truncates the scan, the result is one row over the budget, so a truncated result is
-        // never returned.
+        // Read at most one row more than the budget allows. A scan that this limit truncates therefore exceeds the
+        // budget and fails, so a truncated result is never returned.
         let rows = self.rows.scan(from, to, order, limit.min(self.remaining()? + 1))?;
         self.spend(rows.iter().map(|(_, row)| row))?;
         Ok(rows)

@@ -19,7 +19,8 @@ const SLEW: u32 = 20;
 /// How far a clock that is ahead of the wall clock may run beyond the latest recorded time. A node that restarts
 /// continues from that time, so this bounds the difference between it and the nodes that kept running.
 const UNRECORDED_MAX_NS: i64 = 3_000_000_000;
-/// If a heartbeat was seen within this time, the cluster's time is considered to be ahead of the wall clock.
+/// A group's leader writes heartbeat entries only while its clock is ahead of the wall clock. If one was seen within
+/// this time, the cluster's time is considered to be ahead.
 const HEARTBEAT_AGE_MAX: Duration = Duration::from_secs(3);
 
 /// A clock that follows a wall clock, but never goes back and limits forward jumps.
@@ -46,8 +47,8 @@ impl SlewedClock {
         SlewedClock { time_ns: wall_ns, at, ceiling_ns, anchor_ns: wall_ns, is_catching_up: false }
     }
 
-    /// Raises the clock to `time`, which a group has recorded. The clock must have just been read, because the time
-    /// since its last reading is added on top.
+    /// Raises the clock to `time`, which a group has recorded. Call this right after reading the clock. Otherwise the
+    /// next reading adds the time that passed before this call to `time`.
     pub fn not_before(&mut self, time: Time) {
         self.anchor_ns = self.anchor_ns.max(time.0);
         self.raise(time.0);
@@ -143,7 +144,7 @@ impl Clock {
             (state.slewed, state.is_set) = (SlewedClock::new(agreed_ns, monotonic_now() - self.started), true);
             state.slewed.not_before(recorded);
         }
-        // Advance the clock first, so that the time since the last reading is not added on top of the jump.
+        // Advance the clock first. Otherwise the time since the last reading would later be added to `seen`.
         self.advance(state);
         state.slewed.raise(seen.0);
         Some(wire::Rfc3339(state.slewed.time_ns))
@@ -233,7 +234,7 @@ mod tests {
         let mut slewed = SlewedClock::new(START, Duration::ZERO);
         let tomorrow = START + 86_400 * SECOND;
         let last = (1..=100_000).map(|n| slewed.move_to(tomorrow, Duration::from_micros(n * 10))).max().unwrap().0;
-        assert!(last - START <= SECOND + SECOND / 20 + SECOND / 2, "a second passed, it moved {} ns", last - START);
+        assert!(last - START <= SECOND + SECOND / 20 + SECOND / 2, "the clock moved {} ns in 1 s", last - START);
     }
 
     #[test]
@@ -260,7 +261,7 @@ mod tests {
         assert_eq!(slewed.move_to(START + 61 * SECOND, Duration::from_secs(61)).0, START + 61 * SECOND);
     }
 
-    /// A machine whose wall clock is shifted by some seconds, and whose peers reject any shift.
+    /// A machine whose wall clock is wrong by a given number of seconds. Unless that is 0, its peers reject its clock.
     struct Machine(Instant, AtomicI64);
 
     impl Env for Machine {
@@ -292,7 +293,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn p13_a_wall_clock_that_the_peers_reject_makes_the_clock_neither_gain_nor_lose() {
+    async fn p13_the_clock_ignores_a_wall_clock_that_the_peers_reject() {
         for shift in [86_400, -86_400] {
             let machine = Arc::new(Machine(monotonic_now(), AtomicI64::new(0)));
             let clock = Clock::new(machine.clone(), machine.clone(), RecordedTimes::new(vec![], [].into()));

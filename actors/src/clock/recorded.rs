@@ -7,7 +7,7 @@ use std::sync::Arc;
 use storage::replica::Error;
 use wire::ids::Index;
 
-/// The latest times that are recorded in the high-water marks of this node's replicas.
+/// The latest times that the applied log entries of this node's replicas carry.
 pub(crate) struct RecordedTimes {
     /// Each data group, with the applied index at which it was last read.
     replicas: Vec<(Arc<ReplicaCell>, Option<Index>)>,

@@ -25,8 +25,8 @@ use storage::replica::ReplicaStore;
 use wire::Format;
 use wire::error::reasons;
 
-/// With this many proposals in flight, commands accumulate for the next one. The slower commits are, the larger batches
-/// become.
+/// With this many proposals in flight, commands accumulate for the next proposal. Slower commits therefore lead to
+/// larger batches.
 const PIPELINE: u64 = 2;
 /// With this many proposals in flight, the driver takes no more commands. A proposal is in flight until a quorum has it
 /// and the storage engine has applied it. A backlog in replication or in storage therefore fills the inbox, which
@@ -347,8 +347,8 @@ impl ShardDriver {
             Step::Confirm { term, replies } => {
                 let group = self.config.group.clone();
                 self.config.group.read(Box::new(move |answer| {
-                    // The new leader also grants a read index to a follower, and that index proves nothing about rows
-                    // that were read before it. Those reads are confirmed only if this node has led in the same term
+                    // If this node was deposed, the new leader still grants it a read index, which proves nothing about
+                    // rows that were read earlier. Those reads are confirmed only if this node has led in the same term
                     // throughout (P3).
                     let holds = answer.is_ok() && group.leading() == Some(term);
                     replies.finish(if holds { Settled::Applied } else { Settled::NotRun });
@@ -375,7 +375,7 @@ fn fail(commands: VecDeque<Command>, batches: Vec<IncomingBatch>, error: &wire::
     }
 }
 
-/// Whether a shard of `service` has work without a call: expired rows, due timers, sessions that may have ended, or
+/// Whether a shard of `service` has background work: expired rows, due timers, sessions that may have ended, or
 /// messages to send or delete.
 pub fn has_work(store: &ReplicaStore, service: &str, now: Time) -> bool {
     matches!(store.view(|rows| Ok(next_work(&Committed(rows), service))), Ok(Ok(from_ns)) if from_ns <= now.0)

@@ -152,11 +152,11 @@ impl Fixture {
 fn nothing_is_taken_from_the_inbox_before_it_can_run() {
     let mut fixture = Fixture::new();
     let mut answers: Vec<_> = (0..5).map(|_| fixture.arrive(1)).collect();
-    assert_eq!(fixture.inbox.0.lock().unwrap().len(), 5, "bounded there, it waits there");
-    assert_eq!(fixture.group.proposals.lock().unwrap().len(), 1, "one opening for all of them");
+    assert_eq!(fixture.inbox.0.lock().unwrap().len(), 5, "commands must stay in the inbox until the shard opens");
+    assert_eq!(fixture.group.proposals.lock().unwrap().len(), 1, "only the opening entry must be proposed");
     assert_eq!(fixture.end(Settled::Applied).fence.n, 0);
     assert!(fixture.inbox.is_empty());
-    assert_eq!(fixture.end(Settled::Applied).ops.len(), 1, "one entry holds the last count");
+    assert_eq!(fixture.end(Settled::Applied).ops.len(), 1, "the entry must hold only the counter's last value");
     assert!(answers.iter_mut().all(|answer| answer.try_recv().unwrap().is_ok()));
 }
 
@@ -167,7 +167,7 @@ fn p1_a_failed_opening_entry_rejects_the_waiting_commands() {
     fixture.end(Settled::NotRun);
     assert_eq!(answer.try_recv().unwrap().unwrap_err().outcome, Outcome::NotRun);
     let _next = fixture.arrive(1);
-    assert_eq!(fixture.end(Settled::Applied).fence.n, 0, "another opening");
+    assert_eq!(fixture.end(Settled::Applied).fence.n, 0, "the shard must propose a new opening entry");
 }
 
 #[test]
@@ -176,11 +176,11 @@ fn p3_a_read_index_confirms_replies_only_while_the_term_lasts() {
         let mut fixture = Fixture::new();
         let mut answer = fixture.arrive(0);
         fixture.end(Settled::Applied);
-        assert!(answer.try_recv().is_err(), "told before it was confirmed");
+        assert!(answer.try_recv().is_err(), "the reply was sent before the read was confirmed");
         // The new leader grants a read index to the deposed node, but that does not prove that its old rows are
         // current.
         *fixture.group.leading.lock().unwrap() = leading;
-        let round = fixture.group.reads.lock().unwrap().pop().expect("a round was asked for");
+        let round = fixture.group.reads.lock().unwrap().pop().expect("no read index was requested");
         round(Ok(()));
         match answer.try_recv().expect("answered") {
             Ok(_) => assert!(runs),
@@ -196,12 +196,12 @@ fn a_shard_reopens_in_a_new_term_even_if_nothing_is_written() {
     let mut fixture = Fixture::new();
     let _first = fixture.arrive(0);
     fixture.end(Settled::Applied);
-    fixture.group.reads.lock().unwrap().pop().expect("a round was asked for")(Ok(()));
+    fixture.group.reads.lock().unwrap().pop().expect("no read index was requested")(Ok(()));
     // Another node led in term 8.
     *fixture.group.leading.lock().unwrap() = Some(Term(9));
     let mut answer = fixture.arrive(0);
-    assert_eq!(fixture.end(Settled::Applied).fence.n, 0, "another opening");
-    fixture.group.reads.lock().unwrap().pop().expect("a round was asked for")(Ok(()));
+    assert_eq!(fixture.end(Settled::Applied).fence.n, 0, "the shard must propose a new opening entry");
+    fixture.group.reads.lock().unwrap().pop().expect("no read index was requested")(Ok(()));
     assert!(answer.try_recv().expect("answered").is_ok());
     // This node is no longer the leader, so it rejects the call at once.
     *fixture.group.leading.lock().unwrap() = None;
@@ -232,9 +232,9 @@ fn no_commands_are_taken_while_followers_or_the_storage_engine_lag_far_behind() 
     let _more: Vec<_> = (0..2 * PIPELINE_MAX).map(|_| fixture.arrive(1)).collect();
     assert_eq!(fixture.group.proposals.lock().unwrap().len() as u64, PIPELINE_MAX);
     fixture.end(Settled::Applied);
-    assert!(fixture.inbox.is_empty(), "all that waited goes with the next");
+    assert!(fixture.inbox.is_empty(), "the next proposal must take all waiting commands");
     let mut held = fixture.arrive(1);
     *fixture.group.leading.lock().unwrap() = None;
     fixture.driver.tick(fixture.now);
-    assert_eq!(held.try_recv().unwrap().unwrap_err().outcome, Outcome::NotRun, "nobody waits behind a lost term");
+    assert_eq!(held.try_recv().unwrap().unwrap_err().outcome, Outcome::NotRun, "a deposed leader must reject it");
 }

@@ -75,7 +75,7 @@ mod tests {
         (0..1000).for_each(|_| budget.earn());
         assert_eq!(spend(Duration::ZERO), 100);
         assert_eq!(spend(Duration::from_secs(1)), 20);
-        assert_eq!(spend(Duration::from_secs(1 << 20)), 1000, "no more is saved up");
+        assert_eq!(spend(Duration::from_secs(1 << 20)), 1000, "the budget must not grow beyond its maximum");
     }
 
     #[test]

@@ -22,7 +22,7 @@ pub(crate) struct WorkerLeases {
 }
 
 impl WorkerLeases {
-    /// Obtains or renews the worker number of this incarnation of this node.
+    /// Obtains or renews the worker number of this node's current run, which `incarnation` identifies.
     pub(crate) async fn acquire(&self, incarnation: Incarnation, deadline: Instant) -> Result<u16, Error> {
         let cluster = &*self.cluster;
         let mut retries = Retries::new(cluster, deadline, Safety::Idempotent);

@@ -145,8 +145,8 @@ impl LocalGroups {
         result.map(|(reply, stale)| (reply.into(), stale))
     }
 
-    /// Runs a reader from `new_reader` on the group's rows and clock, in the [pool](crate::blocking::reads) if it is long.
-    /// Returns its result, and whether the result may be stale.
+    /// Runs a reader from `new_reader` on the group's rows, at the group's current time. A long read moves to the
+    /// [thread pool](crate::blocking::reads). Returns the result, and whether it may be stale.
     pub(crate) async fn read_pooled<T, R>(
         &self,
         group: GroupId,

@@ -283,7 +283,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_that_cannot_be_on_the_page_are_not_sent() {
+    fn items_that_cannot_be_on_the_page_are_not_sent() {
         let part = |names: &[&str]| {
             let line = |name: &&str| Gathered { place: name.as_bytes().to_vec(), item: wire::Bytes(vec![]) };
             let part = sdk::runtime::Part { lines: names.iter().map(line).collect(), looked_to: None };

@@ -73,8 +73,8 @@ impl NodeSearch {
 
     /// Whether `node` is the leader and has not worked on the call yet, so that sending the call there is not a retry.
     ///
-    /// Searching during an election empties the retry budget. If this attempt were charged too, the waiting calls would
-    /// reach the new leader at only twenty a second.
+    /// Searching for a leader during an election empties the retry budget. If this attempt were charged too, the
+    /// waiting calls would be sent to the new leader only at the budget's refill rate, twenty a second.
     pub(crate) fn is_first_at_leader(&self, cluster: &ClusterView, node: NodeId) -> bool {
         cluster.leader_of(self.group) == Some(node) && !self.worked.contains(&node)
     }

@@ -31,7 +31,7 @@ pub(crate) struct ClusterView {
     pub env: Arc<dyn Env>,
     pub(super) retry_budget: RetryBudget,
     groups: BTreeMap<GroupId, GroupEntry>,
-    /// The metadata at start-up. It is used only for what never changes: the number of groups and their slots.
+    /// The metadata at start-up. It is used only for what never changes: the number of groups and their hash slots.
     initial: Arc<Meta>,
     meta: watch::Receiver<Arc<Meta>>,
     /// Leader hints from earlier calls, used when no local replica knows a group's leader. Zero means that there is no

@@ -13,8 +13,9 @@ use wire::coerce::{Coercer, Origin};
 use wire::error::reasons;
 use wire::rpc::Body;
 
-/// The objects in which the server may put the field `context`: a request, and the request inside an end user's call.
-/// The field is not in the schema, so that callers cannot set it, and coercion therefore drops it.
+/// JSON pointers to the objects in which the server may put the field `context`: a request, and the request inside an
+/// end user's call. The field is not in the schema, so that callers cannot set it. Coercing a request to the schema
+/// therefore drops it.
 const CONTEXT_PARENTS: [&str; 2] = ["", "/request"];
 const CONTEXT: &str = "context";
 

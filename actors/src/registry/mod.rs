@@ -55,7 +55,7 @@ impl ServiceRegistry {
         match (filter, self.get(filter)) {
             ("", _) => Ok(self.iter().collect()),
             (_, Some(service)) => Ok(vec![service]),
-            (_, None) => Err(reasons::NO_SUCH_SERVICE.refuse(format!("service: there is no {filter:?}"))),
+            (_, None) => Err(reasons::NO_SUCH_SERVICE.refuse(format!("service: there is no {filter:?} service"))),
         }
     }
 
@@ -63,8 +63,9 @@ impl ServiceRegistry {
         self.get(service)?.find(name).map(|(endpoint, _)| endpoint)
     }
 
-    /// Checks a body against the service's own copy of the endpoint. Only that copy has compiled limits. Returns the
-    /// call's key, unless the endpoint is unknown.
+    /// Checks the call's body against the limits of its endpoint. It uses the service's own copy of the endpoint,
+    /// because the call's copy lacks the compiled limits. Returns the call's entity key, unless the endpoint is
+    /// unknown.
     pub(crate) fn check_limits(&self, call: &Call) -> Result<Option<Key>, Error> {
         let endpoint = self.endpoint(call.endpoint.service, call.endpoint.name);
         endpoint.map(|endpoint| endpoint.checked_key(&call.body)).transpose()

@@ -290,7 +290,8 @@ impl EntityRouter {
                 Ok(PeerReply { body, stale }) => {
                     match &target.run {
                         RunEntity::Command(_) => cluster.set_leader_hint(group, node),
-                        // The local replicas may be older than what the other node has just returned.
+                        // The local replicas may be behind the other node's reply, so the next local read must be
+                        // linearizable.
                         RunEntity::Follow(follow) => follow.trusted.clear(),
                         RunEntity::Query(_) => {}
                     }

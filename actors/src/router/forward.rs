@@ -154,8 +154,9 @@ impl Forwarder {
         }
     }
 
-    /// A node from before format 5 drops the `context` of a JSON request. A function would then run without its request
-    /// id, and a retry would repeat its writes. Such a call is left to a node that has been upgraded.
+    /// Rejects a call that has a `context` if format 5 is not active, because an older node drops that field from a
+    /// JSON request. A function would then run without its request id, and a retry would repeat its writes. The failure
+    /// is retryable, so that an upgraded node can take the call.
     fn check_json_is_safe(&self, call: &Call, node: NodeId) -> Result<(), Failure> {
         let is_upgraded = self.cluster.meta().active >= Format::V5;
         if is_upgraded || !has_context(&call.endpoint, &call.body).map_err(Failure::fatal)? {

@@ -56,7 +56,7 @@ impl Gather<'_> {
         self.scatter.respond(attempts, false)
     }
 
-    /// Reads up to `limit` lines of one group, but no more than the page needs.
+    /// Reads up to `limit` items from one group, but no more than the page needs.
     fn read_part<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant, limit: usize) -> GroupFuture<'a> {
         Box::pin(async move {
             let cluster = &self.scatter.cluster;
@@ -93,7 +93,7 @@ impl Gather<'_> {
     }
 }
 
-/// How many items to read from each of `groups` at first. Entities are hashed to groups, so a group rarely has more
+/// How many items the first read takes from each of `groups`. Entities are hashed to groups, so a group rarely has more
 /// than its mean share of the page plus four standard deviations.
 fn first_share(needed: usize, groups: usize) -> usize {
     let mean = needed.div_ceil(groups.max(1));
@@ -171,7 +171,7 @@ mod tests {
     use super::*;
     use sdk::runtime::{Gathered, PageRequest};
 
-    /// Builds one group result for each string. Each letter of the string is the sort key of one line.
+    /// Builds one group result for each string. Each letter of the string is the sort key of one item.
     fn results(parts: &[&str]) -> GroupResults {
         let line = |place| Gathered { place: vec![place], item: wire::Bytes(vec![]) };
         let part = |places: &str| Part { lines: places.bytes().map(line).collect(), looked_to: None };
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_group_that_may_have_more_lines_for_the_page_is_read_again() {
+    fn only_a_group_that_may_have_more_items_for_the_page_is_read_again() {
         let again = |parts: &[&str], needed, order| mark_incomplete(&mut results(parts), 2, needed, order);
         assert_eq!(again(&["ad", "be", "c"], 4, Order::Ascending), []);
         assert_eq!(again(&["ab", "ce", "d"], 4, Order::Ascending), [GroupId(1)]);
@@ -191,10 +191,10 @@ mod tests {
     }
 
     #[test]
-    fn a_page_ends_before_unread_lines_when_the_second_read_finds_fewer() {
+    fn a_page_skips_no_unread_items_when_rows_are_deleted_between_two_reads() {
         let mut first = results(&["ab", "cd", "x"]);
         assert_eq!(mark_incomplete(&mut first, 2, 4, Order::Ascending), [GroupId(1)]);
-        // The first group's rows were deleted meanwhile, and the second group may have an "e".
+        // The first group's rows were deleted before its second read, and the second group may have an unread "e".
         let parts = first.into_iter().skip(1).filter_map(|(_, result)| result.ok()?.0.into_lines());
         let wanted = PageRequest { limit: 3, skip: 0, cursor: String::new() };
         let (lines, cursor) = merge(parts.collect(), &wanted, Order::Ascending);

@@ -202,7 +202,7 @@ impl Caller for HandlerCaller {
 
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes, Error>> {
         let call = self.new_call(endpoint, body, self.next_request_id(), CALL_TIME_MAX);
-        // The call may write something that the local replicas do not have yet.
+        // The call may write rows that the local replicas do not have yet, so later live reads must be linearizable.
         self.trusted.clear();
         let (router, trusted, turns) = (self.router.clone(), self.trusted.clone(), self.turns.clone());
         Box::pin(async move {

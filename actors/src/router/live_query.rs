@@ -32,7 +32,8 @@ const REMOTE_MAX: usize = 1024;
 pub(super) struct TrustedReplicas(Arc<Mutex<BTreeMap<GroupId, (ReplicaId, Instant)>>>);
 
 impl TrustedReplicas {
-    /// Stops trusting all replicas, because the stream wrote or saw something that the local replicas may not have yet.
+    /// Makes the next read on each replica linearizable. Call this when the stream wrote or saw something that the
+    /// local replicas may not have yet.
     pub(super) fn clear(&self) {
         self.lock().clear();
     }

@@ -13,7 +13,7 @@ use wire::frame::Trace;
 use wire::ids::GroupId;
 use wire::rpc::RequestId;
 
-/// The deadline of a launched handler. A job renews its lease while it runs.
+/// The time limit of a launched handler. It can be long, because a running job keeps renewing its lease.
 const LAUNCH_TIMEOUT: Duration = Duration::from_secs(3600);
 /// How many launched handlers run on a node at the same time.
 const LAUNCHED_MAX: usize = 256;
@@ -56,7 +56,7 @@ impl OutboxRelay for RouterRelay {
     }
 
     fn launch(&self, launch: Launch) {
-        // A job whose launch is dropped is launched again by its timer.
+        // Dropping a launch is safe, because the job's timer launches the handler again.
         let Some(router) = self.router().filter(|router| !router.meta().backups.paused) else { return };
         self.runtime.spawn(run_launched(router, self.launch_permits.clone(), launch));
     }

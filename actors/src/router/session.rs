@@ -1,8 +1,9 @@
-//! The router's own session, which gives a request id to a `settles` command that arrives without one (P9).
+//! The router's own session. It gives a request id to a command that arrives without one and whose reply waits for a
+//! saga (a `settles` command, P9).
 //!
 //! Such a command's reply is held in the leader's memory until its saga has ended. If the leadership moves meanwhile,
-//! only a request id lets the router ask the next leader for that reply. A session's records are deleted by its later
-//! calls, so they do not accumulate.
+//! only a request id lets the router ask the next leader for that reply. A session's idempotency records are deleted by
+//! its later calls, so they do not accumulate.
 
 use crate::env::Env;
 use rand::Rng;
@@ -57,7 +58,7 @@ mod tests {
     use crate::env::SystemEnv;
 
     #[test]
-    fn a_record_is_released_once_its_call_and_all_earlier_ones_have_ended() {
+    fn an_idempotency_record_may_be_deleted_once_its_call_and_all_earlier_ones_have_ended() {
         let session = Session::default();
         let begin = || match session.begin(&SystemEnv) {
             (RequestId::Session { n, low, .. }, ticket) => ((n, low), ticket),

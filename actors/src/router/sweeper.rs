@@ -40,8 +40,8 @@ pub(super) fn start(router: &Router, interval: Duration) {
 }
 
 fn keep_time(Parts { cluster, local, .. }: &Parts, log: &mut LeadLog) {
-    // The terms are read before the clock is updated, so that the clock covers every time that earlier leaders
-    // recorded.
+    // Read the terms of the groups that this node leads before updating the clock. The clock is then at least as late
+    // as every time that earlier leaders recorded.
     let data_groups = cluster.groups().iter().filter(|(id, _)| **id != GroupId::META);
     let led: Vec<_> = data_groups.filter_map(|(_, group)| Some((&group.handle, group.handle.leading()?))).collect();
     if let Err(error) = local.clock.follow_replicas() {

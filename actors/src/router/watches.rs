@@ -37,7 +37,7 @@ impl Watches {
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
         let mut watch = Watch { watches: self, replica, entity_key, number, prefixes: vec![], changed: Arc::default() };
         watch.register(vec![vec![]]);
-        // This comes after the insertion, so that a thread that sees the "has watchers" flag also finds this watcher.
+        // Enable notifications only after registering, so that a thread that sends one also finds this watcher.
         replica.wait(true);
         watch
     }
@@ -149,7 +149,7 @@ mod tests {
         assert!(wakes(&watch, key("shop", "")), "a range over all sections was deleted");
 
         watch.follow(Some(vec![key("shop", "stock/").to_vec()]));
-        assert!(is_woken(&watch), "the stock was not followed during the read");
+        assert!(is_woken(&watch), "newly watched rows must count as changed");
         assert!(!wakes(&watch, key("shop", "orders/1")));
         watches.all_changed();
         assert!(is_woken(&watch));

@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 /// A batch is closed at this many bytes, which is large enough to be efficient and small enough to replicate quickly.
 const BATCH_BYTES_MAX: usize = 512 << 10;
-/// Local deliveries may exceed `BATCH_BYTES_MAX` by this much, so that the command that fills a batch can finish its
-/// chain of messages.
+/// Messages that a shard delivers to itself may exceed `BATCH_BYTES_MAX` by this much, so that the command that fills a
+/// batch can finish its chain of messages in that batch.
 const LOCAL_EXCESS_BYTES_MAX: usize = 64 << 10;
 
 pub(super) struct Batch {

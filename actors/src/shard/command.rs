@@ -80,8 +80,8 @@ impl Shard {
                     if let Some(saga) = record.saga().filter(|_| is_same) {
                         return self.hold(saga, command.reply, batch);
                     }
-                    // The record may be only staged, so the reply waits for this batch and is never sent before it is
-                    // durable.
+                    // The record may not be committed yet, so the reply waits for this batch and is never sent before
+                    // the record is durable.
                     return match record.replay(key, is_same, &self.cipher) {
                         Ok(result) => batch.replies.push_replayed(command.reply, result),
                         Err(refused) => batch.replies.push(command.reply, Err(refused)),
@@ -296,8 +296,8 @@ pub(super) struct Execution<'a> {
     pub(super) body: &'a [u8],
     /// The timer that triggered the command, if any.
     pub(super) fired: Option<&'a Due>,
-    /// Whether the command comes from a message. Such a command may send beyond the backlog limit, because two full
-    /// channels would otherwise deadlock.
+    /// Whether the command comes from a message. Such a command may send messages even if the outbox is at its limit,
+    /// because two shards with full channels to each other would otherwise deadlock.
     pub(super) from_message: bool,
 }
 

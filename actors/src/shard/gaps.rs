@@ -13,7 +13,8 @@ use std::fmt;
 use std::ops::Range;
 use wire::Format;
 
-/// The tags of the skip rows of senders and of receivers. They exist since format 5.
+/// The key tags of the rows in which senders and receivers record the message numbers that they skipped. These rows
+/// exist since format 5.
 pub(super) const SENDER_SKIP: u8 = 16;
 pub(super) const RECEIVER_SKIP: u8 = 17;
 
@@ -23,7 +24,7 @@ pub(super) struct ChannelEnds {
     pub(super) last: u64,
     pub(super) deleted: u64,
     pub(super) mark: u64,
-    /// The skips of each end, in order.
+    /// The ranges of message numbers that each end has skipped, in order.
     pub(super) sender_skips: Vec<Range<u64>>,
     pub(super) receiver_skips: Vec<Range<u64>>,
 }
@@ -33,7 +34,8 @@ pub(super) struct ChannelEnds {
 pub(crate) struct Gap {
     pub from: ShardAddress,
     pub to: ShardAddress,
-    /// The receiver's high-water mark at the time, which identifies the gap within its channel.
+    /// The last message number that the receiver had processed before the gap. It identifies the gap within its
+    /// channel.
     pub mark: u64,
     /// The number of messages that the receiver had processed and has lost, together with their effects.
     pub lost_by_receiver: u64,

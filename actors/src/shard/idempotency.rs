@@ -22,13 +22,13 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128_with_seed};
 const CALLS_MAX: usize = 1_000;
 /// The tag of a session's rows. The other tags are defined in [`keys`].
 const SESSION: u8 = 3;
-/// The version of a row that starts with the number of its call. It exists since format 5.
+/// The encoding version of a record that starts with its call's number in the session. It exists since format 5.
 const WITH_CALL: u8 = 2;
 
 /// The final result of a command: its reply or its application error.
 pub(crate) type CommandResult = Result<Bytes, Error>;
 
-/// The row that is stored under a caller's id or a slot of a session.
+/// The stored result of a call. Its key holds the caller's request id or, for a call in a session, a slot number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct IdempotencyRecord {
     /// A hash of the endpoint, entity and payload. A different call under the same id is rejected.
@@ -90,7 +90,7 @@ impl IdempotencyRecord {
         IdempotencyRecord { hash, low: 0, reply, call: None }
     }
 
-    /// Adds the call numbers from `place`, if the call belongs to a session.
+    /// Adds the call's number and the lowest number that its client still waits for, if the call belongs to a session.
     pub(super) fn at(self, place: Option<Place>) -> IdempotencyRecord {
         let Some(Place { n, slot, low, .. }) = place else { return self };
         IdempotencyRecord { low, call: (n != slot).then_some(n), ..self }
@@ -313,9 +313,9 @@ mod tests {
     use crate::call_id::Origin;
     use crate::shard::tests::fixture::{TestShard, bump, caller, session};
 
-    /// If the record of a job's transfer expired before the job, the transfer would be made again.
+    /// A job may retry a call for days. If the call's record expired earlier, a retried transfer would be made twice.
     #[test]
-    fn a_settled_record_lasts_as_long_as_its_call_may_be_retried() {
+    fn a_sagas_result_is_kept_as_long_as_its_call_may_be_retried() {
         let minutes = |id: RequestId| {
             let (command, _answer) = TestShard::new().command(&bump("e", 1), id);
             let record = IdempotencyRecord::pending(&command, [0; 16], 1);

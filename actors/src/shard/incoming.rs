@@ -16,7 +16,7 @@ use sdk::runtime::{Layered, Op, Rows, Run};
 use std::sync::Arc;
 use wire::error::reasons;
 
-/// The tag of the rows that hold each channel's high-water mark.
+/// The key tag of the rows that hold each channel's high-water mark: the number of the last processed message.
 pub(super) const HIGH_WATER_MARK: u8 = 7;
 
 /// A message or timer whose command panics this many times is not tried again (P2).
@@ -45,15 +45,15 @@ pub(super) struct RunContext<'a> {
 }
 
 impl Shard {
-    /// The number of the last message that was taken from `from`, in the speculative state.
+    /// The number of the last message from `from` that this shard has processed, including uncommitted effects.
     pub(super) fn mark(&self, from: &ShardAddress, rows: &dyn Rows) -> Result<u64, Error> {
         let staged = Layered { base: rows, delta: &self.staged };
         let row = staged.get(&channel_prefix(HIGH_WATER_MARK, self.shard_id.service, from))?;
         row.map_or(Ok(0), |bytes| decode(&bytes))
     }
 
-    /// Takes the next message of a channel, and adds its effects to `batch`. An error means that nothing happened and
-    /// that the message must be delivered again later.
+    /// Processes the next message of a channel, and adds its effects to `batch`. An error means that nothing happened
+    /// and that the message must be delivered again later.
     pub(super) fn receive(
         &mut self,
         incoming: Incoming<'_>,
@@ -190,7 +190,8 @@ impl Shard {
     }
 
     fn park(&self, Incoming { from, n, message, .. }: Incoming<'_>, why: &Error, now: Now) -> Result<Op, Error> {
-        // A parked message is identified by its number, so it must pass through the outbox first.
+        // A parked message's id includes its number in the channel. A locally delivered message has no number, so it
+        // fails here and goes through the outbox first.
         let n = n.ok_or_else(|| why.clone())?;
         tracing::warn!(service = self.shard_id.service, from = from.service, %why, "parked a rejected message");
         park(self.shard_id.service, self.shard_id.group, n, &parked(from, message.clone(), why.clone(), now.time))

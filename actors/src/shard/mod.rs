@@ -106,7 +106,7 @@ pub struct Shard {
     latest: Time,
     /// The cluster's active format, which commands can ask for.
     format: Format,
-    /// The most messages of one chain that are delivered locally.
+    /// The most messages that the shard delivers to itself after one command, without going through the outbox.
     local_messages_max: usize,
     mutants: Mutants,
     /// Used only by [`Mutant::DeferRequestRow`].
@@ -231,7 +231,8 @@ impl Shard {
         Step::Propose { term, entry, replies: Replies::none(epoch, 0), launches: vec![] }
     }
 
-    /// Handles the outcome of a proposal. For an opening (`n` = 0), `rows` are the current committed rows.
+    /// Handles the outcome of a proposal. For the entry that opens the shard (`n` = 0), `rows` are the current
+    /// committed rows.
     pub fn settled(&mut self, epoch: u64, n: u64, how: Settled, rows: Option<&dyn Rows>) -> Result<(), Error> {
         match &mut self.view {
             SpeculativeState::Opening { term, epoch: ours } if *ours == epoch && n == 0 => {

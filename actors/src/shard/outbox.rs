@@ -30,7 +30,7 @@ const ACKS_MAX: u64 = 2_000;
 const MESSAGES_MAX: usize = 256;
 const BATCH_BYTES_MAX: usize = 256 << 10;
 
-/// After its nth rebuild from a lost quorum, a group numbers new messages starting from n times this value.
+/// After a group has lost its quorum and been rebuilt n times, it numbers new messages from n times this value.
 const NUMBERS_PER_REBUILD: u64 = 1 << 40;
 
 /// All outgoing channels of a shard, in its speculative state.
@@ -64,8 +64,8 @@ impl Channel {
         !self.in_flight && self.last > self.acked
     }
 
-    /// Returns the number just before the next message that follows `n`. This is `n` itself, unless a rebuild skipped
-    /// the numbers after it.
+    /// Returns `n`, or the last skipped number if a rebuild of the group skipped the numbers after `n`. The next
+    /// message has the result plus one as its number.
     fn past_gap(&self, n: u64) -> u64 {
         self.gaps.iter().find(|gap| gap.contains(&n)).map_or(n, |gap| gap.end)
     }
@@ -117,7 +117,7 @@ impl Outbox {
         Ok(Outbox { channels: stored.into_iter().map(channel).collect::<Result<_, _>>()?, floor, skips })
     }
 
-    /// Takes the skips that are not recorded yet.
+    /// Takes the ranges of skipped message numbers that are not recorded in rows yet.
     pub(super) fn take_skips(&mut self) -> Vec<(ShardAddress, Range<u64>)> {
         std::mem::take(&mut self.skips)
     }

@@ -54,7 +54,7 @@ impl IdGenerator {
                 .into();
             self.drawn.extend(self.seed.as_chunks::<8>().0[..3].iter().map(|bytes| u64::from_le_bytes(*bytes)));
         }
-        self.drawn.pop_front().expect("just drawn")
+        self.drawn.pop_front().expect("the queue was just refilled")
     }
 }
 

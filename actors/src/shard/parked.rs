@@ -169,7 +169,7 @@ pub(crate) fn find(
     let (mut from, end) = (first.clone(), keys::successor(&first));
     if let Some(after) = filter.after {
         let mut next = after.key();
-        // The same key may exist in several groups, and sorts after the cursor only in a later group.
+        // The cursor's key may exist in several groups. Ties are ordered by group, so only later groups include it.
         if group <= after.group {
             next.push(0);
         }

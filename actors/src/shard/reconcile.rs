@@ -66,7 +66,7 @@ impl Channels {
         Ok(())
     }
 
-    /// Whether every message within `service` that was waiting in an `earlier` reading has been delivered.
+    /// Whether all messages between shards of `service` that were waiting in `earlier` have since been delivered.
     pub(crate) fn has_delivered(&self, earlier: &Channels, service: &str) -> bool {
         let mut within = earlier.0.iter().filter(|((from, to), _)| from.service == service && to.service == service);
         within.all(|(ends, before)| self.0.get(ends).is_none_or(|channel| channel.deleted >= before.last))
@@ -153,10 +153,10 @@ mod tests {
 
     #[test]
     fn both_ends_of_a_channel_agree_whichever_one_was_rolled_back() {
-        assert_eq!(reconciled(9, 4, 6), (9, 5, 6, 0), "as they may well stand");
-        assert_eq!(reconciled(9, 4, 2), (9, 5, 4, 2), "the receiver lost two that nobody has any more");
-        assert_eq!(reconciled(9, 4, 12), (12, 0, 12, 0), "the sender goes on behind what the receiver has");
-        assert_eq!(reconciled(0, 0, 7), (7, 0, 7, 0), "and so does one that lost everything");
+        assert_eq!(reconciled(9, 4, 6), (9, 5, 6, 0), "a consistent channel must stay unchanged");
+        assert_eq!(reconciled(9, 4, 2), (9, 5, 4, 2), "the receiver lost two messages that the sender has deleted");
+        assert_eq!(reconciled(9, 4, 12), (12, 0, 12, 0), "the sender must continue after the receiver's last number");
+        assert_eq!(reconciled(0, 0, 7), (7, 0, 7, 0), "a sender that lost everything must continue after it too");
         assert_eq!(reconciled(9, 9, 0), (9, 0, 9, 9));
     }
 }

@@ -76,7 +76,7 @@ impl Saga {
     fn result(&self) -> CommandResult {
         match &self.refused {
             None => Ok(self.reply.0.clone().into()),
-            // The error names the endpoint that the caller called, and not a message that it knows nothing about.
+            // The error names the endpoint that the client called, and not the internal one that rejected the message.
             Some(refused) => Err(Error { id: self.endpoint.clone(), ..refused.clone() }),
         }
     }

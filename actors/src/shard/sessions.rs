@@ -29,9 +29,9 @@ pub(super) struct Sessions {
 
 struct Session {
     low: u64,
-    /// The slots of the records, by the number of their call.
+    /// For each call number, the slot of its idempotency record, which is the number at the end of the record's key.
     rows: BTreeMap<u64, Slot>,
-    /// The slots of released records that can be overwritten.
+    /// The slots of records that the client no longer needs, which later calls can overwrite.
     spare: BTreeSet<u64>,
     used: Time,
 }
@@ -126,8 +126,8 @@ impl Sessions {
         session
     }
 
-    /// The effects that delete released records and idle sessions, up to `rows_max` rows. A later sweep deletes the
-    /// rest (P15).
+    /// The effects that delete idle sessions and the records that clients no longer need, up to `rows_max` rows. A
+    /// later sweep deletes the rest (P15).
     pub(super) fn sweep(&mut self, service: &str, now: Time, rows_max: usize) -> Vec<Op> {
         let mut ops = Vec::new();
         self.sessions.retain(|(account, client), session| {

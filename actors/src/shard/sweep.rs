@@ -11,7 +11,7 @@ use bytes::Bytes;
 use sdk::Error;
 use sdk::runtime::{Layered, Op, Order, Rows, expiry, keys};
 
-/// The most expired rows that one sweep deletes, and the most rows of sessions.
+/// The most expired rows that one sweep deletes. The same limit applies separately to session records.
 const ROWS_MAX: usize = 256;
 
 /// The progress of a shard's sweeps since it opened.

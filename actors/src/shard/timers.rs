@@ -29,7 +29,7 @@ pub(super) struct Timers {
     /// Whether the timer index has no entry before `next_ns`. There may be earlier entries if a timer could not be
     /// fired or read.
     is_next_first: bool,
-    /// The proposal that carries the last round of timers.
+    /// The number of the proposal that holds the most recently fired timers.
     in_flight: Option<u64>,
 }
 
@@ -108,7 +108,7 @@ impl Shard {
         // A scan from the start of the index would step over the deleted entries that are not compacted yet.
         let first_ns = self.timers.next_ns.filter(|_| self.timers.is_next_first);
         let from = keys::timer(service, first_ns.unwrap_or(0), &[]).to_vec();
-        // Timers that do not fire now are found again below, and new ones are noted as they are staged.
+        // Reset the cached due time. The scan below finds the remaining timers, and `Timers::staged` notes new ones.
         (self.timers.next_ns, self.timers.is_next_first) = (None, false);
         let (mut batch, mut steps) = (Batch::new(epoch, proposed + 1), vec![]);
         let (mut left, mut fired, mut scanned, mut at) = (None, 0, 0, from.clone());

@@ -123,7 +123,7 @@ mod tests {
         let names: Vec<&str> = busiest.iter().map(|hottest| hottest.entity.as_str()).collect();
         assert_eq!((&names[..2], busiest.len()), (&["hot", "warm"][..], REPORTED));
         assert!((400..=500).contains(&busiest[0].per_second), "{busiest:?}");
-        assert_eq!(hot.busiest(began + 4 * WINDOW), [], "it was long ago");
+        assert_eq!(hot.busiest(began + 4 * WINDOW), [], "counts from an old window must not be reported");
     }
 
     #[test]

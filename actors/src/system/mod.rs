@@ -143,8 +143,8 @@ fn peer_call<R: Request>(header: CallHeader, deadline: Instant) -> Result<Call, 
     })
 }
 
-/// A call under which the runtime runs its own command in a service's shard. Its endpoint is a renamed copy of
-/// `template`, any endpoint of that service, and cannot be called by clients.
+/// Builds a call with which the runtime runs a command of its own in a service's shard. The call's endpoint is a
+/// renamed copy of `template`, which may be any endpoint of that service. Clients cannot call it.
 fn shard_call(call: &Call, template: &Endpoint, name: &'static str) -> Call {
     let mut endpoint = template.clone();
     (endpoint.name, endpoint.key) = (name, "");

@@ -147,8 +147,8 @@ async fn serve(
     system.scatter.respond(system.scatter.serve(operation, &call, groups).await, running)
 }
 
-/// Writes the id's tombstone through every shard of a group that could run such a call. A call that the shard ran
-/// earlier has its record, and a later one finds the tombstone.
+/// Fences a request id in one group, by writing a tombstone through every shard that could run a call with that id. A
+/// call that the shard ran earlier has an idempotency record, and a later call is rejected by the tombstone.
 struct Fence<'a>(&'a System);
 
 impl GroupOperation for Fence<'_> {

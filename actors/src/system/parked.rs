@@ -24,7 +24,7 @@ use wire::ids::GroupId;
 use wire::limits::Bound;
 use wire::{Endpoint, Json, Rfc3339};
 
-/// The number of ids in one call.
+/// The allowed number of message ids in one request.
 const IDS: Bound = Bound::items(1, PAGE_MAX as usize);
 /// The most bytes on a page, unless its first message alone is larger. Such a page fits into one response of a node.
 const PAGE_BYTES: usize = 4 << 20;
@@ -326,7 +326,8 @@ fn trim(attempts: &mut [(GroupId, Attempt)], limit: usize) {
 mod tests {
     use super::*;
 
-    /// A group's part with messages of these times. With `more`, the group has further messages after the last one.
+    /// Builds one group's part of a page, with a message parked at each of `times`. With `more`, the group has further
+    /// messages after the last one.
     fn part(group: u64, times: &[i64], more: bool) -> ParkedPart {
         let id = |at: &i64| format!("kit.{group}.a.{at}.kit.1.1").parse::<ParkedId>().unwrap();
         let row = |at: &i64| ParkedRow { id: id(at), row: wire::Bytes(vec![]) };
@@ -347,7 +348,7 @@ mod tests {
     fn a_page_ends_before_messages_that_a_group_may_not_have_returned_yet() {
         let parts = |more| vec![part(1, &[1, 4, 9], more), part(2, &[2, 20], false)];
         assert_eq!(paged(parts(false), 9), (vec![1, 2, 4, 9, 20], false));
-        assert_eq!(paged(parts(true), 9), (vec![1, 2, 4, 9], true), "the first group may have 10");
+        assert_eq!(paged(parts(true), 9), (vec![1, 2, 4, 9], true), "group 1 may have a message before 20");
         assert_eq!(paged(parts(true), 2), (vec![1, 2], true));
         assert_eq!(paged(parts(false), 5), (vec![1, 2, 4, 9, 20], false));
         assert_eq!(paged(vec![], 5), (vec![], false));

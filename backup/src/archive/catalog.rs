@@ -1,4 +1,4 @@
-//! Works out from the manifests and the names of the archive's files which points can be restored.
+//! Works out which points in time can be restored, from the backups' manifests and the log archive's file names.
 
 use super::Route;
 use super::layout::{Chain, LOG, MS, PartName, SKEW_NS, Span};
@@ -8,15 +8,15 @@ use crate::{Error, read};
 use std::collections::BTreeMap;
 use wire::Rfc3339;
 
-/// The longest time between two points while the archive works. An idle cluster stores a point every minute.
+/// The longest time between two restore points while archiving works. An idle cluster stores one every minute.
 const USUAL_DISTANCE_NS: i64 = 130_000 * MS;
 
-/// What to restore. The default is the newest point.
+/// What to restore. The default is the newest restore point.
 #[derive(Clone, Debug, Default)]
 pub struct Wanted {
     /// The backup to start from. Without `at_ns`, exactly this backup is restored.
     pub name: Option<String>,
-    /// The start of the cluster's id, if the store has several clusters.
+    /// A prefix of the cluster's id, needed if the store has backups of several clusters.
     pub cluster: String,
     /// The last point at or before this time is restored.
     pub at_ns: Option<i64>,
@@ -26,13 +26,15 @@ pub struct Wanted {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Range {
     pub cluster: String,
-    /// The id of the secret that it needs.
+    /// The id of the cluster secret that decrypts this period's files.
     pub secret: String,
     /// The times of its points in order, in nanoseconds since 1970. There is at least one.
     pub points: Vec<i64>,
 }
 
-/// The complete spans in a store, each with the sizes of its parts.
+/// An index of the log archive in a store. A *span* holds the log entries between two restore points, in one or more
+/// files (*parts*), and a *chain* is a series of spans from one unbroken history. The index has the complete spans of
+/// each chain, with the sizes of their parts.
 pub struct Catalog(BTreeMap<Chain, BTreeMap<Span, Vec<u64>>>);
 
 /// The spans of one chain that follow a backup without a gap, in order.
@@ -42,7 +44,7 @@ struct Reach<'a> {
     spans: Vec<(&'a Span, &'a [u64])>,
 }
 
-/// The number of a part, whether it is the last of its span, and its size.
+/// One file of a span: its number, whether it is the span's last file, and its size.
 type Part = (u64, bool, u64);
 
 fn whole_ms(ns: i64) -> i64 {
@@ -69,8 +71,8 @@ impl Catalog {
         Ok(Catalog(chains.collect()))
     }
 
-    /// Returns the newest span, with its chain and the path of its last part. Chains that end after `latest_ns` are
-    /// left out.
+    /// Returns the newest span (run of archived log entries), with its chain and the path of its last file. Chains that
+    /// end after `latest_ns` are ignored.
     pub(crate) fn newest(&self, latest_ns: i64) -> Option<(&Chain, &Span, String)> {
         let ends = self.0.iter().filter_map(|(chain, spans)| Some((chain, spans.last_key_value()?)));
         let ends = ends.filter(|(_, (span, _))| span.point_ns <= latest_ns);
@@ -78,8 +80,8 @@ impl Catalog {
         Some((chain, span, chain.path(span, parts.len() as u64 - 1, true)))
     }
 
-    /// Returns, for each chain that continues the backup, the spans that follow the backup without a gap. The first
-    /// result is the backup alone.
+    /// Returns the ways to roll a backup forward: for each chain of archived log entries that continues the backup, the
+    /// spans that follow it without a gap. The first result is the backup alone.
     fn reaches<'a>(&'a self, backup: &'a Manifest) -> Vec<Reach<'a>> {
         let mut reaches = vec![Reach { backup, chain: None, spans: Vec::new() }];
         for (chain, spans) in &self.0 {
@@ -110,7 +112,7 @@ impl Catalog {
         let ((point_ns, count), reach) = ends.max_by_key(|((ns, _), reach)| (*ns, reach.backup.taken_ns))?;
         let mut parts = Vec::new();
         for (number, (span, sizes)) in (1..).zip(&reach.spans[..count]) {
-            // The last span is read even if it has no entries, because the result is checked against it.
+            // The last span is read even if it has no log entries, because the restored state is checked against it.
             if let Some(chain) = reach.chain.filter(|_| span.from < span.to || number == count) {
                 let path = |part: usize| chain.path(span, part as u64, part + 1 == sizes.len());
                 parts.extend(sizes.iter().enumerate().map(|(part, bytes)| (path(part), *bytes)));
@@ -119,14 +121,15 @@ impl Catalog {
         Some(Route { manifest: reach.backup.clone(), point_ns, warnings: Vec::new(), parts })
     }
 
-    /// Fails if a span is missing between a backup and a later span of its chain that is dated up to `until_ns`. The
-    /// archiver begins a new chain whenever it misses entries, so a hole within a chain means that a file was lost.
+    /// Fails if the log archive has a hole after `backup`, followed by entries of the same chain that are dated up to
+    /// `until_ns`. The archiver begins a new chain (unbroken series of files) whenever it misses entries, so a hole
+    /// within a chain means that a file was lost.
     pub async fn check_holes(&self, store: &dyn Store, backup: &Manifest, until_ns: i64) -> Result<(), Error> {
         let holes = self.holes(backup, until_ns);
         if holes.is_empty() {
             return Ok(());
         }
-        // A listing can miss a span that is stored meanwhile and yet show the next one. A second listing has both.
+        // A listing can miss a file that is written while it runs, and yet show a later file. So list again.
         let again = Catalog::list(store, &backup.cluster).await?;
         let Some((_, ns)) = again.holes(backup, until_ns).into_iter().find(|hole| holes.contains(hole)) else {
             return Ok(());
@@ -173,11 +176,11 @@ impl Catalog {
     }
 
     /// Returns the archive's files that none of the remaining backups needs, with their sizes. Files that are newer
-    /// than their cluster's backups stay, because a backup for them may be about to begin.
+    /// than their cluster's backups are kept, because a backup that needs them may be about to begin.
     pub(crate) async fn unused(store: &dyn Store, kept: &[Manifest]) -> Result<BTreeMap<String, u64>, Error> {
         let mut files = store.sizes(LOG).await?;
         files.retain(|path, _| {
-            // An interrupted write leaves a suffix after a dot.
+            // The file of an interrupted write has a suffix that starts with a dot. Parse the name without it.
             let Some(PartName { chain, span, .. }) = path.split('.').next().and_then(PartName::parse) else {
                 return false;
             };
@@ -192,7 +195,7 @@ impl Catalog {
 }
 
 impl Reach<'_> {
-    /// Returns the time of each point, with the number of spans that lead to it.
+    /// Returns the time of each restore point, with the number of spans that must be replayed to restore it.
     fn points(&self) -> impl DoubleEndedIterator<Item = (i64, usize)> + '_ {
         let taken_ns = whole_ms(self.backup.taken_ns);
         let ends = self.spans.iter().enumerate().map(|(number, (span, _))| (span.point_ns, number + 1));
@@ -210,7 +213,8 @@ impl Range {
     }
 }
 
-/// Chooses the backup and the point to restore. Like [`read::newest`], it does not guess the cluster.
+/// Chooses the backup and the point to restore. Like [`read::newest`], it fails if the store has several clusters and
+/// `wanted` does not select one.
 pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<Route, Error> {
     let refused = |why: String| Error::NoPoint { at: Rfc3339(whole_ms(wanted.at_ns.unwrap_or(now_ns))), why };
     if wanted.at_ns.is_some_and(|at_ns| is_future(at_ns, now_ns)) {

@@ -20,10 +20,10 @@ pub const COMMANDS_MAX: usize = 4096;
 pub const ENTITY_MAX: usize = COMMANDS_MAX / 2;
 /// The maximum total size of all waiting commands, in bytes.
 pub const BYTES_MAX: usize = 16 << 20;
-/// One entity may have this many bytes waiting. A single larger command is accepted if the entity has no other.
+/// The most bytes that may wait for one entity. A larger command is accepted if the entity has none waiting.
 const ENTITY_BYTES_MAX: usize = BYTES_MAX / 2;
-/// The limit on the commands that the shard takes from one entity in one round. It always takes at least one. A command
-/// of another entity then waits only for these, and not for the whole backlog.
+/// The limit on one entity's commands in one round (one call of `drain`). A round always takes at least one. Other
+/// entities then wait only for these commands, and not for the busy entity's whole backlog.
 const ROUND_MAX: Load = Load { commands: 256, bytes: 256 << 10 };
 /// Once this many bytes of commands are waiting, a larger batch would be no more efficient.
 const BATCH_BYTES: usize = 64 << 10;
@@ -41,7 +41,7 @@ struct Inner {
     bytes: usize,
     /// The number and size of the waiting commands, by entity hash. Entities whose hashes collide share one limit.
     entities: BTreeMap<u64, Load>,
-    /// Whether the last round left commands behind.
+    /// Whether the last `drain` left commands in the mailbox.
     has_backlog: bool,
     /// The incoming message batches. They need no limit here, because each channel has at most one batch in flight.
     batches: Vec<IncomingBatch>,
@@ -178,7 +178,7 @@ impl Inbox for Mailbox {
     fn drain(&self) -> VecDeque<Command> {
         let mut inner = self.lock();
         let round = inner.take_round();
-        // Wake the actor for the remaining commands. A round that writes nothing causes no event that would wake it.
+        // Wake the actor for the remaining commands. If the drained commands write nothing, no commit will wake it.
         if inner.has_backlog && !inner.woken {
             inner.woken = inner.wake();
         }
@@ -234,7 +234,7 @@ impl Inner {
         let (mut round, mut taken) = (VecDeque::new(), BTreeMap::<u64, Load>::new());
         for command in self.take_all() {
             let entity = command.entity_hash();
-            // Once one command of an entity stays behind, all its later ones do, which keeps their order.
+            // Once one command of an entity is left in the mailbox, so are its later ones, which keeps their order.
             if !self.entities.contains_key(&entity) && taken.entry(entity).or_default().try_add(&command, ROUND_MAX) {
                 round.push_back(command);
             } else {

@@ -71,7 +71,7 @@ fn the_mailbox_is_bounded_by_count_and_by_bytes() {
     assert_ne!(mailbox.push(command(BYTES_MAX - 1024)), Pushed::Full);
     assert_eq!(mailbox.push(command(2048)), Pushed::Full);
     mailbox.drain();
-    assert_ne!(mailbox.push(command(2048)), Pushed::Full, "what was taken out counts no more");
+    assert_ne!(mailbox.push(command(2048)), Pushed::Full, "drained commands must free their capacity");
 }
 
 #[test]
@@ -81,18 +81,18 @@ fn a_busy_entity_leaves_capacity_for_others_and_accounts_take_turns() {
     assert_eq!(mailbox.push(command(0)), Pushed::Full);
     assert_ne!(mailbox.push(command_of("alice", "f", 0)), Pushed::Full);
     for n in 0..3 {
-        assert_ne!(mailbox.push(command_of("bob", "e", n)), Pushed::Full, "an entity of another account is another");
+        assert_ne!(mailbox.push(command_of("bob", "e", n)), Pushed::Full, "each account has its own limit");
     }
     let order: Vec<_> = mailbox.drain().into_iter().map(|one| (one.account.to_string(), one.body.len())).collect();
     let bobs: Vec<_> = order.iter().enumerate().filter(|(_, (account, _))| account == "bob").collect();
     assert_eq!(bobs.iter().map(|(at, (_, n))| (*at, *n)).collect::<Vec<_>>(), [(1, 0), (3, 1), (5, 2)]);
     assert_eq!(order.len(), ROUND_MAX.commands + 4);
     assert_eq!(mailbox.waiting(), ENTITY_MAX - ROUND_MAX.commands);
-    assert_ne!(mailbox.push(command(0)), Pushed::Full, "what was taken out counts no more");
+    assert_ne!(mailbox.push(command(0)), Pushed::Full, "drained commands must free their capacity");
 }
 
 #[test]
-fn one_entity_gets_half_of_the_bytes() {
+fn one_entity_may_use_half_of_the_mailboxs_byte_limit() {
     let mailbox = Mailbox::default();
     let accepted = (0..16).filter(|_| mailbox.push(command(1 << 20)) != Pushed::Full).count();
     assert_eq!(accepted, 7);
@@ -141,7 +141,7 @@ async fn an_actor_has_one_wake_up_in_flight_at_most() {
     assert_eq!(mailbox.push(command(0)), Pushed::Queued);
     actor.drain().unwrap();
     ended.await.unwrap();
-    assert_eq!(count.load(Ordering::SeqCst), 3, "at its start, for ten, and for one more");
+    assert_eq!(count.load(Ordering::SeqCst), 3, "one wake-up at the start, one for ten commands, one for the last");
     assert_eq!(mailbox.drain().len(), 11);
 }
 
@@ -169,13 +169,13 @@ async fn commands_outlive_their_actor() {
     mailbox.push(command(0));
     first.kill();
     ended.await.unwrap();
-    assert!(mailbox.lost(first.get_id()), "work waits for another");
+    assert!(mailbox.lost(first.get_id()), "the waiting command needs a new actor");
     let (second, _, _) = actor().await;
     mailbox.attach(second.clone());
     // The first actor's termination is reported late, or twice. The second actor must keep serving the mailbox.
     assert!(!mailbox.lost(first.get_id()));
     assert_eq!(mailbox.actor().map(|actor| actor.get_id()), Some(second.get_id()));
-    assert!(mailbox.detach(first.get_id()), "whoever was replaced may go");
+    assert!(mailbox.detach(first.get_id()), "an actor that was replaced may stop");
     assert_eq!(mailbox.drain().len(), 1);
 }
 

@@ -7,8 +7,8 @@ use std::sync::Arc;
 const WRITERS: usize = 64;
 const ROUNDS: usize = 30;
 
-/// The disk is blocked until all commands have arrived, however slow the machine is. On one thread, tasks run in the
-/// order in which they were spawned.
+/// The disk is blocked until all commands have arrived, so the result does not depend on the machine's speed. The test
+/// uses one thread, on which tasks run in the order in which they were spawned.
 #[tokio::test]
 async fn sixty_four_writers_share_their_fsyncs() {
     let test_node = Arc::new(TestNode::start().await);

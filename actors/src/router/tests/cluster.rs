@@ -299,7 +299,7 @@ impl Cluster {
     pub async fn sent_at_least(&self, count: usize) {
         let give_up = Instant::now() + Duration::from_secs(20);
         while self.state.lock().unwrap().sent.len() < count {
-            assert!(Instant::now() < give_up, "it never came to it");
+            assert!(Instant::now() < give_up, "timed out waiting for {count} requests to be sent");
             tokio::task::yield_now().await;
         }
     }
@@ -315,22 +315,22 @@ impl Cluster {
     pub async fn send<R: Request>(&self, node: u64, call: Call) -> Result<R::Response, Error> {
         match self.routers[&node].call(call).await? {
             Answer::Reply(bytes) => wire::endpoint::decode(&bytes),
-            Answer::Stale(_) | Answer::Items(_) => panic!("something else where a reply was due"),
+            Answer::Stale(_) | Answer::Items(_) => panic!("expected a reply, but got a stale reply or a stream"),
         }
     }
 
-    /// Returns the error that a call gets shortly before its deadline. If the last attempt starts too late, the error
-    /// reports only the missed deadline, and the call is then repeated with more time.
+    /// Makes a call that is retried until its deadline, and returns its error. If the error reports only the missed
+    /// deadline, because the last attempt started too late, the call is repeated with more time.
     pub async fn refusal_at<R: Request>(&self, node: u64, request: R) -> Error {
         for ms in [100, 200, 400, 800, 1600, 3200, 6400] {
             let deadline = Instant::now() + Duration::from_millis(ms);
             let call = Call { deadline, ..TestNode::call_of("alice", &request, RequestId::None) };
-            let Err(error) = self.send::<R>(node, call).await else { panic!("it was done") };
+            let Err(error) = self.send::<R>(node, call).await else { panic!("the call succeeded") };
             if !error.is(&wire::error::reasons::DEADLINE) {
                 return error;
             }
         }
-        panic!("no reason but the deadline is ever given");
+        panic!("every attempt failed with a deadline error instead of a specific one");
     }
 
     /// Makes a call with `stale_ok`, whose reply must be marked as stale.

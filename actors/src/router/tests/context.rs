@@ -17,7 +17,7 @@ macro_rules! release {
             }
 
             api_types! {
-                /// Asks for the context.
+                /// A request to echo the `context` field that the handler receives.
                 pub struct RunRequest {
                     /// Set by the server.
                     #[serde(skip_serializing_if = "String::is_empty")]
@@ -28,7 +28,7 @@ macro_rules! release {
                         pub $added: bool,
                     )?
                 }
-                /// The context.
+                /// The reply, which echoes the request's `context`.
                 pub struct RunResponse {
                     /// The context that the handler got.
                     pub seen: String,

@@ -44,7 +44,7 @@ async fn p2_a_failed_actor_is_replaced_and_its_acknowledged_writes_survive() {
     for round in 0..5 {
         test_node.break_actor.store(true, Ordering::SeqCst);
         let error = test_node.call(bump("e", 1)).await.unwrap_err();
-        assert_eq!(error.outcome, Outcome::Unknown, "nobody can tell: {error:?}");
+        assert_eq!(error.outcome, Outcome::Unknown, "a failed actor must leave the outcome unknown: {error:?}");
         // With a request id the call is retried, and takes effect once.
         test_node.break_actor.store(true, Ordering::SeqCst);
         assert_eq!(test_node.call_once(bump("e", 1), &format!("k{round}")).await.unwrap().count, 2 + round);
@@ -128,7 +128,7 @@ async fn p15_expired_rows_are_deleted_without_any_call() {
         };
         stores.values().filter_map(due).count()
     };
-    // The row must be seen before it expires, which needs a longer lifetime on a slow machine.
+    // The test must see the row before it expires. On a slow machine that takes a longer lifetime, so try several.
     let mut seen = 0;
     for ttl_ms in [30, 300, 3000] {
         test_node.call(FadeRequest { entity: "e".into(), ttl_ms }).await.unwrap();
@@ -249,5 +249,5 @@ async fn p2_a_thousand_panics_a_second_affect_only_their_own_account() {
     assert!(tree.services[0].shards.iter().all(|shard| shard.state == "runs" && shard.failures == 0), "{tree:?}");
     let counted = test_node.count("bob", "b0").await;
     assert_eq!(counted as usize, 2 * calls.div_ceil(16) + (calls / 10).div_ceil(16));
-    assert_eq!(test_node.count("alice", "b0").await, 0, "nothing of a panic stays");
+    assert_eq!(test_node.count("alice", "b0").await, 0, "a command that panics must leave no writes");
 }

@@ -239,7 +239,7 @@ impl TestNode {
     pub async fn send<R: Request>(&self, call: Call) -> Result<R::Response, Error> {
         match self.router.call(call).await? {
             Answer::Reply(bytes) => wire::endpoint::decode(&bytes),
-            Answer::Stale(_) | Answer::Items(_) => panic!("something else where a reply was due"),
+            Answer::Stale(_) | Answer::Items(_) => panic!("expected a reply, but got a stale reply or a stream"),
         }
     }
 
@@ -267,7 +267,7 @@ impl TestNode {
     pub async fn until(&self, what: impl Fn(&TestNode) -> bool) {
         let give_up = Instant::now() + Duration::from_secs(20);
         while !what(self) {
-            assert!(Instant::now() < give_up, "it never came to it");
+            assert!(Instant::now() < give_up, "timed out waiting for the condition");
             tokio::task::yield_now().await;
         }
     }

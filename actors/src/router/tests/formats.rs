@@ -27,7 +27,7 @@ mod probe {
             /// the entity
             pub entity: String,
         }
-        /// Runs the extended command.
+        /// Runs the second version of the command.
         pub struct WriteV2Request {
             /// the entity
             pub entity: String,

@@ -24,7 +24,7 @@ async fn a_command_takes_one_hop_to_its_leader_and_a_query_is_answered_locally()
     let denied = cluster.at(3, DenyRequest { entity: "e".into() }).await.unwrap_err();
     assert!(denied.is(&DENIED) && denied.is_refusal() && denied.id == "kit.deny", "{denied:?}");
     assert_eq!(cluster.at(1, bump("e", 1)).await.unwrap().count, 6);
-    assert_eq!(cluster.sent(), [(3, 1)], "and none where it is led");
+    assert_eq!(cluster.sent(), [(3, 1)], "a command at the leader must cause no request");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -105,7 +105,7 @@ async fn a_call_waits_for_a_failover_and_takes_effect_once() {
         cluster.lead(3);
         assert_eq!(call.await.unwrap().unwrap().count, 1 + round);
     }
-    assert_eq!(cluster.once_at(1, bump("e", 1), "k").await.unwrap().count, 2, "under its own id");
+    assert_eq!(cluster.once_at(1, bump("e", 1), "k").await.unwrap().count, 2, "a retry must get the first reply");
     assert_eq!(cluster.count(1, "e").await, 3);
 }
 
@@ -196,7 +196,7 @@ async fn routing_follows_changes_of_replica_placement() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p6_every_node_reports_an_outcome() {
+async fn p6_the_outcome_of_a_call_can_be_looked_up_through_any_node() {
     let cluster = std::sync::Arc::new(Cluster::start().await);
     let ask = |id: &str, fence: bool| OutcomeRequest { id: id.into(), fence, ..Default::default() };
     cluster.once_at(3, bump("e", 1), "done").await.unwrap();
@@ -246,7 +246,7 @@ async fn worker_numbers_are_leased_by_the_meta_leader() {
     let (first, second, third) = (lease(1, 1).await, lease(2, 1).await, lease(3, 1).await);
     assert!(first != second && second != third && first != third, "{first} {second} {third}");
     assert_eq!(lease(2, 1).await, second, "renewed");
-    assert!(![first, second, third].contains(&lease(2, 2).await), "the next life takes another");
+    assert!(![first, second, third].contains(&lease(2, 2).await), "a restarted node must get a new number");
     // If the response is lost, the request is retried and gets the same number.
     cluster.next(1, [Fate::AnswerLost]);
     assert_eq!(lease(3, 1).await, third);
@@ -280,11 +280,11 @@ async fn a_hint_that_names_this_node_is_ignored() {
     assert_eq!(cluster.send::<BumpRequest>(3, call(1)).await.unwrap().count, 2);
     assert_eq!(cluster.sent(), [(3, 1), (3, 2)]);
     assert_eq!(cluster.send::<BumpRequest>(3, call(1)).await.unwrap().count, 3);
-    assert_eq!(cluster.sent(), [(3, 2)], "and remembers who answered");
+    assert_eq!(cluster.sent(), [(3, 2)], "the node must remember the leader that answered");
 }
 
-/// The retry budget alone allows twenty sends a second, so only 200 of the 600 calls would be sent before their
-/// deadline.
+/// If these sends were charged to the retry budget, which refills at twenty a second, only 200 of the 600 calls would
+/// be sent before their deadline.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn calls_that_waited_for_an_election_reach_the_new_leader_despite_an_empty_budget() {
     let cluster = std::sync::Arc::new(Cluster::start().await);

@@ -53,7 +53,7 @@ async fn a_gather_sends_one_request_to_each_other_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pages_are_full_when_one_group_has_most_of_their_lines() {
+async fn pages_are_full_when_one_group_has_most_of_their_items() {
     let cluster = Cluster::of(apart, |_| service()).await;
     let topology = &cluster.routers[&1].meta().topology;
     let crowd = (0..).map(|n| format!("a{n}")).filter(|name| topology.group_of("alice", "kit", name) == GroupId(1));

@@ -23,7 +23,7 @@ async fn follow(router: &Router, entity: &str, seen: i64, time: Duration, truste
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_live_query_sees_every_state_that_it_waits_for() {
+async fn a_live_query_returns_a_newer_reply_after_each_change() {
     let cluster = Cluster::start().await;
     for node in 1..=3 {
         let entity = format!("e{node}");
@@ -32,7 +32,7 @@ async fn a_live_query_sees_every_state_that_it_waits_for() {
             let mut seen = 0;
             while seen < 200 {
                 let next = follow(router, &entity, seen, LONG, &trusted).await;
-                assert!(next > seen, "node {node}: {next} behind {seen}");
+                assert!(next > seen, "node {node}: the count {next} is not above the previous count {seen}");
                 seen = next;
             }
         };
@@ -43,7 +43,7 @@ async fn a_live_query_sees_every_state_that_it_waits_for() {
         };
         let began = Instant::now();
         tokio::join!(follows, bumps);
-        assert!(began.elapsed() < LONG, "a change was not heard of");
+        assert!(began.elapsed() < LONG, "the live query missed a change and waited for its timeout");
     }
 }
 
@@ -86,7 +86,7 @@ async fn next(subscription: &mut Box<dyn Subscription>) -> u32 {
 async fn a_subscriber_gets_all_later_publications_in_order() {
     let cluster = Cluster::start().await;
     for round in 0..20 {
-        // There was no subscriber a moment ago, so the publishers have muted this node.
+        // Node 2 has no subscriber yet, so after these publications nodes 1 and 3 stop sending the topic to it.
         publish(&cluster, 1, "t", 0).await;
         publish(&cluster, 3, "t", 0).await;
         let mut subscription = cluster.routers[&2].parts.pubsub.subscribe(topic("t")).await.unwrap();
@@ -108,7 +108,7 @@ async fn a_publication_is_sent_only_to_nodes_with_subscribers() {
     for n in 2..10 {
         publish(&cluster, 1, "t", n).await;
     }
-    assert!(cluster.sent().iter().filter(|way| **way == (1, 3)).count() <= 1, "once a second at most");
+    assert!(cluster.sent().iter().filter(|way| **way == (1, 3)).count() <= 1, "node 3 must be muted");
     publish(&cluster, 1, "other", 0).await;
     for n in 1..10 {
         assert_eq!(next(&mut subscription).await, n);

@@ -31,7 +31,7 @@ async fn p9_a_transfer_has_arrived_or_is_undone_when_its_caller_gets_the_reply()
     assert_eq!(test_node.call_once(give("a", "full", 5), "f").await.unwrap_err(), refused);
     assert_eq!(test_node.call_once(give("a", "b0", 3), "b0").await.unwrap().count, 97);
     assert_eq!((test_node.count("alice", "a").await, test_node.count("alice", "b0").await), (40, 3));
-    // A saga of two messages whose second is rejected: the amount goes back to the entity in the middle.
+    // The amount goes from `a` through `b1` to `full`, which rejects it. The undo returns it to `b1`.
     let saga = GiveRequest { then: "full".into(), ..give("a", "b1", 2) };
     assert!(test_node.call(saga).await.unwrap_err().is(&DENIED));
     assert_eq!((test_node.count("alice", "a").await, test_node.count("alice", "b1").await), (38, 5));
@@ -52,7 +52,7 @@ async fn p9_a_caller_that_times_out_learns_that_its_call_ran_and_gets_the_reply_
     let late = cluster.send::<GiveRequest>(1, call).await.unwrap_err();
     assert!(late.is(&reasons::SETTLING) && late.outcome == Outcome::Ran && late.code == 504, "{late:?}");
     let other = cluster.once_at(1, give("a", &to, 5), "k").await.unwrap_err();
-    assert!(other.is(&reasons::ID_REUSED), "it is not said that the first never runs: {other:?}");
+    assert!(other.is(&reasons::ID_REUSED), "another call under the pending id must fail as a reused id: {other:?}");
     cluster.lead_some(2, |group| group == away);
     assert_eq!(cluster.once_at(3, give("a", &to, 4), "k").await.unwrap().count, 6);
     assert_eq!((cluster.count(1, "a").await, cluster.count(1, &to).await), (6, 4));

@@ -57,9 +57,9 @@ async fn p22_stale_reads_are_answered_and_marked_as_stale() {
     assert_eq!(cluster.stale_at(2, CountRequest { entity: entity() }).await.unwrap().count, 7);
     let page = cluster.stale_at(2, AllRequest { limit: 15, cursor: String::new() }).await.unwrap();
     assert_eq!((page.names.len(), page.cursor.is_empty()), (15, false));
-    assert_eq!(cluster.sent(), [], "its own rows, at once");
+    assert_eq!(cluster.sent(), [], "stale reads must use the local rows and send no request");
     let error = cluster.stale_at(2, bump("e7", 1)).await.unwrap_err();
-    assert!(error.is(&reasons::NO_QUORUM), "no command is a read: {error:?}");
+    assert!(error.is(&reasons::NO_QUORUM), "stale_ok must not let a command run: {error:?}");
     // Nodes that are not cut off also read their local rows if the caller allows stale reads.
     assert_eq!(cluster.stale_at(3, CountRequest { entity: entity() }).await.unwrap().count, 7);
     assert_eq!(cluster.sent(), []);
@@ -98,13 +98,13 @@ async fn p13_a_node_whose_clock_is_off_answers_nothing_from_its_own_rows() {
 
 /// Regression test for a bug that seed 104 of the `storm` simulation found.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p6_a_node_whose_clock_is_off_reports_no_outcome() {
+async fn p6_an_outcome_lookup_fails_while_the_nodes_clocks_are_off() {
     let cluster = Cluster::start().await;
     (1..=3).for_each(|node| cluster.clock_off(node));
     for fence in [false, true] {
         let requested = OutcomeRequest { id: "k".into(), fence, service: String::new() };
         let deadline = Instant::now() + Duration::from_millis(300);
         let call = Call { deadline, ..TestNode::call_of("alice", &requested, RequestId::None) };
-        cluster.send::<OutcomeRequest>(1, call).await.expect_err("nobody can tell");
+        cluster.send::<OutcomeRequest>(1, call).await.expect_err("the lookup must fail while all clocks are off");
     }
 }

@@ -26,7 +26,7 @@ async fn parked(cluster: &Cluster, count: usize) -> Vec<ParkedMessage> {
             assert_eq!(all.cursor, "");
             return all.messages;
         }
-        assert!(Instant::now() < give_up, "it never came to {count}: {:?}", all.messages);
+        assert!(Instant::now() < give_up, "timed out waiting for {count} parked messages: {:?}", all.messages);
         tokio::task::yield_now().await;
     }
 }
@@ -44,7 +44,7 @@ async fn parked_messages_can_be_listed_page_by_page_from_any_node() {
     let all = parked(&cluster, 4).await;
     let by = |message: &ParkedMessage| message.request.0["by"].as_str().map(str::to_string);
     assert_eq!(all.iter().map(|m| m.account.as_str()).collect::<Vec<_>>(), ["alice", "alice", "bob", "bob"]);
-    assert_eq!(all[..2].iter().filter_map(by).collect::<Vec<_>>(), ["1", "3"], "in the order of their time");
+    assert_eq!(all[..2].iter().filter_map(by).collect::<Vec<_>>(), ["1", "3"], "the oldest must be first");
     let bobs = all.iter().find(|message| message.entity == "shut").unwrap();
     assert_eq!((bobs.from.as_str(), bobs.to.as_str(), bobs.undo), ("kit", "kit.Take", false));
     assert_eq!((&bobs.why.0["reason"], &bobs.why.0["detail"]), (&"denied".into(), &"shut".into()));
@@ -103,7 +103,7 @@ async fn p7_a_parked_message_is_resent_once_even_if_responses_are_lost() {
     assert_eq!((response.done.len(), response.gone.len()), (0, 4));
     let give_up = Instant::now() + Duration::from_secs(20);
     while cluster.count(1, "shut").await < 107 {
-        assert!(Instant::now() < give_up, "they never came");
+        assert!(Instant::now() < give_up, "the resent messages never arrived");
     }
     assert!(parked(&cluster, 0).await.is_empty());
     assert_eq!(cluster.count(1, "shut").await, 107);

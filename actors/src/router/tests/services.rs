@@ -66,7 +66,7 @@ async fn a_remote_stream_delivers_all_items_and_ends_when_its_reader_leaves() {
     drop(items);
     let give_up = std::time::Instant::now() + std::time::Duration::from_secs(20);
     while cluster.routers[&3].parts.hosted_streams.len() > 0 {
-        assert!(std::time::Instant::now() < give_up, "the stream runs on without a reader");
+        assert!(std::time::Instant::now() < give_up, "the stream kept running after its reader left");
         tokio::task::yield_now().await;
     }
 }

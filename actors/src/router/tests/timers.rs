@@ -13,7 +13,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 async fn until<F: Future<Output = bool>>(what: &str, mut there: impl FnMut() -> F) {
     let since = Instant::now();
     while !there().await {
-        assert!(since.elapsed() < TIMEOUT, "{what}");
+        assert!(since.elapsed() < TIMEOUT, "timed out waiting until {what}");
         tokio::task::yield_now().await;
     }
 }
@@ -28,7 +28,7 @@ async fn timers_fire_once_and_not_early() {
     for n in 0..50 {
         test_node.call(alarm("a", &format!("{n}"), 20 * (n % 10))).await.unwrap();
     }
-    until("all ring", || async { test_node.count("alice", "a").await == 50 }).await;
+    until("all timers fire", || async { test_node.count("alice", "a").await == 50 }).await;
     let alarms = test_node.call(AlarmsRequest { entity: "a".into() }).await.unwrap();
     assert_eq!(alarms, AlarmsResponse { set: 50, fired: 50, replaced: 0, early: 0 });
 }
@@ -58,12 +58,12 @@ async fn timers_fire_under_any_leader() {
     let first = timers.div_ceil(40) as i64;
     for (n, (node, odd)) in [(2, 0), (3, 1), (1, 0), (2, 1)].into_iter().cycle().take(8).enumerate() {
         // Some timers fire under each leader.
-        until("some ring", || async { cluster.count(1, "e0").await >= first * n as i64 / 8 }).await;
+        until("some timers fire", || async { cluster.count(1, "e0").await >= first * n as i64 / 8 }).await;
         cluster.lead_some(node, |group| group.0 % 2 == odd);
     }
     for n in 0..timers.min(40) {
         let (entity, all) = (format!("e{n}"), (timers - n).div_ceil(40));
-        until("all ring", || async { cluster.count(1, &entity).await == all as i64 }).await;
+        until("all timers fire", || async { cluster.count(1, &entity).await == all as i64 }).await;
         let alarms = cluster.at(1, AlarmsRequest { entity }).await.unwrap();
         assert_eq!(alarms, AlarmsResponse { set: all, fired: all, replaced: 0, early: 0 });
     }
@@ -75,11 +75,11 @@ async fn a_failed_job_resumes_without_repeating_completed_steps() {
     let test_node = TestNode::start().await;
     let to: Vec<String> = (0..5).map(|n| format!("b{n}")).collect();
     test_node.call(BeginRequest { entity: "a".into(), to: to.clone() }).await.unwrap();
-    until("its end", || async { test_node.count("alice", "a").await == 1000 }).await;
+    until("the job ends", || async { test_node.count("alice", "a").await == 1000 }).await;
     for to in &to {
         assert_eq!(test_node.count("alice", to).await, 1, "{to}");
     }
-    // A job cannot be called from outside.
+    // A client cannot call a job's endpoint, because it is internal.
     let refused = test_node.call(ChoreRequest { entity: "a".into(), to }).await.unwrap_err();
     assert_eq!((refused.code, ChoreRequest::INTERNAL), (404, true));
     test_node.call(bump("a", 0)).await.unwrap();
@@ -94,12 +94,12 @@ async fn jobs_complete_despite_leader_changes() {
     }
     for (n, (node, odd)) in [(2, 0), (3, 1), (1, 0), (2, 1), (3, 0)].into_iter().enumerate() {
         // Some jobs make progress under each leader.
-        until("some go on", || async { cluster.count(1, "t0").await >= n as i64 }).await;
+        until("some jobs make progress", || async { cluster.count(1, "t0").await >= n as i64 }).await;
         cluster.lead_some(node, |group| group.0 % 2 == odd);
     }
     for n in 0..6 {
         let entity = format!("j{n}");
-        until("its end", || async { cluster.count(1, &entity).await == 1000 }).await;
+        until("the job ends", || async { cluster.count(1, &entity).await == 1000 }).await;
     }
     for to in &to {
         assert_eq!(cluster.count(1, to).await, 6, "{to}");

@@ -87,7 +87,7 @@ impl TestShard {
     pub fn open(&mut self) -> Entry {
         self.epoch += 1;
         let Step::Propose { entry, .. } = self.shard.open(TERM, self.epoch, self.now) else {
-            panic!("an opening is a proposal");
+            panic!("opening a shard must produce a proposal");
         };
         self.shard.settled(self.epoch, 0, Settled::Applied, Some(&self.rows)).unwrap();
         entry

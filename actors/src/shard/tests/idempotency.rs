@@ -11,7 +11,7 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Format, Outcome};
 
-/// Runs a call that changes nothing, confirms it, and returns its reply.
+/// Runs a call that must write nothing, completes its ReadIndex round, and returns its reply.
 pub(super) fn repeat<R: wire::Request>(
     fixture: &mut TestShard,
     request: &R,
@@ -20,7 +20,7 @@ pub(super) fn repeat<R: wire::Request>(
     let (command, answer) = fixture.command(request, id);
     match fixture.run([command]).pop() {
         Some(Step::Confirm { replies, .. }) => replies.finish(Settled::Applied),
-        Some(Step::Propose { entry, .. }) => panic!("it would change {:?}", entry.ops),
+        Some(Step::Propose { entry, .. }) => panic!("the call must write nothing, but proposed {:?}", entry.ops),
         None => {}
     }
     reply_of::<R>(answer).expect("answered")
@@ -36,10 +36,10 @@ fn p5_the_reply_is_stored_in_the_commands_own_entry() {
         fixture.settle(proposed, Settled::Applied);
         assert_eq!(repeat(&mut fixture, &bump("e", 1), id.clone()).unwrap().count, 1);
         fixture.open();
-        assert_eq!(repeat(&mut fixture, &bump("e", 1), id).unwrap().count, 1, "in another view too");
+        assert_eq!(repeat(&mut fixture, &bump("e", 1), id).unwrap().count, 1, "after reopening the shard");
     }
     let mut fixture = TestShard::new();
-    assert_eq!(fixture.propose(&bump("e", 1), RequestId::None).0.entry.ops.len(), 1, "without an id no row");
+    assert_eq!(fixture.propose(&bump("e", 1), RequestId::None).0.entry.ops.len(), 1, "no id, so no record");
 }
 
 #[test]
@@ -53,10 +53,10 @@ fn a_full_disk_rejects_new_commands_and_replays_old_ones() {
     assert!(error.is(&reasons::DISK_FULL) && error.outcome == Outcome::NotRun, "{error:?}");
     let (command, answer) = fixture.command(&bump("e", 1), caller("before"));
     let again = Command { disk_full: disk_full(), ..command };
-    let Some(Step::Confirm { replies, .. }) = fixture.run([again]).pop() else { panic!("its first try ran") };
+    let Some(Step::Confirm { replies, .. }) = fixture.run([again]).pop() else { panic!("the retry ran again") };
     replies.finish(Settled::Applied);
     assert_eq!(reply_of::<BumpRequest>(answer).unwrap().unwrap().count, 1);
-    assert_eq!(fixture.call(&bump("e", 1), caller("after")).unwrap().count, 2, "with room again the same id runs");
+    assert_eq!(fixture.call(&bump("e", 1), caller("after")).unwrap().count, 2, "the disk has space again");
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn p5_a_retry_waits_and_is_never_reported_as_not_run() {
 }
 
 #[test]
-fn p5_records_that_a_session_has_released_are_deleted_and_their_calls_do_not_rerun() {
+fn p5_records_that_a_client_has_acknowledged_are_deleted_and_their_calls_do_not_rerun() {
     let mut fixture = TestShard::new();
     for n in 1..=5 {
         fixture.call(&bump("e", 1), session(n, 1)).unwrap();
@@ -111,7 +111,7 @@ fn p5_records_that_a_session_has_released_are_deleted_and_their_calls_do_not_rer
     let rows = fixture.rows.0.len();
     let (proposed, _) = fixture.propose(&bump("e", 1), session(6, 5));
     fixture.settle(proposed, Settled::Applied);
-    assert_eq!(fixture.rows.0.len(), rows + 1 - 4, "one more, and 1 to 4 gone");
+    assert_eq!(fixture.rows.0.len(), rows + 1 - 4, "one record must be added, and those of calls 1 to 4 deleted");
     for _ in 0..2 {
         let error = repeat(&mut fixture, &bump("e", 1), session(3, 3)).unwrap_err();
         assert!(error.is(&reasons::ID_REUSED) && error.outcome == Outcome::Unknown, "{error:?}");
@@ -130,7 +130,7 @@ fn p5_a_callers_request_id_is_remembered_for_24_hours() {
     assert_eq!(fixture.call(&bump("e", 1), caller("k")).unwrap().count, 2);
     // The record was rewritten before the sweep. Sweeping its old expiry index entry must not delete the new record.
     let sweep = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap();
-    let Some(Step::Propose { entry, replies, .. }) = sweep else { panic!("something is due") };
+    let Some(Step::Propose { entry, replies, .. }) = sweep else { panic!("the expired index entry was not swept") };
     fixture.settle(Proposed { entry, replies }, Settled::Applied);
     assert_eq!(repeat(&mut fixture, &bump("e", 1), caller("k")).unwrap().count, 2);
 }
@@ -141,7 +141,7 @@ fn p5_request_ids_are_scoped_to_their_account() {
     fixture.call(&bump("e", 1), caller("k")).unwrap();
     for id in [caller("k"), session(1, 1)] {
         let (theirs, _answer) = fixture.command_of("bob", &bump("e", 5), id);
-        let Some(Step::Propose { entry, .. }) = fixture.run([theirs]).pop() else { panic!("taken for another's") };
+        let Some(Step::Propose { entry, .. }) = fixture.run([theirs]).pop() else { panic!("bob's call did not run") };
         assert!(!entry.ops.is_empty());
     }
 }
@@ -176,7 +176,7 @@ fn the_hash_of_a_call_is_fixed_for_each_format() {
 }
 
 #[test]
-fn p5_an_id_is_kept_until_the_end_of_its_origins_retention() {
+fn p5_how_long_a_request_id_is_remembered_depends_on_who_created_it() {
     let end_user = |user: sdk::EndUser| CallId::end_user(&user, b"body", &caller("k")).unwrap().into();
     let (minutes, day) = (|n: u64| Duration::from_secs(60 * n), 24 * HOUR);
     let rows: [(RequestId, Duration); 10] = [

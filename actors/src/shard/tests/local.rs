@@ -54,7 +54,7 @@ fn rows_of_round_trip(seed: u64, is_local: bool) -> Vec<usize> {
 
 #[test]
 fn locally_delivered_messages_share_one_log_entry_and_are_not_stored() {
-    // The entry holds the count, the idempotency record and the deletion of the saga.
+    // The one entry writes three rows: the entity's counter, the idempotency record and the deletion of the saga.
     assert_eq!(rows_of_round_trip(ON, true), [3]);
     assert_eq!(rows_of_round_trip(ONE_MESSAGE, true), [5, 4]);
     assert_eq!(rows_of_round_trip(OFF, true).len(), 3);

@@ -173,7 +173,7 @@ impl World {
     pub fn heal(&mut self, sent: &mut [SentCall]) -> Vec<Result<test_service::Counted, Error>> {
         let mut replies: Vec<Option<Result<test_service::Counted, Error>>> = sent.iter().map(|_| None).collect();
         for tries in 0.. {
-            assert!(tries < TRIES_MAX, "it never comes to rest");
+            assert!(tries < TRIES_MAX, "the shards never became idle");
             (0..64).for_each(|_| self.step(false));
             for (sent, reply_slot) in sent.iter_mut().zip(&mut replies).filter(|(_, reply_slot)| reply_slot.is_none()) {
                 match sent.answer.take().map(try_reply) {
@@ -210,7 +210,7 @@ fn try_reply(mut answer: Answer) -> Result<Result<test_service::Counted, Error>,
     match answer.try_recv() {
         Ok(reply) => Ok(reply.and_then(|bytes| wire::endpoint::decode(&bytes))),
         Err(tokio::sync::oneshot::error::TryRecvError::Empty) => Err(answer),
-        Err(closed) => panic!("nobody answers: {closed}"),
+        Err(closed) => panic!("the call was dropped without a reply: {closed}"),
     }
 }
 
@@ -258,8 +258,8 @@ fn every_transfer_arrives_once_or_is_undone_and_its_caller_learns_which() {
                     want[place(entity)] -= by;
                     want[place(last)] += by;
                 }
-                // The second hop was rejected. Its undo returns the amount to the entity in the middle, and not to the
-                // original sender.
+                // The second hop was rejected. Its undo returns the amount to the intermediate entity `to`, and not to
+                // the original sender.
                 Err(refused)
                     if to != "full" && last == "full" && refused.detail.contains("full") && !then.is_empty() =>
                 {

@@ -86,7 +86,7 @@ fn a_resent_message_is_new_and_is_parked_again_if_it_is_rejected_again() {
     world.heal(&mut []);
     assert!(!was_there(again));
     let left = parked(&world);
-    assert!(left.len() == 1 && left[0].0 != first && left[0].1 == 5, "refused again, under another name: {left:?}");
+    assert!(left.len() == 1 && left[0].0 != first && left[0].1 == 5, "must be parked under a new id: {left:?}");
     call(&mut world, "shut", &bump("shut", 100), "open");
     world.heal(&mut []);
     let first_answer = ask(&mut world, &left[0].0, Unpark::Retry);
@@ -160,8 +160,8 @@ fn a_page_continues_where_the_previous_one_ended() {
     assert_eq!(seen, all.into_iter().map(|(id, _)| id).collect::<Vec<_>>());
     assert_eq!((page(None, "bob", 33, LIMIT.bytes).0.len(), page(None, "alic", 33, LIMIT.bytes).0.len()), (0, 0));
     let (small, more) = page(None, "", 33, 1);
-    assert!(small.len() == 1 && more, "one at least, however few bytes are wanted");
-    // The same key in another group sorts either after the cursor or before it.
+    assert!(small.len() == 1 && more, "a page must hold one message even if it exceeds the byte limit");
+    // A row with the cursor's key comes after the cursor only if its group is later than the cursor's group.
     let other = |group| {
         let wanted = ParkedFilter { service: "kit", account: "", after: seen.first(), limit: LIMIT };
         find_parked(&world.shards[at].rows, group, &wanted).unwrap().0.len()

@@ -24,13 +24,13 @@ fn p3_a_read_index_confirms_a_reply_without_effects_if_no_proposal_is_in_flight(
         let (deny, denied) = fixture.command(&DenyRequest { entity: "e".into() }, RequestId::None);
         let (look, mut looked) = fixture.command(&bump("e", 0), RequestId::None);
         let mut steps = fixture.run(if refuses { vec![deny] } else { vec![look] });
-        let Some(Step::Confirm { term, replies }) = steps.pop() else { panic!("a proposal without effects") };
+        let Some(Step::Confirm { term, replies }) = steps.pop() else { panic!("expected a ReadIndex round") };
         assert_eq!(term, TERM);
         if refuses {
             replies.finish(Settled::Applied);
             assert!(reply_of::<DenyRequest>(denied).unwrap().unwrap_err().is(&DENIED));
         } else {
-            assert!(looked.try_recv().is_err(), "told before it was confirmed");
+            assert!(looked.try_recv().is_err(), "the reply was sent before the read was confirmed");
             replies.finish(Settled::NotRun);
             assert_eq!(reply_of::<BumpRequest>(looked).unwrap().unwrap_err().outcome, Outcome::NotRun);
         }
@@ -43,7 +43,7 @@ fn p3_an_error_computed_from_staged_rows_is_held_until_they_are_committed() {
     let (in_flight, _) = fixture.propose(&bump("e", 5), RequestId::None);
     let (deny, mut denied) = fixture.command(&DenyRequest { entity: "e".into() }, RequestId::None);
     let Some(Step::Propose { entry, replies, .. }) = fixture.run([deny]).pop() else {
-        panic!("nothing goes behind the rows it saw")
+        panic!("the error must wait for a proposal that follows the uncommitted rows it read")
     };
     assert!(entry.ops.is_empty());
     fixture.settle(in_flight, Settled::Applied);

@@ -29,14 +29,14 @@ fn a_sensitive_reply_is_stored_only_encrypted_and_is_replayed() {
         fixture.settle(proposed, Settled::Applied);
         fixture.open();
         let (again, mut answer) = fixture.command(&whisper(1000), id.clone());
-        let Some(Step::Confirm { replies, .. }) = fixture.run([again]).pop() else { panic!("it ran again") };
+        let Some(Step::Confirm { replies, .. }) = fixture.run([again]).pop() else { panic!("the retry ran again") };
         replies.finish(Settled::Applied);
         let reply = answer.try_recv().unwrap().unwrap();
         assert!(reply.windows(SECRET.len()).any(|part| part == SECRET));
         // The hash of a short payload is keyed too. A different payload under the same id is still detected and
         // rejected.
         let (other, mut answer) = fixture.command(&whisper(999), id);
-        let Some(Step::Confirm { replies, .. }) = fixture.run([other]).pop() else { panic!("it ran") };
+        let Some(Step::Confirm { replies, .. }) = fixture.run([other]).pop() else { panic!("the reused id ran") };
         replies.finish(Settled::Applied);
         assert!(answer.try_recv().unwrap().unwrap_err().is(&reasons::ID_REUSED));
     }
@@ -50,11 +50,11 @@ fn a_record_expires_at_the_time_that_its_command_set() {
         let rows = fixture.rows.0.len();
         fixture.call(&whisper(1000), id.clone()).unwrap();
         fixture.passes(Duration::from_millis(1000) - Duration::from_nanos(1));
-        assert!(fixture.shard.sweep(&fixture.rows, fixture.now).unwrap().is_none(), "not a moment too early");
+        assert!(fixture.shard.sweep(&fixture.rows, fixture.now).unwrap().is_none(), "the record expired early");
         fixture.passes(Duration::from_nanos(1));
         let Some(Step::Propose { entry, replies, .. }) = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap()
         else {
-            panic!("{id:?} is due")
+            panic!("the expired record of {id:?} was not swept")
         };
         fixture.settle(Proposed { entry, replies }, Settled::Applied);
         assert_eq!(fixture.rows.0.len(), rows, "{id:?}: nothing of it is left");

@@ -22,7 +22,7 @@ fn sweep(fixture: &mut TestShard) {
     }
 }
 
-/// Makes calls whose records the client releases eight at a time, and returns the number of row operations.
+/// Makes calls in a session whose client acknowledges replies eight at a time. Returns the number of row operations.
 fn operations(fixture: &mut TestShard, calls: std::ops::Range<u64>) -> usize {
     let call = |n| {
         let (proposed, _) = fixture.propose(&bump("e", 1), session(n, n / 8 * 8));
@@ -46,7 +46,7 @@ fn a_write_takes_two_row_operations_since_format_5_and_three_before() {
 }
 
 #[test]
-fn the_next_sweep_deletes_released_records_that_no_call_has_overwritten() {
+fn the_next_sweep_deletes_acknowledged_records_that_no_call_has_overwritten() {
     let mut fixture = shard(Format::V5);
     operations(&mut fixture, 8..17);
     assert_eq!(fixture.rows.0.len(), 1 + 8);
@@ -56,13 +56,13 @@ fn the_next_sweep_deletes_released_records_that_no_call_has_overwritten() {
 }
 
 #[test]
-fn a_record_that_was_loaded_is_never_overwritten() {
+fn a_record_from_before_the_shard_reopened_is_never_overwritten() {
     let mut fixture = shard(Format::V5);
     operations(&mut fixture, 8..24);
     let before = fixture.rows.0.clone();
     fixture.open();
     operations(&mut fixture, 24..40);
-    assert_eq!(fixture.rows.0.keys().filter(|key| before.contains_key(*key)).count(), 1, "only the count");
+    assert_eq!(fixture.rows.0.keys().filter(|key| before.contains_key(*key)).count(), 1, "old records must be gone");
 }
 
 /// All calls have the same payload, so a call that matched another call's record would return that call's count.

@@ -21,7 +21,7 @@ fn sweep(fixture: &mut TestShard) -> usize {
 fn apply(fixture: &mut TestShard, steps: impl IntoIterator<Item = Step>) -> usize {
     let mut ops = 0;
     for step in steps {
-        let Step::Propose { entry, replies, .. } = step else { panic!("a step without effects") };
+        let Step::Propose { entry, replies, .. } = step else { panic!("expected a proposal") };
         ops += entry.ops.len();
         fixture.settle(Proposed { entry, replies }, Settled::Applied);
     }
@@ -61,7 +61,7 @@ fn p15_sessions_are_deleted_in_bounded_batches_ten_minutes_after_their_last_call
     assert_eq!(sweep(&mut fixture), 0);
     fixture.passes(Duration::from_secs(1));
     assert_eq!((sweep(&mut fixture), sweep(&mut fixture), sweep(&mut fixture)), (256, 144, 0));
-    assert_eq!(fixture.rows.0.len(), 1, "the count alone");
+    assert_eq!(fixture.rows.0.len(), 1, "only the counter's row must remain");
     assert!(fixture.shard.is_idle(fixture.now.time));
 }
 
@@ -71,10 +71,10 @@ fn p15_a_sweep_whose_entry_was_lost_is_repeated() {
     fixture.call(&bump("e", 1), session(1, 1)).unwrap();
     fixture.passes(Duration::from_secs(600));
     let lost = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap();
-    let Some(Step::Propose { entry, replies, .. }) = lost else { panic!("the session is over") };
+    let Some(Step::Propose { entry, replies, .. }) = lost else { panic!("the expired session was not swept") };
     fixture.settle(Proposed { entry, replies }, Settled::NotRun);
     fixture.open();
-    assert_eq!(sweep(&mut fixture), 0, "it counts its rest from the view's opening");
+    assert_eq!(sweep(&mut fixture), 0, "a session's idle time must restart when the shard reopens");
     fixture.passes(Duration::from_secs(600));
     assert_eq!(sweep(&mut fixture), 1);
 }

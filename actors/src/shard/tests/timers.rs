@@ -22,7 +22,7 @@ impl TestShard {
         let steps = self.shard.fire(&self.rows, self.now, None, &mut || [9; 32]).unwrap();
         let proposed = |step| match step {
             Step::Propose { entry, replies, .. } => Proposed { entry, replies },
-            Step::Confirm { .. } => panic!("timers have effects"),
+            Step::Confirm { .. } => panic!("firing a timer must produce a proposal"),
         };
         steps.into_iter().map(proposed).collect()
     }
@@ -65,12 +65,12 @@ fn a_due_timer_fires_in_the_entry_that_deletes_it() {
     assert!(fixture.shard.has_due(fixture.now));
     let mut fired = fixture.fire();
     assert_eq!(fired.len(), 1);
-    assert!(fixture.fire().is_empty(), "while one go is under way there is no other");
+    assert!(fixture.fire().is_empty(), "no timer may fire while the previous round is uncommitted");
     fixture.settle(fired.pop().unwrap(), Settled::Applied);
     assert_eq!(fixture.counted("a"), 3);
     assert!(!fixture.shard.has_due(fixture.now) && fixture.shard.next_timer().is_none());
     fixture.open();
-    assert!(fixture.shard.next_timer().is_none(), "nothing of it is left");
+    assert!(fixture.shard.next_timer().is_none(), "the fired timer must be gone after reopening");
 }
 
 #[test]
@@ -144,7 +144,7 @@ fn storm(seed: u64) {
                 let request = alarm("a", &name, random.random_range(0..3000), 1);
                 let (command, _answer) = fixture.command(&request, caller(&format!("{step}")));
                 for step in fixture.run([command]) {
-                    let Step::Propose { entry, replies, .. } = step else { panic!("it has effects") };
+                    let Step::Propose { entry, replies, .. } = step else { panic!("expected a proposal") };
                     in_flight.push_back(Proposed { entry, replies });
                 }
                 requested += 1;
@@ -175,7 +175,7 @@ fn storm(seed: u64) {
     // pending.
     let test_service::AlarmsResponse { set, fired, replaced, early } =
         fixture.call(&test_service::AlarmsRequest { entity: "a".into() }, caller("end")).unwrap();
-    assert_eq!((set, early), (fired + replaced, 0), "seed {seed}: of {requested}");
+    assert_eq!((set, early), (fired + replaced, 0), "seed {seed}: {requested} timers were requested");
     assert!(set > 10 && fired > 0, "seed {seed}");
     assert!(fixture.shard.next_timer().is_none());
 }

@@ -81,7 +81,7 @@ fn p2_a_panic_discards_only_its_own_writes_and_the_rest_of_the_batch_runs() {
     let Some(Step::Propose { entry, replies, .. }) = fixture.run([first, boom, last]).pop() else { panic!() };
     let error = reply_of::<BoomRequest>(panicked).unwrap().unwrap_err();
     assert!(error.is(&reasons::PANICKED) && error.code == 500 && error.outcome == Outcome::NotRun);
-    assert_eq!(entry.ops.len(), 1, "the last count; of the panic no row, and no reply under its id");
+    assert_eq!(entry.ops.len(), 1, "the panic must leave neither a row nor an idempotency record");
     fixture.settle(super::fixture::Proposed { entry, replies }, Settled::Applied);
     assert_eq!(reply_of::<BumpRequest>(one).unwrap().unwrap().count, 1);
     assert_eq!(reply_of::<BumpRequest>(two).unwrap().unwrap().count, 2);

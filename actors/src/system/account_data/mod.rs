@@ -107,8 +107,8 @@ impl<'a> AccountTasks<'a> {
         Ok(AccountTasks { system, call: Call { account: account.into(), stale_ok: false, ..call } })
     }
 
-    /// Timers and messages may write new rows during a round. So rounds are repeated until one begins without
-    /// undelivered messages and finds no rows.
+    /// Erases the account's rows, and returns their number. Timers and messages may write new rows meanwhile, so the
+    /// erase is repeated until a pass begins without undelivered messages and finds no rows.
     async fn erase(&self) -> Result<u64, Error> {
         let mut rows = 0;
         loop {
@@ -130,7 +130,8 @@ impl<'a> AccountTasks<'a> {
         let public = portable_service(self.system, &request.service)?.definition.endpoints().filter(|it| !it.internal);
         let is_pending = public.map(|endpoint| endpoint.since).min() > Some(self.system.cluster.meta().active);
         match self.export_page(request).await {
-            // A node of the previous release lacks the service, which cannot have rows before its format is active.
+            // A node of the previous release does not know this service. The export is empty, because the service
+            // cannot have rows before the format that introduces it is active.
             Err(error) if is_pending && error.is(&reasons::NO_SUCH_SERVICE) => Ok(ExportResponse::default()),
             page => page,
         }
@@ -200,8 +201,8 @@ impl<'a> AccountTasks<'a> {
         Ok(())
     }
 
-    /// Counts twice, because a rejected message changes no row and its undo may start in a group that was already
-    /// counted.
+    /// Whether the account has undelivered messages. It counts twice, because one count can miss a message that is
+    /// rejected meanwhile: that changes no row, and its undo may be sent from a group that was already counted.
     async fn has_messages(&self, service: &str) -> Result<bool, Error> {
         let count = || self.run_everywhere(Task::CountMessages(service.into()));
         Ok(count().await?.total_rows() > 0 || count().await?.total_rows() > 0)
@@ -230,7 +231,7 @@ impl<'a> AccountTasks<'a> {
     }
 
     async fn step(&self, group: GroupId, task: &Task, from: &Bytes) -> Result<AccountStep, Error> {
-        // A single node reads without waiting, so nothing else would yield to other tasks or check the deadline.
+        // On a single node a read never awaits anything, so yield to other tasks and check the deadline here.
         tokio::task::yield_now().await;
         if monotonic_now() >= self.call.deadline {
             return Err(reasons::DEADLINE.refuse("the call's deadline passed before all rows were processed"));

@@ -54,7 +54,7 @@ pub(super) async fn erase(
 }
 
 /// Finds the keys to delete. Rows are deleted one by one and not as a range, because a row's index entries can be found
-/// only from the row. Their keys contain the account's data too, such as names.
+/// only from the row. Those entries must be deleted too, because their keys contain account data such as names.
 fn find_deletions(
     system: &System,
     rows: &dyn Rows,
@@ -106,8 +106,8 @@ pub(super) async fn import(
     let run: RunCommand = Arc::new(move |tx, _| {
         if let Some(key) = &key {
             key.install(tx)?;
-            // Callers may have seen version numbers that are newer than the export. Starting a new history keeps those
-            // numbers from being used again.
+            // Callers may have seen version numbers that are newer than the export. Raising the history number, above
+            // which such counters continue, keeps those version numbers from being used again.
             if tx.is_active(sdk::Format::V5) {
                 sdk::runtime::history::begin(tx);
             }

@@ -19,7 +19,8 @@ use std::time::Duration;
 use wire::error::reasons;
 use wire::rpc::RequestId;
 
-/// The name of a service's audit handler. The runtime does not link services, so it calls the handler with JSON.
+/// The name of a service's audit handler. This crate does not depend on the services' types, so it calls the handler
+/// with JSON.
 const HANDLER: &str = "AuditLostWrites";
 /// The time limit for auditing one account. Each call that the handler makes has a short limit of its own.
 const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
@@ -109,7 +110,8 @@ async fn audit_service(
     body: &[u8],
     call: CallInternal<'_>,
 ) -> Result<(), Error> {
-    // A rebuilt sender delivers its surviving messages again, and the handler must see their effects.
+    // A group that was rebuilt after losing writes resends the messages in its outbox. Wait for them, because the
+    // handler must see their effects.
     let before = read_channels(store).await?;
     while !read_channels(store).await?.has_delivered(&before, handler.service) {
         pause().await;

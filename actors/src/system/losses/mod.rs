@@ -103,7 +103,7 @@ impl std::fmt::Display for Loss {
     }
 }
 
-/// Whether the cluster can have lost writes. Both a forced removal and a recovery remove nodes.
+/// Whether the cluster may have lost writes. A forced removal or a recovery can lose them, and both remove nodes.
 pub(crate) fn is_possible(meta: &Meta) -> bool {
     !meta.removed.is_empty()
 }
@@ -138,8 +138,7 @@ pub(super) async fn acknowledge(system: &System, call: Call) -> Result<Vec<u8>, 
     encode(&AcknowledgeLossesResponse {})
 }
 
-/// Refuses an import while an audit is pending, because the audit would take the rows that have not arrived yet for
-/// lost ones.
+/// Refuses an import while an audit is pending, because the audit would treat rows that are not imported yet as lost.
 pub(super) async fn check_import(system: &System, call: &Call) -> Result<(), Error> {
     let meta = system.cluster.meta();
     if is_possible(&meta)

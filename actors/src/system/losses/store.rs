@@ -76,7 +76,7 @@ impl AuditState {
         self.requested || !self.lost(meta).is_empty()
     }
 
-    /// Adds the groups whose latest rebuild found no replica.
+    /// Adds to `emptied` the groups whose latest rebuild had no surviving replica to copy from.
     pub(super) fn add_emptied(&mut self, meta: &Meta) {
         let emptied = meta.rebuilds.iter().filter(|(_, rebuild)| rebuild.from.is_none());
         self.emptied.extend(emptied.map(|(group, _)| *group));

@@ -17,7 +17,8 @@ pub(super) enum Home {
     In(GroupId),
     /// The row belongs to no entity, so it goes to every new group that takes over a part of its old group.
     Successors,
-    /// The row may get another number at the end of its key, because several groups can have the same key.
+    /// The row goes to this group. If a row from another old group has the same key there, the number at the end of the
+    /// key is raised.
     Renumbered(GroupId),
 }
 
@@ -47,14 +48,14 @@ impl Layout<'_> {
             2 => self.home(group, keys::parse_due(&service()?, key).ok_or_else(malformed)?.1),
             3 => Ok(Home::Successors),
             4 => Ok(self.home_of_record(group, key).unwrap_or(Home::Successors)),
-            // The channels are empty by now, and the new ones start at 0.
+            // Drop the rows of message channels. All messages are delivered by now, and the new channels start at 0.
             5..=7 | 16 | 17 => Ok(Home::Nowhere),
             8 => self.successors(group).next().map(Home::Renumbered).ok_or_else(malformed),
             10 => self.home(group, keys::parse_timer(&service()?, key).ok_or_else(malformed)?.1),
             11 => {
                 let name = service()?;
                 let service = self.services.get(name.as_str()).ok_or_else(|| missing_service(&name))?;
-                // Nothing reads an index that its service no longer declares.
+                // Drop an entry of an index that the service no longer declares, because nothing reads it.
                 let Some((account, entity)) = indexed_entity(service, key) else { return Ok(Home::Nowhere) };
                 self.follow(group, &account, &name, &entity).ok_or_else(malformed)
             }
@@ -69,7 +70,8 @@ impl Layout<'_> {
         (owner_among(self.old) == group).then(|| Home::In(owner_among(self.new)))
     }
 
-    /// Returns `None` for a tombstone, and for the record of a call that the runtime made in every group.
+    /// Returns the new group of an idempotency record. Returns `None` for a tombstone, and for the record of a call
+    /// that the runtime made in every group.
     fn home_of_record(&self, group: GroupId, key: &[u8]) -> Option<Home> {
         let account = String::from_utf8(keys::unescape(&key[1..])?.0).ok()?;
         let (service, endpoint, entity) = keys::parse_once(key)?;

@@ -26,8 +26,8 @@ use storage::state::{Batch, Op};
 use wire::error::reasons;
 use wire::ids::GroupId;
 
-/// The writer name under which a group stores its history number (see [`sdk::Read::history`]), in the epoch field of
-/// that writer's mark.
+/// A group stores its history number (see [`sdk::Read::history`]) as the epoch of a mark with this writer name. A
+/// *mark* is the row that records the last applied log entry of one writer, which is usually a service.
 const HISTORY: &str = "~history";
 
 /// The replica of each data group.
@@ -69,7 +69,7 @@ fn unsettled(why: &str) -> Error {
 }
 
 fn copy_group(group: GroupId, store: &ReplicaStore, new: &Groups, layout: &Layout<'_>) -> Result<()> {
-    // Skip tag 0. Its rows are the writers' marks, which `copy_marks` copies.
+    // Skip tag 0. Its rows record each writer's last applied log entry, and `copy_marks` copies them.
     let tags: Vec<_> = (1..u8::MAX).map(|tag| vec![tag]).collect();
     let mut from = Some(wire::Bytes::default());
     while let Some(at) = from {
@@ -104,8 +104,9 @@ fn unused_key(store: &ReplicaStore, key: &[u8]) -> Result<Bytes> {
     }
 }
 
-/// Copies the writers' marks. Each new group gets each writer's latest time among the old groups that it takes over
-/// from, so that no clock goes back (P13). It also gets the highest history number of those groups.
+/// Copies the marks, which record the last applied log entry of each writer, such as a service. Each new group gets
+/// each writer's latest time among the old groups that it takes over from, so that no clock goes back (P13). It also
+/// gets the highest history number of those groups.
 fn copy_marks(old: &Groups, new: &Groups, layout: &Layout<'_>) -> Result<()> {
     let mut latest = BTreeMap::<(GroupId, String), (u64, i64)>::new();
     for (group, store) in old {

@@ -46,7 +46,7 @@ impl Source {
         let wire::Key::Entity(entity) = request.key() else { panic!("no key") };
         let shard = &mut self.0[owner(4, "alice", "kit", &entity).0 as usize - 1];
         let (command, _answer) = shard.command(&request, id);
-        // The number of a saga comes from the seed, so each entity needs its own.
+        // A saga's number is derived from the random seed, so each entity needs a different seed.
         let mut seed = [5; 32];
         seed[..entity.len()].copy_from_slice(entity.as_bytes());
         let mut steps = shard.shard.run([command].into(), vec![], &shard.rows, shard.now, &mut || seed);
@@ -120,7 +120,7 @@ fn transfers_in_flight_end_once_and_their_retries_get_the_first_reply() {
 }
 
 #[test]
-fn timers_expiry_entries_and_sessions_follow_their_rows_and_no_clock_goes_back() {
+fn regrouping_preserves_timers_expiry_entries_sessions_and_clocks() {
     let mut source = Source::new();
     for (n, entity) in (1..).zip(entities()) {
         source.run(AlarmRequest { entity: entity.clone(), name: "t".into(), ms: 5000, by: 1 }, RequestId::None);

@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use wire::error::reasons;
 use wire::ids::GroupId;
 
-/// The most keys that one scan examines before it returns a cursor, because calls wait for the thread that runs it.
+/// The most keys that one scan examines before it returns a cursor. The limit keeps a scan from delaying other calls
+/// that need its thread.
 const KEYS_MAX: usize = if cfg!(test) { 4 } else { 1024 };
 const ERROR_CHARS_MAX: usize = 300;
 
@@ -36,7 +37,7 @@ impl Select {
         PageRequest { limit: self.limit, skip: 0, cursor: self.cursor.clone() }
     }
 
-    /// Returns the first lines of the table after the cursor. `services` are the services that the filter selects.
+    /// Returns the first items of the table after the cursor. `services` are the services that the filter selects.
     pub(super) fn scan(&self, rows: &dyn Rows, group: GroupId, services: &[&str]) -> Result<Part, Error> {
         let from = self.wanted().after()?.map(|place| key_after(&place)).unwrap_or_default();
         let mut scan = Scan { select: self, rows, group, from, limit: self.wanted().of_each(), part: Part::default() };
@@ -168,7 +169,7 @@ impl Scan<'_> {
         Ok(())
     }
 
-    /// Records that there may be lines after `place` which this scan has not seen.
+    /// Records that there may be items after `place` which this scan has not seen.
     fn stop_at(&mut self, place: Vec<u8>) {
         self.part.looked_to = self.part.looked_to.take().into_iter().chain([place]).min();
     }

@@ -24,7 +24,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "The request ids of the calls of a job, an event trigger or a schedule",
         "7 days",
         "actors",
-        "a_settled_record_lasts_as_long_as_its_call_may_be_retried",
+        "a_sagas_result_is_kept_as_long_as_its_call_may_be_retried",
     ),
     (
         "cluster",
@@ -52,7 +52,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "The report of an unfinished restore of a table or of files",
         "7 days",
         "node/server",
-        "an_unfinished_restore_of_an_account_is_kept_and_one_of_a_part_expires",
+        "an_unfinished_account_restore_stays_listed_but_a_table_restore_expires",
     ),
     (
         "cluster",
