@@ -72,7 +72,7 @@ async fn log_in(client: &Client, email: &str, password: &str) -> Result<()> {
 /// receipt.
 async fn buy(client: &Client, session: &str, id: &str, item: &str) -> Result<()> {
     let is_plain = id.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-    ensure!(is_plain && (1..=40).contains(&id.len()), "an order's name has 1 to 40 letters, digits and dashes");
+    ensure!(is_plain && (1..=40).contains(&id.len()), "an order id must be 1 to 40 letters, digits or dashes");
     let (_, price) = PRICES.into_iter().find(|(name, _)| *name == item).context("we do not sell that")?;
     let customer = client.call(user::ReadSessionRequest { session_id: session.into() }).await?.account.id;
     let order = Order { id: id.into(), customer, item: item.into(), price };
@@ -101,7 +101,7 @@ async fn serve(client: &Client, address: &str) -> Result<()> {
     });
     loop {
         if let Err(error) = work(client).await {
-            eprintln!("shop: {error:#}; going on");
+            eprintln!("shop: {error:#}; retrying");
         }
         // tidy: sleep because retrying at once does not help while the cluster is down
         tokio::time::sleep(Duration::from_secs(1)).await;

@@ -43,10 +43,10 @@ pub enum Verb {
     DeadLetters {
         #[command(flatten)]
         actor: Actor,
-        /// Move this dead letter back to the inbox, or the oldest 100 without an id
+        /// Move this dead letter back to the inbox; if no id is given, move the oldest 100
         #[arg(long, value_name = "ID", num_args = 0..=1, default_missing_value = "0", conflicts_with = "delete")]
         replay: Option<u64>,
-        /// Delete this dead letter, or the oldest 100 without an id
+        /// Delete this dead letter; if no id is given, delete the oldest 100
         #[arg(long, value_name = "ID", num_args = 0..=1, default_missing_value = "0")]
         delete: Option<u64>,
     },
@@ -90,7 +90,7 @@ pub enum Verb {
     },
 }
 
-/// Options that are left out keep their value when the class exists.
+/// When an existing class is deployed again, omitted options keep their current values.
 #[derive(Args)]
 pub struct Deploy {
     /// The script
@@ -101,7 +101,7 @@ pub struct Deploy {
     /// Set an environment variable; NAME=secret:KEY refers to a secret, and NAME= removes it; may be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = variable)]
     env: Vec<(String, String)>,
-    /// What this.call may call, such as db or wallet:Transfer, or none; may be repeated [default: your token's scopes]
+    /// What the actors may call, such as db or wallet:Transfer, or none; may be repeated [default: your token's scopes]
     #[arg(long, value_name = "SCOPE", value_delimiter = ',')]
     scope: Vec<String>,
     /// The time limit of a turn (one batch of messages), up to 30 [default: 10]
@@ -135,7 +135,7 @@ pub struct Message {
 }
 
 pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(), Failure> {
-    // The first script on a node waits for the engine to be compiled.
+    // Allow a long deadline, because the first script on a node waits for the script engine to be compiled.
     let connect = async || Ok::<_, Failure>(target.connect().await?.with_deadline(DEADLINE_MAX));
     let ask = async |endpoint: &str, request: Value| {
         Ok::<_, Failure>(connect().await?.call_json("actor", endpoint, &request).await?)
@@ -269,7 +269,7 @@ pub fn script(file: &Path, what: &str, advice: &str) -> Result<(Value, Value), F
 }
 
 pub fn argument(text: &str) -> Result<Value, String> {
-    wire::exact::parse(text).map_err(|why| format!("{why}. Text needs quotes of its own, as in '\"tea\"'"))
+    wire::exact::parse(text).map_err(|why| format!("{why}. A JSON string needs double quotes, as in '\"tea\"'"))
 }
 
 /// Returns an object whose `field` has the items of all pages.

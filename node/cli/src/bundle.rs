@@ -8,8 +8,8 @@ use std::process::{Command, Stdio};
 
 const INSTALL: &str = "install esbuild in its project with `npm install --save-dev esbuild`";
 
-/// Packages get their build for web workers, which is the platform that functions have. The node reads the source map
-/// to name source lines in stack traces.
+/// The options for esbuild. They select each package's build for web workers, because functions run in that kind of
+/// environment. The node uses the source map to show source lines in stack traces.
 const OPTIONS: [&str; 12] = [
     "--bundle",
     "--platform=browser",
@@ -54,7 +54,7 @@ pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
     if is_fatal {
         return Err(refuse(why));
     }
-    output::remark(&output::one_line(&format!("{} is deployed without what it imports: {why}", file.display())));
+    output::remark(&output::one_line(&format!("{} is deployed without its imports: {why}", file.display())));
     Ok(None)
 }
 
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_code_counts_as_module_syntax() {
+    fn imports_and_exports_are_detected_in_code_but_not_in_comments_or_strings() {
         for (script, imports, requires, exports) in [
             ("import { Hono } from 'hono'\nexport default new Hono()", true, false, true),
             ("import{a}from\"./a.js\";", true, false, false),

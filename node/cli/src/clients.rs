@@ -107,7 +107,8 @@ fn generate(asked: &Write, sources: &Path) -> Result<String, Failure> {
     })
 }
 
-/// The package has an `index.js`, a `package.json` and a `README.md`, which must not replace those of a project.
+/// Fails unless `folder` is empty or holds an earlier copy of the npm package. The package's `index.js`, `package.json`
+/// and `README.md` must not overwrite those of another project.
 fn check_replaceable(folder: &Path) -> Result<(), Failure> {
     let is_empty = std::fs::read_dir(folder).map_or(true, |mut files| files.next().is_none());
     let package = std::fs::read(folder.join("package.json")).unwrap_or_default();

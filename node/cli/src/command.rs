@@ -100,7 +100,7 @@ pub enum Command {
     },
     /// Remove running or dead nodes from the cluster permanently
     Remove(crate::operate::RemoveArgs),
-    /// List the transfers and messages that lost writes have damaged
+    /// List the transfers and messages that were damaged by lost writes
     Losses(crate::operate::LossesArgs),
     /// List, retry or drop messages that their receiver refused
     Parked(Parked),

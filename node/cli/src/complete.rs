@@ -63,7 +63,8 @@ fn context_names() -> Vec<CompletionCandidate> {
     Config::load().unwrap_or_default().contexts.iter().map(|(name, context)| candidate(name, &context.node)).collect()
 }
 
-/// Returns the service that the line names so far, and the word after it. The shell passes the line as arguments.
+/// Returns the service on the command line that is being completed, and the word after it. The shell passes that
+/// command line as arguments.
 fn typed() -> Option<(Described, String)> {
     let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
     let (mut words, all) = (words.skip_while(|word| word != "call" && word != "describe"), crate::linked::services());

@@ -15,12 +15,12 @@ use service_support_data::store::{
 };
 use std::path::PathBuf;
 
-/// A request ends once its blocks have this many bytes.
+/// A data set is uploaded in blocks. A request is sent once its blocks add up to this many bytes.
 const REQUEST_BYTES: usize = 256 << 10;
 
 #[derive(clap::Subcommand)]
 pub enum Verb {
-    /// Check a publisher's files and load them for every node: commons data add ip-city GeoLite2-City.tar.gz
+    /// Check a data set's files and load them for every node: commons data add ip-city GeoLite2-City.tar.gz
     Add {
         /// The data set, as `commons data list` shows it
         name: String,
@@ -48,7 +48,7 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             let (client, mut all) = (target.connect().await?, vec![]);
             for set in linked::data_sets() {
                 let loaded = ask(&client, &ReadDataRequest::default().name(set.name.into())).await?.info;
-                let state = loaded.as_ref().map_or_else(|| format!("not loaded. Takes: {}", set.description), describe);
+                let state = loaded.as_ref().map_or_else(|| format!("not loaded. Needs: {}", set.description), describe);
                 let json = serde_json::json!({ "name": set.name, "takes": set.description, "loaded": loaded });
                 all.push((json, vec![set.name.to_string(), state]));
             }

@@ -9,7 +9,8 @@ use service_support_guest::engine::SharedEngine;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-/// How to build the binary's services. They are functions because most commands need no service.
+/// How to build the binary's services. The fields are functions, so that the services are built only on demand: most
+/// commands need none.
 #[derive(Clone, Copy)]
 pub struct Linked {
     /// Returns all services.

@@ -51,7 +51,7 @@ pub fn advice(proc: &Path, program: &OsStr) -> Option<String> {
         true => "its --listen address as --node, or --token-file DIR/token".into(),
         false => found.join(", or "),
     };
-    (!processes.is_empty()).then(|| format!("a node runs on this machine, but does not answer there. Pass {how}"))
+    (!processes.is_empty()).then(|| format!("a local node is running, but does not answer at that address. Pass {how}"))
 }
 
 fn is_node(process: &Path, program: &OsStr) -> bool {

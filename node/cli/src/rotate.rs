@@ -34,7 +34,7 @@ pub async fn run(secrets: Secrets, address: String, window: Duration, data: &Pat
     let begin = Begin::new(&cluster.keyring, &new, window);
     let begun = cluster.ask(&MetaRequest::Rotate(begin)).await?;
     let number = begun.rotation.as_ref().map_or(0, |rotation| rotation.number);
-    // A node may use either secret by the time it is polled.
+    // Accept both the old and the new secret, because a node may use either one by the time it is polled.
     let both = cluster.keyring.clone().with_accepted(vec![new]);
     cluster.keyring = both.map_err(|why| Failure::Run(why.to_string()))?;
     let (mut look, mut said) = (tokio::time::interval(LOOK_EVERY), None::<(String, Instant)>);

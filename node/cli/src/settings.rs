@@ -14,7 +14,8 @@ use sdk::settings::VALUE_BYTES_MAX;
 use std::io::{IsTerminal, Read, Write};
 use std::time::Duration;
 
-/// Longer than a provider's own timeout, so that its error is the one reported.
+/// The time limit of `commons config check`. It is longer than the timeout of a call to a provider, so that the
+/// provider's error is the one that is reported.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(25);
 const HIDDEN: &str = "(set, hidden)";
 
@@ -98,7 +99,7 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
 async fn find(client: &Client, key: &str) -> Result<SettingInfo, Failure> {
     let settings = ask(client, &SettingsRequest::default().filter(key.into())).await?.settings;
     let found = settings.into_iter().find(|setting| setting.key.eq_ignore_ascii_case(key.trim()));
-    found.ok_or_else(|| Failure::Usage(format!("{key:?} is not one setting; see `commons config list {key}`")))
+    found.ok_or_else(|| Failure::Usage(format!("{key:?} is not a setting's full key; see `commons config list {key}`")))
 }
 
 async fn check(client: &Client, service: Option<String>, format: Format) -> Result<(), Failure> {

@@ -107,7 +107,7 @@ pub struct Run {
 }
 
 pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(), Failure> {
-    // The first script on a node waits for the engine to be compiled.
+    // Allow a long deadline, because the first script on a node waits for the script engine to be compiled.
     let connect = async || Ok::<_, Failure>(target.connect().await?.with_deadline(DEADLINE_MAX));
     let ask = async |endpoint: &str, request: Value| {
         Ok::<_, Failure>(connect().await?.call_json("workflow", endpoint, &request).await?)

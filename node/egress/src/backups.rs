@@ -86,7 +86,8 @@ impl Routes {
     }
 }
 
-/// The path is not parsed, because it is signed and may be longer than a caller's URL is allowed to be.
+/// Returns the request's URL. The path is copied without being parsed, because it is signed and may be longer than the
+/// limit for callers' URLs.
 fn url_of(request: &Request<Bytes>) -> Result<Url, String> {
     let uri = request.uri();
     let server = uri.authority().and_then(|authority| authority.as_str().rsplit('@').next()).unwrap_or_default();

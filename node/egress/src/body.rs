@@ -26,7 +26,7 @@ const GZIP_STEP: usize = 1024;
 pub(crate) struct Opened {
     pub response: Response<Incoming>,
     pub connection: Connection,
-    /// The owner of the pool to which the connection returns, if it may be reused.
+    /// The configuration that owns the pool to which the connection returns, or `None` if it must not be reused.
     pub pooled_in: Option<Arc<Config>>,
     pub permit: Permit,
 }

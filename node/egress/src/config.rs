@@ -89,7 +89,8 @@ impl Trust {
     }
 }
 
-/// One version of the settings. It owns the pool, so a change of proxy or roots also retires the open connections.
+/// One version of the settings. It owns the connection pool, so pooled connections are not reused after the proxy or
+/// the root certificates have changed.
 pub(crate) struct Config {
     values: [Option<String>; 4],
     pub agent: String,

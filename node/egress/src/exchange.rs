@@ -113,7 +113,7 @@ impl Call {
                 && let Some((fetch, url)) = self.fetch.redirected(&self.url, status, &location)?
             {
                 if is_upload && fetch.method != Method::Get {
-                    let why = "a redirect asks for the body again, but it was a stream";
+                    let why = "a redirect requires the body again, but a streamed body cannot be resent";
                     return Err(BAD_ANSWER.refuse(format!("{}: {why}", self.url.host)));
                 }
                 if !url.is_same_server(&self.url) {

@@ -27,13 +27,14 @@ impl Reach {
     }
 }
 
-/// The class of an address, which decides whether users may have it called.
+/// The class of an address, which decides whether the node may call it on behalf of a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Public,
     /// An address of this machine or of a private network. It is allowed only with [`Reach::Private`].
     Private,
-    /// An address that no server has, or a cloud's metadata service, which hands out its machines' credentials.
+    /// An address that is never called: either no server can have it, or it is a cloud's metadata service, which hands
+    /// out its machines' credentials.
     Never,
 }
 
@@ -43,7 +44,8 @@ pub(super) fn admits(reach: Reach, found: &[SocketAddr], own: &[SocketAddr]) -> 
     !found.is_empty() && found.iter().all(|one| is_open(reach, *one) && !is_own(reach, *one, own))
 }
 
-/// Returns whether an operator's setting may lead to these addresses. They may be private, or the cluster's own.
+/// Returns whether these addresses may be dialled for a server that the operator has configured. Private addresses and
+/// the cluster's own addresses are allowed.
 pub(super) fn admits_for_operator(found: &[SocketAddr]) -> bool {
     admits(Reach::Private, found, &[])
 }

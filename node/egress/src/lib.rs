@@ -131,7 +131,8 @@ impl Client {
             operator: Lane { names: for_operator, permits: Arc::new(Permits::new(permits::OPERATOR)) },
             configs: Arc::new(Configs::new(resources.get_or_default(), trust)),
             pause: resources.get_or_default(),
-            // This crate's tests resolve made-up names to loopback, and `dial::connect` stops them from going further.
+            // This crate's tests are exempt, because they resolve made-up names to loopback. In those tests,
+            // `dial::connect` prevents connections to other machines instead.
             is_loopback_only: !cfg!(test) && std::env::var_os(LOOPBACK_ONLY).is_some_and(|value| value == "1"),
             is_guarded: true,
             connect_timeout: Duration::from_secs(2),

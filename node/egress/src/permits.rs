@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// The most concurrent calls of one class of targets.
+/// The limits on concurrent calls, either to targets that callers choose or to servers that the operator has
+/// configured.
 #[derive(Clone, Copy)]
 pub(super) struct Limits {
     pub node: usize,
@@ -16,7 +17,8 @@ pub(super) struct Limits {
 }
 
 pub(super) const CALLERS: Limits = Limits { node: 512, account: 128, host: 10 };
-/// The operator's servers are counted by host and port, since several often run on one machine.
+/// The limits for servers that the operator has configured. Their calls are counted by host and port, since several
+/// such servers often run on one machine.
 pub(super) const OPERATOR: Limits = Limits { node: 1024, account: 512, host: 128 };
 
 pub(super) struct Permits {

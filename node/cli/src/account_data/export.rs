@@ -76,7 +76,8 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
 pub async fn export_quiet(client: &Client, account: &str, dir: &Path) -> Result<Manifest, Failure> {
     std::fs::create_dir(dir).map_err(at(dir))?;
     let asked = Export { dir: dir.into(), account: account.into(), suspend: false, wait: 30, allow_changes: vec![] };
-    // The export of a service that this binary lacks fails, so that its rows are not left out silently.
+    // Also ask the node which services hold data. If this binary lacks one of them, the export then fails instead of
+    // silently leaving out that service's rows.
     let stored = client.call(StoredRequest { account: account.into() }).await?.services;
     let mut services: BTreeSet<String> = stored.into_iter().map(|usage| usage.service).collect();
     services.extend(crate::linked::services().iter().map(|service| service.name().to_string()));
@@ -112,7 +113,7 @@ pub async fn refuse_own_account(client: &Client, account: &str, flag: &str) -> R
 
 /// Waits until every node refuses the calls of an account that has just been suspended.
 pub async fn wait_for_suspension() {
-    // tidy: sleep because nodes cache the account for `TRUSTED`, and admitted calls get as long again to finish
+    // tidy: sleep because nodes cache the account for `TRUSTED`, and running calls get another `TRUSTED` to finish
     tokio::time::sleep(2 * TRUSTED).await;
 }
 
@@ -179,8 +180,8 @@ struct Reading {
     ended_ns: i64,
     /// Whether messages were in flight when the pass began.
     under_way: bool,
-    /// The number of rows that came with each data key. The keys differ if a group was rebuilt empty, because that
-    /// group has lost the key that was imported with the account.
+    /// The number of rows that were exported with each data key (the key that encrypts the account's secrets). The keys
+    /// differ if a group was rebuilt empty, because that group has lost the key that was imported with the account.
     keys: BTreeMap<wire::Bytes, usize>,
 }
 
@@ -237,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn two_passes_match_only_if_they_differ_by_expired_rows() {
+    fn two_export_passes_match_only_if_nothing_changed_except_that_rows_expired() {
         let last = || reading(&[("a", 0, 1)]);
         assert!(last().confirms(&reading(&[("a", 0, 1), ("b", 9, 1)])));
         assert!(!last().confirms(&reading(&[("a", 0, 2)])), "changed");

@@ -16,8 +16,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use wire::{Bytes, Format};
 
-/// The newest version of the manifest. Version 2 has the layout of version 1, and marks an export of format 4 or later:
-/// the first release does not read `format`, and refuses such an export by its version.
+/// The newest version of the manifest. Version 2 has the same layout as version 1, and is written for exports in format
+/// 4 or later. The first release does not check `format`, so the higher version is what makes it refuse such an export.
 const VERSION: u32 = 2;
 const MANIFEST: &str = "manifest.json";
 const ROWS: &str = "rows.jsonl";
@@ -94,7 +94,7 @@ impl Manifest {
         Manifest { version: if format > first_release() { VERSION } else { 1 }, format, account, services }
     }
 
-    /// Refuses an export whose rows the nodes of a cluster in the `active` format might misread.
+    /// Refuses an export whose rows a cluster might misread. `active` is the format that the cluster uses.
     pub fn check_format(&self, active: Format) -> Result<(), Failure> {
         if self.format <= active.max(first_release()) {
             return Ok(());

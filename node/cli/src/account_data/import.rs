@@ -104,7 +104,8 @@ impl Pass<'_> {
         Ok(Imported { taken, timers })
     }
 
-    /// Returns the names that are taken, and the number of rows.
+    /// Imports the rows of the `wanted` tables. Returns the names that belong to other accounts, and the number of
+    /// rows.
     async fn rows(&self, wanted: fn(&str) -> bool, paused: bool) -> Result<(Vec<String>, u64), Failure> {
         let (mut taken, mut count) = (vec![], 0);
         for of in &self.manifest.services {

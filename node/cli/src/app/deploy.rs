@@ -12,7 +12,7 @@ use sdk::blob::PIECE_BYTES;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
-/// Options that are left out keep their value when the app exists.
+/// When an existing app is deployed again, omitted options keep their current values.
 #[derive(Args)]
 pub struct Deploy {
     /// A folder, a .tar or .tar.gz archive, or one .html, .js, .ts or .wasm file

@@ -142,8 +142,8 @@ pub struct Start {
     /// The private key of --tls-cert (PEM)
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub tls_key: Option<PathBuf>,
-    /// Join the cluster of the nodes at these addresses, separated by commas. A member keeps its cluster, and uses
-    /// them to find nodes whose addresses have changed
+    /// Join the cluster of the nodes at these addresses, separated by commas. A node that is already a member stays in
+    /// its cluster, and uses the list to find nodes whose addresses have changed
     #[arg(long, value_name = "ADDR", value_delimiter = ',', value_parser = trimmed)]
     pub join: Vec<String>,
     /// Create a cluster when this many nodes have started. Give each the same --secret-file and the same --join list,

@@ -5,7 +5,7 @@ use crate::command::{Cli, Command};
 use clap::{CommandFactory, Parser};
 
 #[test]
-fn sizes_have_units() {
+fn sizes_are_parsed_with_their_units() {
     assert_eq!([size("7"), size("3KiB"), size("256 MiB")], [Ok(7), Ok(3 << 10), Ok(256 << 20)]);
     assert!(size("1GB").is_err() && size("MiB").is_err() && size("99999999999GiB").is_err());
 }

@@ -101,7 +101,7 @@ async fn record(target: &ConnectArgs, passed: &Passed) -> Result<(), String> {
     let status = client.call_json("_", "Status", &json!({})).await.map_err(|why| why.to_string())?;
     let (made_by, reached) = (&passed.restored.manifest.cluster, status["cluster_id"].as_str().unwrap_or_default());
     if reached != made_by {
-        return Err(format!("the backup is of cluster {made_by}, and the node belongs to {reached}"));
+        return Err(format!("the backup is of cluster {made_by}, but this node is in {reached}"));
     }
     let took_ms = passed.took.iter().sum::<Duration>().as_millis() as u64;
     let request = RecordDrillRequest::default().point(Rfc3339(passed.restored.point_ns)).took_ms(took_ms);
@@ -136,7 +136,8 @@ impl Checker {
         let (Some(at), Some(name)) = (keys::parse(key), keys::service_of(key)) else { return Ok(()) };
         let declares = |service: &sdk::Service| service.tables().iter().any(|table| table.name == at.table);
         let Some((_, data)) = self.0.get(&name).filter(|(service, _)| declares(service)) else { return Ok(()) };
-        // An export skips shared rows that other accounts own, so rewrite every row's key as if one account owned it.
+        // Rows are decoded with the export code, which skips shared rows that other accounts own. So rewrite every
+        // row's key as if one account owned all rows.
         let key = RowKey::entity(LOCAL, &name, &at.table, &at.entity).row(&at.row);
         let decoded =
             data.export(key.as_bytes(), value, i64::MIN).and_then(|row| row.map(|row| data.prepare(&row)).transpose());

@@ -62,7 +62,7 @@ pub enum Verb {
         #[arg(long, value_name = "FILE")]
         secret_file: Option<PathBuf>,
     },
-    /// Restore the newest point into a scratch directory, read every row, start a paused node, and clean up
+    /// Restore the latest data into a temporary directory, read every row, start a paused node, and clean up
     Drill(drill::Drill),
     /// Tell the cluster that you have saved its new secret, or that its backups go to the right place
     Confirm(confirm::Confirm),
@@ -176,12 +176,12 @@ async fn prune(store: &dyn Store, options: &prune::Options, format: Format) -> R
         format!("{}freed {}", removed.collect::<String>(), HumanBytes(pruned.freed_bytes))
     })?;
     for name in &pruned.future {
-        output::remark(&format!("warning: backup {name} is dated in the future, so it stays and was not counted"));
+        output::remark(&format!("warning: backup {name} is dated in the future, so it is kept but not counted"));
     }
     if !pruned.running.is_empty() {
         let running = pruned.running.join(", ");
         output::remark(&format!(
-            "no space is freed while {running} may be running; if it was interrupted, add --incomplete"
+            "no space is freed, because backup {running} may still be running; if it was interrupted, add --incomplete"
         ));
     }
     Ok(())

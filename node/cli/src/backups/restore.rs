@@ -38,7 +38,7 @@ pub struct Restore {
 pub struct Origin {
     #[command(flatten)]
     source: Source,
-    /// Restore exactly this backup, or with --at begin from it [default: the newest restore point]
+    /// Restore exactly this backup; with --at, use it as the starting point [default: the newest restore point]
     name: Option<String>,
     /// Restore the last point at or before this time, such as "2026-03-01 14:05" or "10m ago"; without a zone it is UTC
     #[arg(long, value_name = "TIME", value_parser = time::parse)]

@@ -136,7 +136,7 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // Both fail only if the process has ended already.
+        // `kill` and `wait` fail only if the process has ended already.
         let end = |child: &mut Child| _ = (child.kill(), child.wait());
         self.node.iter_mut().for_each(end);
         if let Err(why) = fs::remove_dir_all(&self.dir) {

@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_is_understood_as_people_type_it() {
+    fn common_ways_of_writing_a_time_are_parsed() {
         let same = [
             "2026-03-01T09:05:00Z",
             "2026-03-01t09:05z",

@@ -62,12 +62,12 @@ fn check(services: &[Service]) -> usize {
 }
 
 #[test]
-fn catalogue_examples_give_their_request_when_pasted_into_a_shell() {
+fn catalogue_examples_produce_the_documented_request_when_pasted_into_a_shell() {
     assert!(check(&services::all()) >= 16);
 }
 
 #[test]
-fn examples_with_shell_metacharacters_give_their_request_when_pasted() {
+fn examples_with_shell_metacharacters_survive_being_pasted_into_a_shell() {
     for odd in [
         "it's $HOME `id` \\ \"q\"",
         "two\nlines\t",

@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn an_endpoint_is_shown_with_fields_and_facts() {
+    fn an_endpoint_is_shown_with_its_fields_kind_key_and_size_limit() {
         let text = shown("Credit");
         for part in [
             "demo Credit: Add to a balance.\n",

@@ -73,7 +73,7 @@ impl Plan {
     }
 }
 
-/// Runs until `stop`, then waits for the children to drain.
+/// Runs the nodes until `stop` is signalled, then waits for their processes to shut down.
 pub async fn run(plan: Plan, stop: Stop) -> io::Result<()> {
     run_with(plan, false, stop).await
 }

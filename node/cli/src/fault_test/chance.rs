@@ -1,8 +1,8 @@
 //! Everything that a seed decides: delays, random bytes and faults.
 //!
-//! A fault can strike at certain points, such as after each fetch. The first seed has no faults, and counts these
-//! points. Every other seed picks a few kinds of fault, and gives each a rate at which it strikes about once, so that
-//! the end of a long test gets as many faults as its start.
+//! A fault can be injected only at certain *fault points*, such as after each fetch. The run with the first seed has no
+//! faults, and counts these points. Every other seed picks a few kinds of fault, and gives each kind a probability at
+//! which it occurs about once per run, so that the end of a long test gets as many faults as its start.
 
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -16,7 +16,7 @@ pub const CALM_SEED: u64 = 1;
 /// The most faults in one run. By default, triggers and workflow steps get more attempts than this, so faults alone do
 /// not make them give up.
 const FAULTS_MAX: u32 = 3;
-/// The usual delays of one network hop in a run, in microseconds.
+/// The typical delay of one network hop, in microseconds. Each run picks one of these values.
 const HOPS_MICROS: [u64; 3] = [200, 1000, 5000];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +52,7 @@ const WEIGHTS: [(Fault, u32); 9] = [
     (Fault::FetchNotAnswered, 2),
 ];
 
-/// For each kind of fault, how many points a run has passed at which that fault could strike.
+/// For each kind of fault, how many opportunities to inject it a run has had.
 pub type Points = BTreeMap<Fault, u32>;
 
 /// The faults that a test has switched on or off. Faults are on by default.
@@ -70,7 +70,7 @@ pub struct Chance {
     rates: BTreeMap<Fault, f64>,
     switches: Switches,
     pub points: Points,
-    /// How many faults have struck.
+    /// How many faults have been injected.
     pub faults: u32,
 }
 
@@ -112,7 +112,7 @@ impl Chance {
         };
     }
 
-    /// Passes a point at which `fault` is possible, and returns whether it strikes.
+    /// Counts an opportunity to inject `fault`, and returns whether to inject it now.
     pub fn strikes(&mut self, fault: Fault) -> bool {
         let Switches { repeats, interruptions, fetches } = self.switches;
         let is_on = match fault {
@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn faults_reach_every_point_and_respect_their_limit_and_switch() {
+    fn faults_are_injected_at_every_fault_point_within_the_limit_unless_switched_off() {
         let calm = Points::from([(Fault::CrashAfterCall, 20)]);
         let struck = |mut chance: Chance| (0..20).filter(|_| chance.strikes(Fault::CrashAfterCall)).collect::<Vec<_>>();
         let runs: Vec<_> = (1..=200).map(|seed| struck(Chance::new(seed, &calm))).collect();

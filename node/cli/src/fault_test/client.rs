@@ -249,7 +249,7 @@ async fn retry<T: Send + 'static>(
         });
         if writes && world.strikes(Fault::EarlyRetry) {
             world.jitter().await;
-            world.note_fault("the connection breaks, and the client retries while the first attempt goes on");
+            world.note_fault("the connection breaks, and the client retries while the first attempt still runs");
             known = Outcome::Unknown;
             continue;
         }
@@ -262,7 +262,7 @@ async fn retry<T: Send + 'static>(
             Ok(Ok(reply)) => return Ok(reply),
             Ok(Err(error)) => error,
         };
-        // An attempt that did not run says nothing about the earlier ones.
+        // If this attempt did not run, an earlier one still may have, so keep the outcome that is known so far.
         if known != Outcome::Ran && error.outcome != Outcome::NotRun {
             known = error.outcome;
         }

@@ -89,8 +89,8 @@ impl Executor {
         state.start.until(state.now)
     }
 
-    /// Starts a task, which the timeline calls `label`. It goes on if the receiver is dropped, and the receiver fails
-    /// if the task is interrupted.
+    /// Starts a task that appears as `label` in the timeline, and returns a receiver for its result. The task keeps
+    /// running if the receiver is dropped. The receiver gets an error if the task is interrupted.
     pub fn spawn<T: Send + 'static>(
         &self,
         role: Role,
@@ -239,7 +239,7 @@ mod tests {
     const DAY: Duration = Duration::from_secs(86_400);
 
     #[test]
-    fn time_jumps_and_an_interrupted_task_goes_no_further() {
+    fn the_virtual_clock_skips_a_sleep_and_an_interrupted_task_is_cancelled() {
         let executor = Executor::new(Time::default());
         let (inner, outer) = (executor.clone(), executor.clone());
         let interrupted = executor.spawn(Role::OnNode, "", async move {

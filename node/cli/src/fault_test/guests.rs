@@ -24,7 +24,8 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use wire::error::reasons::BAD_BODY;
 
-/// The most guests that run at once. The engine allows twice as many, which leaves room for those that are stopping.
+/// The most guests (user code, such as functions) that run at once. The engine allows twice as many, which leaves room
+/// for guests that are still stopping.
 const GUESTS_MAX: usize = 128;
 /// The wall-clock limit of a guest. It is long because a guest mostly waits for other tasks. The guest's limit of CPU
 /// time still applies.
@@ -132,7 +133,7 @@ impl World {
         all.extend(new);
     }
 
-    /// Notes the messages that an actor is about to handle, or the step of a workflow that begins.
+    /// Adds to the timeline the messages that an actor is about to handle, or the workflow step that is about to begin.
     fn note_turn(&self, invocation: &Invocation) {
         let Some(request) = invocation.request.as_ref().filter(|_| invocation.entrypoint.starts_with("commons:"))
         else {
@@ -186,12 +187,12 @@ impl<'a> Requests<'a> {
 /// What a guest tells the executor's thread.
 enum Event {
     Pause(Pause, oneshot::Sender<Resume>),
-    /// A call of a WebAssembly component, which has no virtual clock. Its calls are made one at a time.
+    /// A host call made by a WebAssembly component. A component has no virtual clock, and makes one call at a time.
     Call(HostCall, oneshot::Sender<HostReply>),
     Done(Report),
 }
 
-/// The host that the real engine sees.
+/// The [`Host`] that is given to the real engine. It forwards the guest's requests to the executor's thread.
 struct Relay {
     code: Arc<Vec<u8>>,
     start: Option<Start>,

@@ -1,6 +1,6 @@
 //! `commons test` runs a project's tests in this process, under a virtual clock and faults that a seed chooses.
 //!
-//! The services, their shards, the checks of the ingress and the script engine are those of a node. Consensus and the
+//! The services, their shards, the request checks and the script engine are the same as on a node. Consensus and the
 //! network are replaced by random delays. A fault may do only what a real cluster can do, so that a correct
 //! application never fails.
 //!
@@ -142,7 +142,7 @@ fn read(file: &Path) -> Result<Script, Failure> {
     Ok(Script { code, language, harness })
 }
 
-/// Names the test's file in a stack trace, and leaves out the frames of the harness and the prelude.
+/// Puts the test file's real name into a stack trace, and removes the frames of Commons' own JavaScript.
 fn in_file(message: &str, file: &str) -> String {
     let is_ours = |line: &&str| {
         line.trim_start().starts_with("at ")

@@ -37,7 +37,7 @@ async fn exchange(world: &World, fetch: &Fetch) -> Result<Fetched> {
     world.travel(|| format!("the request {what}")).await;
     if world.strikes(Fault::FetchNotSent) {
         world.note_fault(&format!("{what} fails before it reaches the server"));
-        return Err(UNREACHABLE.refuse("connection refused (a fault of the test)"));
+        return Err(UNREACHABLE.refuse("connection refused (an injected fault)"));
     }
     let (answer, answered) = oneshot::channel();
     // If the test has ended, the answer is dropped with the request.
@@ -49,7 +49,7 @@ async fn exchange(world: &World, fetch: &Fetch) -> Result<Fetched> {
     world.survive(Fault::CrashAfterFetch, || "after the server received the request".into()).await;
     if world.strikes(Fault::FetchNotAnswered) {
         world.note_fault(&format!("the server received {what}, but its answer is lost"));
-        return Err(broken("connection reset (a fault of the test)".into()));
+        return Err(broken("connection reset (an injected fault)".into()));
     }
     world.hop().await;
     answer.map_err(broken)

@@ -1,4 +1,4 @@
-//! Runs a call by the kind of its endpoint, as a node's router does, and gives handlers their context.
+//! Dispatches a call according to its endpoint's kind, as a node's router does, and gives handlers their context.
 
 use super::chance::Fault;
 use super::executor::{Role, lock};
@@ -28,7 +28,7 @@ use wire::ids::GroupId;
 use wire::rpc::RequestId;
 use wire::{Formats, Outcome};
 
-/// These are the router's limits. See `actors::router::handlers`.
+/// These limits mirror those of a node's router. See `actors::router::handlers`.
 const CALL_TIME_MAX: Duration = Duration::from_secs(30);
 const STREAM_BUFFER: usize = 16;
 const STREAM_GRACE: Duration = Duration::from_secs(1);

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The real time for one call while the project is loaded. It may have to compile WebAssembly.
+/// The wall-clock limit of one call while the project is being loaded. The call may have to compile WebAssembly.
 const LOADING_TIME: Duration = Duration::from_secs(900);
 
 #[derive(Clone, Copy)]
@@ -101,7 +101,7 @@ impl Runner {
     /// Runs the top level of a test file, and returns its exports. The inner error means that the file itself failed.
     pub fn exports(&self, script: &Arc<Script>) -> Result<Result<Exports, String>, Failure> {
         let client = self.start(Snapshot::default(), Chance::for_loading());
-        // The first script of a machine waits for the engine to be compiled.
+        // Allow extra time, because the first script that runs on a machine waits for the engine to be compiled.
         let time = if self.loaded.is_empty() { self.timeout + Duration::from_secs(60) } else { self.timeout };
         let result = self.run(&client, script, json!({ "test": null }), time)?;
         Ok(result.and_then(|result| serde_json::from_value(result).map_err(|why| format!("secrets: {why}"))))

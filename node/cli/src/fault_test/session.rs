@@ -23,7 +23,8 @@ use std::time::Duration;
 use wire::Bytes;
 use wire::error::reasons::BAD_BODY;
 
-/// The entrypoint that makes the prelude run the harness. It is also the service that the harness calls.
+/// The entrypoint name that makes the engine's JavaScript prelude run `harness.js`. The harness also uses it as the
+/// service name of its own calls.
 const ENTRYPOINT: &str = "commons:test";
 
 /// A test file, ready to run.
@@ -101,8 +102,8 @@ impl Host for Session {
 }
 
 impl Session {
-    /// Starts an operation. Any part that does not wait runs right here, so those parts run in the order of the
-    /// requests.
+    /// Starts an operation that the harness has requested. Work that needs no waiting is done before this returns, so
+    /// it happens in the order of the requests.
     fn start(&self, operation: &str, args: Value) -> Result<BoxFuture<'_, Result<String>>> {
         let world = &self.client.world;
         let later = match operation {
@@ -156,7 +157,7 @@ impl Session {
                 let headers = headers.into_iter().map(|(name, value)| (name.to_lowercase(), value)).collect();
                 let fetched = Fetched { status, headers, body: body.0, url: String::new() };
                 let to = lock(&self.answers).get_mut(id).and_then(Option::take);
-                // The sender may have died or given up.
+                // The code that made the outbound request may have died or timed out.
                 drop(to.map(|to| to.send(error.map_or(Ok(fetched), Err))));
             }
             _ => return Err(BAD_BODY.refuse(format!("there is no operation {operation}"))),
@@ -164,7 +165,8 @@ impl Session {
         Ok(())
     }
 
-    /// Reads a request. Clients spell an endpoint such as `URLInfo` in their own way.
+    /// Parses a request. The endpoint is matched ignoring case, because clients capitalise names such as `URLInfo`
+    /// differently.
     fn request(&self, args: Value) -> Result<Request> {
         let mut request: Request = typed(args)?;
         let service = self.client.world.program.services.get(request.service.as_str());
@@ -193,7 +195,7 @@ impl Session {
     }
 
     async fn next_fetch(&self) -> Result<Value> {
-        let (fetch, answer) = self.outbound.lock().await.next().await.expect("the world has the sender");
+        let (fetch, answer) = self.outbound.lock().await.next().await.expect("the channel is never closed");
         let mut answers = lock(&self.answers);
         answers.push(Some(answer));
         let (id, method, body) = (answers.len() - 1, fetch.method.name(), Bytes(fetch.body));

@@ -1,5 +1,5 @@
-//! The node's own [`Shard`]s over rows in memory. Every proposal commits at once, so request ids, messages, sagas and
-//! timers behave as they do on a node.
+//! Runs the same [`Shard`] code as a node, but keeps the rows in memory. Every proposal commits at once. Request ids,
+//! messages, sagas and timers behave as they do on a node.
 
 use actors::messaging::{Launch, MessageBatch};
 use actors::shard::{Now, Shard, Step};
@@ -93,7 +93,7 @@ impl Shards {
         self.stored.groups.entry(group).or_default()
     }
 
-    /// Lets `act` run a shard, and commits the steps that it returns.
+    /// Calls `act` with a service's shard in `group`, and commits the steps that `act` returns.
     pub fn run(
         &mut self,
         service: &Arc<Service>,

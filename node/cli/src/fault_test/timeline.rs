@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// The most lines that are kept. Beyond that, the older half is dropped.
 const LINES_MAX: usize = 100_000;
-/// How many of the last lines the short form has.
+/// How many of the last lines a shortened timeline shows.
 const SHORT_LINES: usize = 40;
 /// How much of a request or a reply a line quotes.
 const QUOTED_CHARS_MAX: usize = 160;
@@ -35,7 +35,7 @@ impl Timeline {
         self.added += 1;
     }
 
-    /// Returns all lines or, if `is_short`, the last ones, and each fault with the line before it.
+    /// Returns all lines. With `is_short`, it returns only the last lines, and each fault with the line before it.
     pub fn lines(&self, is_short: bool) -> Vec<String> {
         let (mut shown, mut next) = (vec![], 0);
         for (at, line) in self.lines.iter().enumerate() {
@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_short_form_keeps_the_faults_and_the_end() {
+    fn a_shortened_timeline_keeps_the_faults_and_the_last_lines() {
         let mut timeline = Timeline::default();
         (0..100).for_each(|n| timeline.add(Duration::from_secs(n * 1000), "#1", &format!("line\n{n}"), n == 5));
         let short: Vec<_> = timeline.lines(true).iter().map(|line| line.trim().to_string()).collect();

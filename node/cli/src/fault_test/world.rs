@@ -41,7 +41,7 @@ const MEETING_MAX: Duration = Duration::from_secs(5);
 const JOB_TIMER: &str = "~Job";
 const TIMER_POLL: Duration = Duration::from_millis(5);
 
-/// What all runs share.
+/// The services and the script engine, which all runs of the tests share.
 pub struct Program {
     pub services: BTreeMap<&'static str, Arc<Service>>,
     pub catalogue: Catalogue,
@@ -162,7 +162,7 @@ impl World {
         lock(&self.timeline).add(self.executor.elapsed(), &self.executor.label(), text, true);
     }
 
-    /// Returns whether `fault` strikes here. The caller must note it.
+    /// Returns whether to inject `fault` here. If so, the caller must add it to the timeline.
     pub fn strikes(&self, fault: Fault) -> bool {
         let strikes = self.chance().strikes(fault);
         if strikes && !matches!(fault, Fault::LostReply | Fault::EarlyRetry | Fault::Delay | Fault::DelayToTimer) {
@@ -206,7 +206,7 @@ impl World {
         self.hop().await;
     }
 
-    /// Does not return if `fault` kills the node of the running task.
+    /// May inject `fault`, which kills the node of the running task. In that case this function never returns.
     pub async fn survive(&self, fault: Fault, when: impl FnOnce() -> String) {
         if self.executor.is_on_node() && self.strikes(fault) {
             self.note_fault(&format!("the node dies {}", when()));
@@ -224,7 +224,7 @@ impl World {
             }
         };
         if self.executor.timeout(SETTLING_MAX, settling).await.is_none() {
-            self.note(&format!("the test goes on, although the application is still busy after {SETTLING_MAX:?}"));
+            self.note(&format!("the test continues, although the application is still busy after {SETTLING_MAX:?}"));
         }
     }
 
@@ -242,7 +242,8 @@ impl World {
         timers.filter(is_wanted).map(|one| one.due).min()
     }
 
-    /// Lets `act` run a shard, with the time and a source of seeds for commands, and starts the work that follows.
+    /// Calls `act` with a shard, the current time and a source of random seeds for commands. Then starts the resulting
+    /// work, such as delivering messages.
     pub fn on_shard(
         &self,
         address: Address,
@@ -281,7 +282,7 @@ impl World {
         });
     }
 
-    /// Runs an attempt of a job. It reports its own result, and if it cannot, its lease expires.
+    /// Runs one attempt of a job. The job reports its own result. If it cannot, its lease expires.
     async fn launch(self, Launch { account, letter }: Launch) -> Result<(), Error> {
         self.travel(|| format!("a job of {}", letter.endpoint.service)).await;
         let body = Envelope::request(&letter.endpoint, &letter.body)?.into();

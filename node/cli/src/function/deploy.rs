@@ -17,7 +17,7 @@ use std::time::Duration;
 const INLINE_BYTES_MAX: usize = 2 << 20;
 pub const STATUS_READ_EVERY: Duration = Duration::from_millis(200);
 
-/// Options that are left out keep their value when the function exists.
+/// When an existing function is deployed again, omitted options keep their current values.
 #[derive(Args, Default)]
 pub struct Deploy {
     /// The script or WebAssembly file
@@ -55,7 +55,7 @@ pub struct Deploy {
     /// Stop letting end users call it
     #[arg(long)]
     no_end_users: bool,
-    /// Respond at the public URL as soon as the response is ready, while waitUntil goes on
+    /// Respond at the public URL as soon as the response is ready, while the work passed to waitUntil continues
     #[arg(long, conflicts_with = "no_respond_early")]
     respond_early: bool,
     /// Undo --respond-early: respond only after the work passed to waitUntil has finished

@@ -22,7 +22,8 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 const START: &str = "start";
-/// The flag that names the file. Its variable is not `COMMONS_CONFIG`, which names the file of contexts.
+/// The flag that names the node's configuration file. Its environment variable is not `COMMONS_CONFIG`, because that
+/// variable names the file of `commons context`.
 const FILE_FLAG: &str = "config";
 const FILE_VARIABLE: &str = "COMMONS_NODE_CONFIG";
 
@@ -34,15 +35,15 @@ variable, and a variable wins over the file.";
 /// The environment of the process.
 pub type Variables = BTreeMap<OsString, OsString>;
 
-/// The values that a variable or a key gives to a flag.
+/// The values of a flag that come from an environment variable or from a key in the configuration file.
 struct Setting {
     /// Where the values come from, for error messages.
     source: String,
     values: Vec<OsString>,
 }
 
-/// Returns the command line's definition and its words, completed from `variables` and the file if the command is
-/// `start`.
+/// Returns the clap command and the arguments to parse. For `commons start`, the flags that are set in `variables` or
+/// in the configuration file are added to the arguments.
 pub fn complete(
     command: Command,
     mut words: Vec<OsString>,

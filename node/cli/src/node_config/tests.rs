@@ -46,7 +46,7 @@ fn flags_that_need_each_other_may_come_from_different_sources() {
 }
 
 #[test]
-fn every_documented_flag_has_a_variable_and_a_key() {
+fn every_documented_flag_has_an_environment_variable_and_a_config_file_key() {
     let command = crate::help::command();
     let flags = command.find_subcommand(START).unwrap().get_arguments();
     for flag in flags.filter(|flag| !flag.is_hide_set() && name(flag) != FILE_FLAG) {
@@ -79,7 +79,7 @@ fn a_config_file_may_have_a_byte_order_mark_crlf_and_stray_whitespace() {
 }
 
 #[test]
-fn errors_name_their_source() {
+fn an_error_says_which_variable_or_file_has_the_invalid_setting() {
     for (file, error) in [
         ("jion = 'a:1'", "unknown key \"jion\"; did you mean join?"),
         ("secret = 'x'", "did you mean secret-file?"),

@@ -18,7 +18,7 @@ const FAILURES_MAX: u32 = 5;
 
 #[derive(clap::Args)]
 pub struct LossesArgs {
-    /// Take the listed losses off the list for good, after you have corrected the unrepaired ones
+    /// Permanently remove the listed losses from the list; first correct those that were not repaired
     #[arg(long)]
     pub acknowledge: bool,
 }

@@ -75,14 +75,14 @@ pub async fn remove(target: &ConnectArgs, asked: &RemoveArgs, format: Format) ->
 
 async fn plan(client: &Client, asked: &RemoveArgs) -> Result<ForceRemoveResponse, Failure> {
     match ask(client, &ForceRemoveRequest::default().nodes(asked.nodes.clone()).dry_run(true)).await {
-        // A node of the first release has only the ordinary removal.
+        // A node of the first release does not support forced removal.
         Err(Failure::Call(Error::Answered(error))) if error.is(&reasons::NO_SUCH_ENDPOINT) => Ok(Default::default()),
         planned => planned,
     }
 }
 
-/// Repeats the forced removal until every group has a leader. A second one is needed if a surviving group turns out to
-/// have been in the middle of a membership change.
+/// Repeats the forced removal until every group has a leader. A second removal is needed if a surviving group turns out
+/// to have been in the middle of a membership change.
 async fn force(client: &Client, asked: &RemoveArgs, mut next: ForceRemoveResponse) -> Result<(), Failure> {
     let request = ForceRemoveRequest::default().nodes(asked.nodes.clone()).allow_empty(asked.allow_empty);
     let (mut shown, give_up) = (None, Instant::now() + RETRY_FOR);
@@ -112,7 +112,7 @@ async fn force(client: &Client, asked: &RemoveArgs, mut next: ForceRemoveRespons
     }
 }
 
-/// Says which groups may lose what.
+/// Returns a warning that lists the groups that would be rebuilt, and the data that each may lose.
 fn warning(plan: &ForceRemoveResponse) -> String {
     if !plan.needed {
         return "No group would be rebuilt. The replicas of these nodes would move in the ordinary way.".into();

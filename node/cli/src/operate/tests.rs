@@ -18,7 +18,7 @@ use wire::ids::GroupId;
 /// The number of groups in the node that [`live`] starts.
 const GROUPS: u16 = 2;
 
-/// Sends message number `n` of a channel. The message credits a wallet.
+/// Sends a message that credits `wallet`, as if from another service. `n` is the message's sequence number.
 async fn send(data: &Path, listen: &str, wallet: &str, n: u64) {
     let to = ShardAddress { service: "wallet".into(), group: wire::slot::owner(GROUPS, "local", "wallet", wallet) };
     let body = serde_json::json!({"id": wallet, "amount": 5, "reference": "late"}).to_string();

@@ -58,7 +58,7 @@ pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Resul
     match asked.verb {
         Verb::Create { scope, description, days, strict, publishable } => {
             let (description, ttl) = (description.unwrap_or_default(), i64::from(days) * 86_400);
-            // Use the released version of the request where possible, because it also works during a rolling upgrade.
+            // Use the oldest version of the request where possible, because it also works during a rolling upgrade.
             let made = if publishable {
                 let request = CreatePublishableTokenRequest::default().account(account).description(description);
                 ask(&client, &request.scopes(scope).ttl(ttl)).await?

@@ -12,8 +12,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::runtime::Runtime;
 
-/// The steps, in seconds, by which a rehearsal's clock is advanced until a deployment ends. Together they cover the
-/// retries of the deployment's job.
+/// How many seconds the clock of a rehearsal (a trial push in memory) is advanced after each check of a deployment's
+/// status. The total is long enough for the retries of the deployment's job.
 const DEPLOYMENT_WAITS: [u64; 6] = [0, 30, 30, 30, 30, 0];
 
 pub enum Backend {

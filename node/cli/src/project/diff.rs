@@ -4,7 +4,8 @@ use super::Object;
 use super::file::dotted;
 use serde_json::Value;
 
-/// The limit is high enough to show an access rule in full, because even its last part can decide who has access.
+/// The most characters of a value that a diff shows. It is enough to show an access rule in full, because even the end
+/// of a rule can decide who has access.
 const VALUE_CHARS_MAX: usize = 4100;
 
 /// Returns one line for each key that differs. The values of the `private` keys are left out.

@@ -12,7 +12,7 @@ const NAME_BYTES_MAX: usize = 64;
 pub struct Entries {
     /// The project's name, which is empty if the file gives none.
     pub project: String,
-    /// The entries in the order of their kinds, and then in that of the file.
+    /// The entries, sorted by kind and then by their position in the file.
     pub all: Vec<Entry>,
     pub mistakes: Vec<String>,
 }
@@ -33,7 +33,7 @@ impl Entries {
         entries
     }
 
-    /// Reads the table at `path`, which the paths of all `kinds` start with.
+    /// Collects the entries in the TOML table at `path`. `kinds` are the kinds of entry whose paths start with `path`.
     fn walk(&mut self, file: &File, path: &[String], table: &Object, kinds: &[&'static Kind]) {
         if kinds[0].path.len() == path.len() {
             return self.add(file, path, table, kinds);

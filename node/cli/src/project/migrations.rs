@@ -29,7 +29,8 @@ if (typeof MIGRATE !== "function") throw new Error("a migration must have `expor
 export const commonsMigration = async ({ body }) => ({ resume: (await MIGRATE(body.resume ?? undefined))?.resume || null });
 "#;
 
-/// The note about one migration. Later releases must be able to read it.
+/// The *note* in which a push records the progress of one migration in the account. Later releases must be able to read
+/// it.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Progress {
@@ -70,7 +71,8 @@ pub struct Migration {
 #[derive(Default)]
 pub struct Pending {
     pub migrations: Vec<Migration>,
-    /// The migrations that ran under an earlier name of the project, as notes for its current name.
+    /// The progress of the migrations that ran under an earlier name of the project, to be saved under its current
+    /// name.
     pub inherited: Vec<Progress>,
     pub mistakes: Vec<String>,
     pub warnings: Vec<String>,
@@ -152,8 +154,8 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
     Ok(pending)
 }
 
-/// Returns where a migration must start, with the version of its note, or `None` if it has run. `names` are the
-/// names that the project has had.
+/// Returns the progress from which a migration must start, with the version of its stored note, or `None` if the
+/// migration has already run. `names` are the names that the project has had.
 fn resumed(
     new: Progress,
     notes: &[(Progress, Value)],
@@ -203,9 +205,9 @@ fn resumed(
         return refuse(format!("another push may be running it. Try again in {} s", old.leased_until - now()));
     }
     if !rerun && (is_edited || now() - old.began > REPEATABLE_SECS) {
-        let cause = if is_edited { "has been edited since" } else { "that was too long ago to continue safely" };
+        let cause = if is_edited { "it has been edited since" } else { "it is too late to continue safely" };
         return refuse(format!(
-            "it began and did not finish, and {cause}. Check what it has written, and pass --rerun to run it again"
+            "an earlier run did not finish, and {cause}. Check what it has written, and pass --rerun to run it again"
         ));
     }
     let request_id = if rerun { String::new() } else { old.request_id.clone() };
@@ -216,7 +218,7 @@ fn resumed(
 fn request(file: &Path, progress: &Progress) -> Result<Object> {
     let mut request = Deploy::of_file(file.into()).prepare()?.request;
     let source = request.get("source").and_then(Value::as_str);
-    let source = source.ok_or_else(|| Failure::Usage("a migration has at most 2 MiB".into()))?;
+    let source = source.ok_or_else(|| Failure::Usage("a migration may be at most 2 MiB".into()))?;
     // A bundler may rename the function, and export it as in `migrate2 as migrate`.
     let is_letter = |letter: char| letter.is_alphanumeric() || "_$".contains(letter);
     let exports = source.rsplit_once("export {").and_then(|(_, rest)| rest.split('}').next()).unwrap_or_default();
@@ -250,7 +252,7 @@ impl Migration {
             self.progress.leased_until = 0;
             self.save(api)?;
         }
-        // The function has all scopes of this token, so it must not stay.
+        // Always delete the temporary function, because it has all the scopes of the token that pushes.
         let deleted = api.call("function.Delete", json!({ "name": self.request["name"] }));
         ran.and(deleted.map(drop))
     }

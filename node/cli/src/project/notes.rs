@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 pub const PREFIX: &str = "commons-project";
-/// The size limit of [`Note::declared`]. It is that of a secret, minus room for the note's other fields.
+/// The size limit of [`Note::declared`]. It is the size limit of a secret, minus room for the note's other fields.
 pub const DECLARED_BYTES_MAX: usize = 48 << 10;
 
 /// The note about one entry. Later releases must be able to read it.
@@ -26,16 +26,17 @@ pub struct Note {
     pub name: Vec<String>,
     /// The digest of the entry with its files and the versions of its secrets.
     pub inputs: String,
-    /// The digest of what the account had after the push. If that differs now, somebody else has changed it.
+    /// The digest of the entry's state in the account after the push. If the state has a different digest now, somebody
+    /// else has changed the entry.
     pub seen: String,
     /// Whether a push has applied the entry. It is false if the account already matched the file.
     pub is_applied: bool,
     /// Whether no push has ever created or changed the entry. This happens because a pulled file also lists entries
     /// that programs have created through the API.
     pub is_only_found: bool,
-    /// The keys that the account cannot return, and those that name a secret, as the file had them.
+    /// The values from the project file of the keys that the service does not return, and of those that name a secret.
     pub declared: Object,
-    /// Whatever else the entry's kind needs.
+    /// Extra data that depends on the kind of entry, such as the token of an app's pages.
     pub memo: Object,
 }
 

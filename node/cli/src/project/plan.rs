@@ -20,11 +20,11 @@ pub enum Action {
     Create,
     Update,
     Remove,
-    /// The account has the entry already.
+    /// The account already matches the entry in the file.
     Leave,
     /// The entry is no longer in the file, and stays in the account.
     Keep,
-    /// The entry is no longer in the file, and only its note is left to delete.
+    /// The entry is no longer in the file, and all that is left to delete is the note that a push stored about it.
     Forget,
 }
 
@@ -73,7 +73,8 @@ impl Planner<'_> {
                 }
             }
             let names: Vec<Name> = entries.iter().map(|(entry, _)| entry.name.clone()).collect();
-            // An invalid name fails the read of its own entry below.
+            // Read all entries at once. If that fails, for example on an invalid name, each entry is read separately
+            // below, so that the error is reported for the right entry.
             let mut lives = if names.is_empty() { None } else { (kind.read)(self.context.api, &names).ok() };
             for (mut entry, is_in_file) in entries {
                 let (path, name) = (entry.path.clone(), entry.name.clone());
@@ -82,8 +83,8 @@ impl Planner<'_> {
                 let new =
                     Note { project: project.clone(), kind: kind.id.into(), name: name.clone(), ..Note::default() };
                 entry.note = stored.clone().unwrap_or(new);
-                // Projects share one entry for the file rules, each with its own prefixes, so that entry is not a
-                // conflict.
+                // Another project's claim on the entry for file rules is not a conflict, because projects share that
+                // entry and each owns different prefixes.
                 let mut owners = others.iter().filter(|note| !note.is_only_found);
                 let other = owners.find(is_about).filter(|_| !(kind.keys)().is_empty());
                 let live =
@@ -177,8 +178,8 @@ impl Planner<'_> {
             value.retain(|key, _| !kind.unreadable.contains(&key.as_str()));
             value
         };
-        // The comparison detects changes to readable keys, so the digest includes those keys only for entries with
-        // code, whose comparison is skipped if the digest is unchanged.
+        // Comparing with the account detects changes to the keys that the service returns, so the digest normally omits
+        // them. Entries with code include them, because their comparison is skipped if the digest is unchanged.
         let unreadable = if kind.has_code { written } else { json!(step.declared) };
         versions.sort();
         let mut inputs = json!([unreadable, versions]);
@@ -244,7 +245,7 @@ impl Planner<'_> {
                 let wrong = |why: &str| Failure::Usage(format!("{place}: {why}"));
                 let Some(secret) = secrets::named(leaf).map(String::from) else {
                     if is_env && leaf.as_str().is_none_or(str::is_empty) {
-                        return Err(wrong("must be a text in quotes that is not empty"));
+                        return Err(wrong("must be a non-empty string in quotes"));
                     } else if !is_env && *leaf != "" && CREDENTIALS.contains(&last.to_lowercase().as_str()) {
                         return Err(wrong(
                             "a secret does not belong in this file. Store it with secret.Set, and write \"secret:KEY\"",

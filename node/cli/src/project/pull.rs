@@ -71,7 +71,7 @@ pub fn pull(api: &Api) -> Result<(Files, Vec<String>)> {
     let mut sections: Vec<(&Kind, Vec<String>, Object)> = vec![];
     for kind in ALL {
         let lives = match (kind.list)(api).and_then(|names| (kind.read)(api, &names)) {
-            // The cluster runs an earlier release, which has no set-up of this kind.
+            // The cluster runs an earlier release, which does not support this kind of entry.
             Err(Failure::Call(error)) if error.answer().is_some_and(is_unknown_endpoint) => continue,
             lives => lives?,
         };
@@ -92,7 +92,7 @@ pub fn pull(api: &Api) -> Result<(Files, Vec<String>)> {
             let mut entry = Entry { live: Some(live), note, ..Entry::new(kind, name, value) };
             (kind.pull)(api, &mut entry, &mut files)?;
             if !hidden.is_empty() {
-                entry.warnings.push(format!("these may be secret, so the file only names them: {}", hidden.join(", ")));
+                entry.warnings.push(format!("placeholders hide these possibly secret values: {}", hidden.join(", ")));
             }
             warnings.extend(entry.warnings.iter().map(|warning| format!("{}: {warning}", dotted(&path))));
             let mut value = entry.value;
@@ -107,7 +107,7 @@ pub fn pull(api: &Api) -> Result<(Files, Vec<String>)> {
     match Vec::from_iter(notes.iter().map(|note| &note.project).collect::<BTreeSet<_>>())[..] {
         [project] if !project.is_empty() => render::pair(&mut text, &["name".into()], &project.as_str().into()),
         [] | [_] => {}
-        _ => warnings.push("the file holds several projects, so push it only to another account".into()),
+        _ => warnings.push("the file merges several projects, so push it only to another account".into()),
     }
     for (kind, path, value) in sections {
         let is_section = |inner: &[String]| {
@@ -127,8 +127,8 @@ fn is_unknown_endpoint(error: &wire::Error) -> bool {
     error.code == 404 || error.is(&wire::error::reasons::UPGRADE_PENDING)
 }
 
-/// Adds the keys that only the note has, and replaces the values that may be secret by placeholders. Returns the keys
-/// that got a placeholder.
+/// Adds the keys that the service does not return but a push has recorded in `note`, and replaces the values that may
+/// be secret by placeholders. Returns the keys that got a placeholder.
 fn hide(kind: &Kind, path: &[String], value: &mut Object, live: &Live, note: Option<&Note>) -> Vec<String> {
     // Values that a push has set came from a project file, so it is safe to write them to a project file again.
     let is_pushed = note.is_some_and(|note| note.seen == live.digest() && note.is_applied);

@@ -27,7 +27,7 @@ pub struct Push {
     /// Push again whenever a file changes; new migrations run only in a push without --watch
     #[arg(long, conflicts_with_all = ["prune", "rerun"])]
     watch: bool,
-    /// Remove what this project has pushed before and no longer has; records, files and events stay
+    /// Remove what this project pushed earlier but no longer lists; records, files and events are kept
     #[arg(long)]
     prune: bool,
     /// Run an unfinished migration again, even though some of its writes may then happen twice
@@ -70,12 +70,12 @@ fn push(api: &Api, file: &File, asked: &Push, format: Format) -> Result<()> {
     Ok(())
 }
 
-/// Pushes to a simulation, where only mistakes are printed.
+/// Pushes to the simulated cluster of `commons test`, and prints nothing except mistakes in the project.
 pub fn silently(api: &Api, file: &File) -> Result<()> {
     passes(api, file, &Push::default(), Format::Table, "", &["admin".into()]).map(drop)
 }
 
-/// Returns the number of changes.
+/// Pushes the project in one or two passes, and returns the number of changes.
 fn passes(api: &Api, file: &File, asked: &Push, format: Format, account: &str, scopes: &[String]) -> Result<usize> {
     let (secrets, is_dry) = (Secrets::default(), asked.dry_run);
     let mut pusher = Pusher { api, account, format, secrets, is_dry, is_second_pass: false, changes: 0 };
@@ -224,7 +224,7 @@ impl Pusher<'_> {
                 let failure = self.stopped(&path, &why);
                 if !self.api.is_simulation() {
                     self.remark(
-                        "the next push gets the same replies to the calls that have run, unless you pass --rerun",
+                        "the next push reuses the replies of this migration's earlier calls, unless you pass --rerun",
                     );
                 }
                 failure

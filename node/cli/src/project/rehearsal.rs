@@ -52,7 +52,8 @@ pub fn start(runtime: &Arc<Runtime>, scopes: &[String], secrets: &Secrets) -> Ap
     Api { runtime: runtime.clone(), backend: Backend::Rehearsal(sandboxes) }
 }
 
-/// The engine keeps native code there, so it must not be a folder that other users can write to.
+/// Returns the folder for the script engine's cache. The engine keeps native code there, so it must not be a folder
+/// that other users can write to.
 pub fn cache_folder() -> Option<PathBuf> {
     let cache = env("XDG_CACHE_HOME").or_else(|| Some(format!("{}/.cache", env("HOME")?)));
     cache.map(|cache| PathBuf::from(cache).join("commons")).or_else(|| env("COMMONS_WASM_CACHE").map(PathBuf::from))

@@ -67,7 +67,8 @@ fn add_secrets<'a>(value: &'a Value, keys: &mut BTreeSet<&'a str>) {
     }
 }
 
-/// Answers a call of a push. The simulated cluster has no tokens, so those are made up.
+/// Sends one of a push's calls to the simulated cluster. That cluster has no tokens, so calls about tokens get fake
+/// replies.
 pub(super) async fn send(call: &Call, service: &str, endpoint: &str, request: Value) -> Result<Value, wire::Error> {
     match (service, endpoint) {
         ("account", "ListTokens") => Ok(json!({ "tokens": [{ "id": "test" }] })),

@@ -1,4 +1,4 @@
-//! Tests what needs no node. `tests/tests/node/projects` pushes and pulls.
+//! Tests of projects that need no running node. Pushing and pulling are tested in `tests/tests/node/projects`.
 
 use super::entries::Entries;
 use super::file::File;
@@ -77,7 +77,7 @@ fn a_written_section_is_read_back_with_the_same_values_in_the_same_order() {
 }
 
 #[test]
-fn a_mistake_gets_the_line_of_the_key_that_it_names() {
+fn an_error_is_reported_at_the_line_of_the_key_that_it_mentions() {
     let file = parse(
         "[databases.app.tables.teams]\nrules.read = 'a'\n\n[databases.app.tables.tasks]\nrules.read = 'b'\n\
          rules.raed = 'c'\nindexes = [\n  { fields = ['a'] },\n]\n",
@@ -95,7 +95,7 @@ fn a_mistake_gets_the_line_of_the_key_that_it_names() {
 }
 
 #[test]
-fn unknown_keys_and_repeated_names_are_mistakes() {
+fn unknown_keys_and_duplicate_entry_names_are_reported() {
     for (text, mistake) in [
         ("\n[function.a]", "2: function: unknown key; did you mean \"functions\"?"),
         ("[functions.abc]\n\nscope = []", "3: functions.abc.scope: unknown key; did you mean \"scopes\"?"),

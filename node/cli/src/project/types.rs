@@ -181,7 +181,8 @@ impl Project {
         out + "\n/** The client that `commons push` adds to a site as `commons.js`. */\nexport declare const commons: Commons;"
     }
 
-    /// Returns the member `_expand`, if `expand` can add records to those of the table.
+    /// Returns the TypeScript member `_expand`, which holds the related records that `expand` adds to a record of this
+    /// table. Returns `None` if the table has no related tables.
     fn expansions(&self, table: &Table) -> Option<String> {
         let find = |name: &String| self.tables.iter().find(|other| normal(&other.name) == *name);
         let parents = table

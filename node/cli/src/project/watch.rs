@@ -29,8 +29,9 @@ pub fn follow(folder: &Path, push: impl Fn()) -> ! {
     }
 }
 
-/// Looks at the project file, the apps' folders, and the folders of the scripts, which may import their neighbours.
-/// Other files, such as a log or a node's data, would cause endless pushes.
+/// Returns the modification times and sizes of the project file, the files and folders that it names, and the project's
+/// other code files, which scripts may import. Watching other files, such as a log or a node's data, would cause
+/// endless pushes.
 fn stamps(folder: &Path) -> Stamps {
     let mut stamps = Stamps::new();
     add(&mut stamps, &folder.join(super::file::NAME), &|_| true);

@@ -23,7 +23,7 @@ pub struct Row {
     pub record: Record,
 }
 
-/// What became of some rows.
+/// The outcome of importing a number of rows.
 #[derive(Default, Serialize)]
 pub struct Tally {
     pub imported: u64,
@@ -154,7 +154,8 @@ fn identify(file: &str, repeats: &mut Repeats, line: u64, mut record: Record) ->
     Ok(Row { line, id, has_own_id, record })
 }
 
-/// `db` shows the id as `_id` if a record has another `id` of its own.
+/// Returns the id that the file gives a record. `_id` comes first, because `db` shows the id under that name if a
+/// record has an `id` field with another value.
 fn given_id(record: &Record) -> Option<&Value> {
     record.get("_id").or(record.get("id"))
 }

@@ -1,7 +1,7 @@
 //! Finds the rows of a file that have the same key, without remembering every key.
 //!
-//! A first pass puts the keys into a Bloom filter of a fixed size, and keeps only those that it seems to hold already.
-//! The second pass counts exactly those.
+//! A first pass puts the keys into a Bloom filter of a fixed size, and remembers only the keys that the filter reports
+//! as possible duplicates. The second pass counts the rows of those keys exactly.
 
 use std::collections::HashMap;
 

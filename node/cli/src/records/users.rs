@@ -52,12 +52,12 @@ pub async fn import(client: &Client, source: FileArgs, format: Format) -> Result
     let ended = ended.await;
     if !unused.is_empty() {
         let names = unused.into_iter().collect::<Vec<_>>().join(", ");
-        output::remark(&output::one_line(&format!("left out: {names}; to keep one, pass --map COLUMN=profile.NAME")));
+        output::remark(&output::one_line(&format!("ignored columns: {names}; --map COLUMN=profile.NAME keeps one")));
     }
     progress.finish(format, ended)
 }
 
-/// Describes the columns like a table.
+/// Returns the known columns in the form of a `db` table definition, so that the file reader can convert their values.
 fn columns() -> Value {
     let schema = |kind: &str| if kind == "date-time" { json!({ "format": kind }) } else { json!({ "type": kind }) };
     let properties = COLUMNS.iter().flat_map(|(kind, names)| names.iter().map(|name| (name.to_string(), schema(kind))));
@@ -66,7 +66,7 @@ fn columns() -> Value {
 
 /// Turns a row into a user of `user.Import`, and adds the columns that it has no use for to `unused`.
 fn user(row: Row, now: Timestamp, unused: &mut BTreeSet<String>) -> Result<Value, String> {
-    // The service derives a missing id from the address, so that it does not depend on the file.
+    // If the row has no id, the service derives one from the email address, so that the id does not depend on the file.
     let (mut user, mut profile) = (json!({ "id": if row.has_own_id { &row.id } else { "" } }), Map::new());
     for (name, value) in row.record {
         let time = || {

@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_add_up_over_nodes_and_a_restart_counts_from_zero() {
+    fn rates_are_summed_over_nodes_and_a_restarted_node_is_counted_from_zero() {
         let node = |node, uptime_ms, calls, each_us: u64| {
             let load =
                 EndpointLoad { endpoint: "a.B".into(), calls, duration_us: calls * each_us, ..Default::default() };

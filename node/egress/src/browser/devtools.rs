@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout_at};
 
 /// The size limit of a message. It is enough for an incompressible screenshot of the largest size in base64.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
-/// A screenshot fails if the page navigates while it is taken.
+/// A screenshot is tried this many times, because it fails if the page navigates while it is being taken.
 const CAPTURE_ATTEMPTS: usize = 3;
 /// The browser shows its own error page for an HTTP error without a body. That still counts as a response from the
 /// server.
@@ -58,7 +58,7 @@ impl Session {
 
     pub(super) async fn screenshot(mut self, shot: &Shot) -> Result<Vec<u8>, Failure> {
         self.call("Browser.setDownloadBehavior", json!({"behavior": "deny"})).await?;
-        // A page's main frame has the id of its target.
+        // In the DevTools protocol, a page's main frame has the same id as the page's target (its tab).
         self.frame.id = self.call("Target.createTarget", json!({"url": "about:blank"})).await?["targetId"].take();
         let attach = json!({"targetId": self.frame.id, "flatten": true});
         self.session = Some(self.call("Target.attachToTarget", attach).await?["sessionId"].take());

@@ -42,7 +42,7 @@ pub async fn restore(restorer: &Restorer<'_>, unfinished: &[RecordRestoreRequest
     if !restorer.asked.replace
         && let Err(failure) = refuse_data(restorer, name).await
     {
-        // The account has been written to since it was checked.
+        // The account has been written to since it was checked, so cancel the restore.
         set_suspended(suspends.then_some(false)).await?;
         writing.finish(false).await?;
         return Err(failure);

@@ -1,8 +1,8 @@
 //! `commons restore --account`, which restores an account, or a part of one, into the running cluster.
 //!
-//! The whole backup is restored to a [scratch node](super::scratch), and the part is copied from there. Whatever can be
-//! refused is refused before that. The cluster records a copy before its first write and after its last one, so an
-//! interrupted copy is known even if this process was killed.
+//! The whole backup is restored to a [scratch node](super::scratch), and the requested data is copied from there. Every
+//! check that does not need that node runs first. The cluster records the restore before its first write and after its
+//! last one, so an interrupted restore can be detected even if this process was killed.
 
 mod account;
 mod database;
@@ -96,7 +96,7 @@ struct Backup {
     scratch: Scratch,
 }
 
-/// Selects the rows whose expiry is reported, given their service.
+/// A filter that is given a row's service and key, and returns whether to report that the row has expired.
 type Expiring<'a> = &'a dyn Fn(&str, &Parsed) -> bool;
 
 pub async fn restore(
@@ -127,10 +127,10 @@ impl Restorer<'_> {
         self.asked.rename.as_deref().unwrap_or(original)
     }
 
-    /// Fails unless the running cluster has the account, which a part is restored into.
+    /// Fails unless the account exists in the running cluster, as it must to receive a table, a database or files.
     async fn need_account(&self) -> Result<(), Failure> {
         let account = self.account;
-        let why = format!("the cluster has no account {account:?}; restore the whole account, if need be with --as");
+        let why = format!("the cluster has no account {account:?}; restore the whole account (--as renames it)");
         find_account(&self.live, account).await?.map(drop).ok_or(Failure::Run(why))
     }
 

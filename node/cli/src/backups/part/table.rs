@@ -43,7 +43,8 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     }
     let opened = live("db.Open", json!({ "table": temporary })).await?;
     let (from, to) = (text(&located["table"]), text(&opened["table"]));
-    // The head is copied before the other parts, because dropping a partial copy finds the parts through the head.
+    // A table may be split over several entities, called parts. Copy its main entity (the head) first, because dropping
+    // an incomplete copy finds the other parts through the head.
     let is_part = |entity: &str| entity.strip_prefix(from).is_some_and(|rest| rest.starts_with('#'));
     let mut has_parts = false;
     let head = |entity: &str| {
@@ -89,8 +90,8 @@ pub(super) async fn check_copy(restorer: &Restorer<'_>, backup: &Backup) -> Resu
     Ok(())
 }
 
-/// Exports a page once the account has no messages in flight, because the parts of a table are consistent with its head
-/// only after those messages have arrived.
+/// Exports a page of rows once the account has no messages in flight. A table may be split over several entities, which
+/// are consistent with each other only after those messages have arrived.
 async fn export_page(backup: &Backup, request: &ExportRequest) -> Result<ExportResponse, Failure> {
     let began = Instant::now();
     loop {

@@ -44,9 +44,9 @@ fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
     let has_token = entry.value.contains_key("publishable");
     let folder = match (entry.value.shift_remove("folder"), entry.value.contains_key("repo")) {
         (Some(Value::String(folder)), false) => context.folder.join(folder),
-        (None, _) if has_token => return mistake("publishable: needs a `folder`, to which the push adds files"),
+        (None, _) if has_token => return mistake("publishable: needs a `folder`, so that the push can add the client"),
         (None, true) => return Ok(()),
-        // An app that was uploaded keeps its files.
+        // With neither `folder` nor `repo`, an existing app that was deployed by upload keeps its files.
         (None, false) if *entry.old("repo") == "" => return Ok(()),
         _ => return mistake("give either `folder`, relative to commons.toml, or `repo`"),
     };
@@ -83,10 +83,11 @@ fn prepare_token(entry: &mut Entry, context: &Context) -> Result<()> {
         return mistake("publishable: must list the services that the pages call, such as [\"user\", \"db\"]");
     }
     let memo = &mut entry.note.memo;
-    // Only a token that manages tokens can tell whether the page's token has been revoked.
+    // Listing tokens shows whether the page's token has been revoked. It fails unless the caller may manage tokens.
     let active = context.api.call("account.ListTokens", json!({}));
     let is_listed = |all: &Value| items(&all["tokens"]).any(|token| Some(&token["id"]) == memo.get("token_id"));
-    // A token starts with `cmn_ACCOUNT_`. The notes of a copied account hold the tokens of the original.
+    // A token starts with `cmn_ACCOUNT_`. Check that name, because an account that was copied from another still has
+    // the original account's token saved.
     let owner = memo.get("token").and_then(Value::as_str).and_then(|token| token.split('_').nth(1));
     let is_active = owner.is_none_or(|owner| owner == context.account) && active.as_ref().map_or(true, is_listed);
     if !is_active || memo.get("scopes") != Some(&json!(scopes)) {
@@ -114,7 +115,8 @@ fn public_nodes(app: &Value) -> Option<Value> {
     text(app, "backend").rsplit_once("/apps/").map(|(url, _)| json!([url]))
 }
 
-/// Adds the repository's keys to `canonical`. They are missing there because a rehearsal does not use the repository.
+/// Adds the keys that describe the git repository to `canonical`. They are missing there because the rehearsal (the
+/// trial push in memory) does not use the repository.
 fn complete(entry: &mut Entry) {
     if !entry.value.contains_key("repo") {
         return;
@@ -171,7 +173,7 @@ fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
     match entry.upload.as_ref().map(|plain| archive::keep_copy(api, &entry.name[0], plain)) {
         Some(Ok(copy)) => drop(entry.note.memo.insert("copy".into(), copy)),
         Some(Err(why)) => {
-            entry.warnings.push(format!("a pull will lack its files, because their copy failed: {}", detail(&why)))
+            entry.warnings.push(format!("cannot save a copy of its files for `commons pull`: {}", detail(&why)))
         }
         None => {}
     }
@@ -222,8 +224,8 @@ pub static DOMAINS: Kind = Kind {
     ..BASE
 };
 
-/// Reads an app's domains. A rehearsal cannot verify a domain, so it gets `None`, and the entry is compared
-/// as it is written in the file.
+/// Reads an app's domains. A rehearsal (a trial push in memory) cannot verify a domain, so there this returns `None`,
+/// and the entry is compared as it is written in the file.
 fn read_domains(api: &Api, name: &str) -> Result<Option<Live>> {
     let app = if api.is_rehearsal() { None } else { get(api, name)? };
     Ok(app.map(|app| Live::of(&json!({ "domains": app["custom_domains"] }), &(DOMAINS.keys)())))

@@ -44,7 +44,8 @@ fn failure(why: io::Error) -> Failure {
     Failure::Run(format!("folder: {why}"))
 }
 
-/// Parses `app.toml`. A file that is invalid has no keys here, and the rehearsal reports it.
+/// Parses `app.toml`. An invalid file gives an empty table; the push reports the error when it rehearses the
+/// deployment.
 pub fn manifest(content: &[u8]) -> toml::Table {
     toml::from_slice(&wire::text_file::to_utf8(content)).unwrap_or_default()
 }
@@ -70,7 +71,7 @@ fn address(app: &str, piece: impl std::fmt::Display) -> Value {
     json!({ "project": PREFIX, "path": format!("/apps/{app}/{piece}") })
 }
 
-/// Stores the copy, and returns what [`read_copy`] needs.
+/// Stores a copy of an app's archive for `commons pull`, and returns what [`read_copy`] needs to read it.
 pub fn keep_copy(api: &Api, app: &str, archive: &[u8]) -> Result<Value> {
     delete_copy(api, app)?;
     for (number, piece) in archive.chunks(PIECE_BYTES).enumerate() {
@@ -85,7 +86,7 @@ pub fn delete_copy(api: &Api, app: &str) -> Result<()> {
     api.find("file.Delete", address(app, "")).map(drop)
 }
 
-/// Returns the files, unless the copy has been changed or deleted.
+/// Returns the app's files from the copy that [`keep_copy`] stored, or `None` if the copy has been changed or deleted.
 pub fn read_copy(api: &Api, app: &str, kept: &Value) -> Result<Option<Files>> {
     let mut archive = vec![];
     for number in 0..kept["pieces"].as_u64().unwrap_or_default() {

@@ -1,4 +1,5 @@
-//! `[functions.NAME]`, and what the kinds with code have in common: a file of code, an environment and scopes.
+//! `[functions.NAME]`, and the helpers for every kind of entry that deploys code. Such an entry has a source file,
+//! environment variables and scopes.
 
 use super::{BASE, Context, Entry, Files, Kind, Live, each, fields_of, mistake, simple};
 use crate::function::deploy::{Deploy, Prepared};
@@ -46,7 +47,7 @@ fn read(api: &Api, name: &str) -> Result<Option<Live>> {
     Ok(Some(live))
 }
 
-/// Returns a deployment as an entry.
+/// Converts a service's description of deployed code into the current state of its project entry.
 pub fn live(reply: &Value, env: &Value, keys: &[String]) -> Live {
     let mut live = Live { version: json!([reply["created"], reply["version"]]), ..Live::of(reply, keys) };
     live.value.insert("env".into(), env.clone());
@@ -75,13 +76,14 @@ pub fn read_code(entry: &mut Entry, context: &Context) -> Result<()> {
     Ok(())
 }
 
-/// Works like [`read_code`] for `what`, whose code cannot be uploaded in pieces.
+/// Works like [`read_code`], but refuses code that would have to be uploaded in pieces. `what` names the kind of entry
+/// in the error, such as "an actor".
 pub fn read_script(entry: &mut Entry, context: &Context, what: &str) -> Result<()> {
     read_code(entry, context)?;
-    if entry.upload.is_some() { mistake(format!("file: {what} is a script of at most 2 MiB")) } else { Ok(()) }
+    if entry.upload.is_some() { mistake(format!("file: {what} must be a script of at most 2 MiB")) } else { Ok(()) }
 }
 
-/// Returns the request that makes a deployment equal to the entry, whether or not it exists.
+/// Returns the request that deploys the entry as the file describes it, whether or not it is already deployed.
 pub fn deployment(entry: &Entry, name_field: &str) -> Value {
     let mut request = entry.complete_request(name_field);
     let mut env = entry.get("env").as_object().cloned().unwrap_or_default();

@@ -49,17 +49,17 @@ pub type Lives = BTreeMap<Name, Live>;
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 pub struct Kind {
-    /// The kind's name in notes, which must never change.
+    /// The name that identifies this kind in the [`Note`]s that a push stores in the account. It must never change.
     pub id: &'static str,
     /// Where the entries are in the file. Each `*` stands for a part of an entry's name.
     pub path: &'static [&'static str],
-    /// The paths below an entry that a pull writes as sections.
+    /// The paths below an entry that `commons pull` writes as TOML sections of their own.
     pub sections: &'static [&'static [&'static str]],
     /// The write endpoints that entries of this kind are applied with. They all belong to one service.
     pub endpoints: &'static [&'static str],
     /// Returns the keys that an entry may have. An empty list allows any key.
     pub keys: fn() -> Vec<String>,
-    /// Returns a part of a name as the service stores it.
+    /// Normalises one part of an entry's name to the form in which the service stores it.
     pub normal: fn(&str) -> String,
     /// The keys that the service does not return.
     pub unreadable: &'static [&'static str],
@@ -67,13 +67,13 @@ pub struct Kind {
     pub private: &'static [&'static str],
     /// Returns the default values of omitted keys. Defaults that are zero or empty are not listed.
     pub defaults: fn() -> Value,
-    /// Whether an entry deploys code, which is slow to rehearse.
+    /// Whether an entry deploys code, which makes its rehearsal (the trial push in memory) slow.
     pub has_code: bool,
     /// Whether the kind only adds keys to the entries of another kind.
     pub is_extra: bool,
     /// Returns the names of the account's entries.
     pub list: fn(&Api) -> Result<Vec<Name>>,
-    /// Returns those of the named entries that the account has.
+    /// Returns the current state of each named entry that exists in the account.
     pub read: fn(&Api, &[Name]) -> Result<Lives>,
     /// Reads the entry's files, and adds to the entry any existing settings of the account that the push must keep.
     pub prepare: fn(&mut Entry, &Context) -> Result<()>,
@@ -142,9 +142,9 @@ pub struct Live {
     pub reply: Value,
     /// The entry's version, which changes with every deployment.
     pub version: Value,
-    /// The unreadable keys that are known to be set.
+    /// The keys that are known to be set, although the service does not return their values.
     pub hidden: Vec<&'static str>,
-    /// Why the entry must be applied again even if it is the same.
+    /// Why the entry must be applied again even if it matches the file.
     pub problem: Option<String>,
     /// Why removing the entry would lose data.
     pub in_use: Option<String>,
@@ -175,12 +175,12 @@ pub struct Entry {
     pub value: Object,
     /// Code or an archive that is uploaded in pieces.
     pub upload: Option<Vec<u8>>,
-    /// The entry as the rehearsal returned it.
+    /// The entry in the form in which the account would return it, as found by the rehearsal (a trial push in memory).
     pub canonical: Object,
     pub live: Option<Live>,
-    /// The note of the last push, which is empty if there was none.
+    /// What the last push recorded about this entry. It is empty if the entry has never been pushed.
     pub note: Note,
-    /// The parts that only the account has, and that `--prune` would remove.
+    /// The parts of the entry that are in the account but not in the file, and that `--prune` would remove.
     pub kept: Vec<String>,
     /// The domains that this push removes from apps, each with the name of its app.
     pub released: BTreeMap<String, String>,
@@ -220,7 +220,7 @@ impl Entry {
     fn warn_of_unreadable(&mut self) {
         if !self.note.is_applied {
             self.warnings
-                .push(format!("these keys cannot be read; add any that are set: {}", self.kind.unreadable.join(", ")));
+                .push(format!("these keys cannot be read; add any that you use: {}", self.kind.unreadable.join(", ")));
         }
     }
 
@@ -273,7 +273,7 @@ fn words(words: &[&str]) -> Vec<String> {
     words.iter().map(|word| word.to_string()).collect()
 }
 
-/// Turns names of one part into [`Name`]s.
+/// Converts plain strings into [`Name`]s that have a single part.
 fn simple(names: Vec<String>) -> Vec<Name> {
     names.into_iter().map(|name| vec![name]).collect()
 }
@@ -290,7 +290,7 @@ fn among(names: &[Name], list: &[Value], field: &str, live: impl Fn(&Value) -> L
     named.filter(|(name, _)| wanted.contains(name)).map(|(name, item)| (name, live(item))).collect()
 }
 
-/// Replies have 64-bit integers as strings, and the file has them as numbers.
+/// Converts a string of digits to a number. Replies have 64-bit integers as strings, but the project file has numbers.
 fn number(value: &Value) -> Value {
     value.as_str().and_then(|text| text.parse::<i64>().ok()).map_or_else(|| value.clone(), Value::from)
 }

@@ -50,7 +50,7 @@ fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
     }
     let pushed = strings(entry.note.memo.get("prefixes").unwrap_or(&Value::Null));
     let mut own: Vec<String> = entry.value.keys().cloned().collect();
-    // A rule that the account already has becomes the project's only when a push changes it.
+    // The project takes ownership of a rule that already exists in the account only when a push changes that rule.
     own.retain(|prefix| pushed.contains(prefix) || *entry.old(prefix) != settings(entry.get(prefix)));
     for (prefix, rule) in entry.live.iter().flat_map(|live| live.value.clone()) {
         let is_own = pushed.contains(&prefix);

@@ -7,7 +7,8 @@ use crate::project::api::Api;
 use serde_json::{Value, json};
 
 const CONTENT: [&str; 3] = ["method", "headers", "body"];
-/// The note has this key while a paused job is being replaced, so that a push which fails in between can be repeated.
+/// This key is set in the entry's stored note while a paused job is being replaced. If the push fails halfway, the next
+/// push then still knows that the job must be paused.
 const PAUSED: &str = "paused";
 
 pub static SCHEDULES: Kind = Kind {
@@ -42,7 +43,7 @@ fn jobs(api: &Api) -> Result<Vec<Value>> {
     Ok(all.into_iter().filter(|job| !text(job, "interval").starts_with("@at ")).collect())
 }
 
-/// A job cannot be changed, only replaced.
+/// Refuses or warns about a change to an existing job, because `cron` can only replace a job and cannot update it.
 fn check_change(entry: &mut Entry, context: &Context) -> Result<()> {
     let Some(live) = &entry.live else { return Ok(()) };
     if !(context.prune || (entry.note.is_applied && entry.note.seen == live.digest())) {

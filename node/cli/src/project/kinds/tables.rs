@@ -73,7 +73,7 @@ pub fn check_keys(place: &str, value: &Value, keys: &[&str]) -> Result<()> {
     let known = keys.join(", ");
     match value.as_object().map(|object| object.keys().find(|key| !keys.contains(&key.as_str()))) {
         Some(Some(key)) => mistake(format!("{place}: unknown key `{key}`, expected one of {known}")),
-        None if !value.is_null() => mistake(format!("{place}: must be a table, expected to have {known}")),
+        None if !value.is_null() => mistake(format!("{place}: must be a table; its possible keys are {known}")),
         _ => Ok(()),
     }
 }
@@ -127,7 +127,7 @@ pub static SEARCH: Kind = Kind {
         if entry.live.is_some()
             && entry.value.get("fields").is_some_and(|new| Some(new) != entry.note.declared.get("fields"))
         {
-            entry.warnings.push("fields: they apply only when the index is created".into());
+            entry.warnings.push("fields: takes effect only when the index is created".into());
         }
         Ok(())
     },

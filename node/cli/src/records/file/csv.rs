@@ -13,7 +13,8 @@ pub const COLUMNS_MAX: usize = 1000;
 const GUARDED: [char; 11] = ['=', '+', '-', '@', '＝', '＋', '－', '＠', '\t', '\r', '\''];
 
 pub struct Cell {
-    /// The text, without the spaces around an unquoted cell and without a guard.
+    /// The text, without the spaces around an unquoted cell and without the apostrophe that an export adds to disable
+    /// formulas.
     pub text: String,
     pub is_quoted: bool,
 }

@@ -101,7 +101,8 @@ impl Fields {
 
     /// Returns the field name that `--map` gives to `column`. An empty name means that the column is not imported.
     pub fn renamed(&self, column: &str) -> Option<&str> {
-        // A file can have `id`, `_id` and `Id` side by side, and leaving out the wrong one would lose the ids.
+        // Names are matched loosely, except for `id`: a file can have `id`, `_id` and `Id` side by side, and leaving
+        // out the wrong column would lose the ids.
         let names = |from: &str| from == column || (!is_alike(from, "id") && is_alike(from, column));
         let (_, to, is_seen) = self.renamed.iter().find(|(from, ..)| names(from))?;
         is_seen.set(true);

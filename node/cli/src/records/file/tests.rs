@@ -142,7 +142,7 @@ fn without_a_schema_a_column_has_a_type_only_if_all_its_cells_do() {
 }
 
 #[test]
-fn leaving_out_one_spelling_of_id_keeps_the_other() {
+fn excluding_the_underscore_id_column_keeps_the_id_column() {
     let args = FileArgs { map: vec![("_id".into(), String::new())], ..FileArgs::default() };
     let row = r#"{"_id":{"$oid":"65"},"id":"c1"}"#;
     assert_eq!(read("a.jsonl", row, &Value::Null, args), Ok(json!([{"id": "c1"}])));

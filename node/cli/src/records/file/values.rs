@@ -14,7 +14,7 @@ const QUOTED_CHARS_MAX: usize = 40;
 #[derive(Clone, Default)]
 pub struct Notation {
     pub mark: Option<Mark>,
-    /// Whether `1.234` is a fraction if `mark` is unknown. It is not so in a file with semicolons.
+    /// Whether `1.234` is read as a fraction if `mark` is unknown. It is false for a file delimited by semicolons.
     pub prefers_point: bool,
     pub order: Option<Order>,
     pub zone: Option<TimeZone>,
