@@ -32,7 +32,8 @@ pub struct Scan<'a, K, V: 'static, S = K> {
 
 /// The rows that were read, and whether more may follow.
 struct Found<K, V> {
-    /// Each row comes with the bytes after the prefix, from which a cursor is made.
+    /// Each row comes with the bytes of its scanned key that follow the scan's prefix. A cursor is made from these
+    /// bytes.
     rows: Vec<(Vec<u8>, K, V)>,
     more: bool,
 }
@@ -110,8 +111,8 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
     }
 
     /// Returns a page of rows and the cursor of the next page, which is empty at the end. `limit` and `after` come from
-    /// the request, where 0 or less and an empty cursor are the defaults. A limit above the maximum and a cursor of
-    /// another listing are refused.
+    /// the request: a limit of 0 or less selects the default page size, and an empty cursor selects the first page. A
+    /// limit above the maximum and a cursor of another listing are refused.
     pub fn page(mut self, sizes: Limit, limit: i64, after: &str) -> Result<(Vec<(K, V)>, String)> {
         let limit = page_limit(sizes, limit)?;
         if !after.is_empty() {
@@ -188,7 +189,8 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
             return Ok(None);
         }
         let (size, value) = (stored.payload.len(), self.table.layout.decode(&stored)?);
-        // The row's sort key does not match the entry if a program with another index function wrote the entry.
+        // Skip an index entry that does not match the row's sort key. That happens if the entry was written by a binary
+        // with a different index function.
         let is_elsewhere =
             |index: &dyn Sorts<V>| index.key(&value).is_none_or(|sort| place != [&sort[..], &key_bytes(&key)].concat());
         if self.index.is_some_and(is_elsewhere) {

@@ -10,11 +10,11 @@ use wire::{Endpoint, Error, error::reasons};
 pub struct Envelope {
     pub endpoint: Endpoint,
     pub entity: String,
-    /// The request as JSON, because a newer release with other types may deliver it.
+    /// The request as JSON, because the message may be delivered by a newer release whose request type has changed.
     pub body: Vec<u8>,
 }
 
-/// A message, and the undo to run if its receiver refuses it.
+/// A message, and the compensating command (the undo) to run if its receiver refuses it.
 #[derive(Clone)]
 pub struct Outgoing {
     pub letter: Envelope,
@@ -63,7 +63,7 @@ impl Sent<'_> {
     }
 
     /// Parks the message as a dead letter if the receiver refuses it, so that an operator can resend or drop it. If the
-    /// sending endpoint `settles`, its caller gets the refusal instead.
+    /// sending endpoint waits for its messages (it is declared with `settles`), its caller gets the refusal instead.
     pub fn or_parked(self) {}
 }
 

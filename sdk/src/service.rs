@@ -121,8 +121,8 @@ impl Service {
     /// Registers the function of a command, which reads and writes one entity.
     pub fn command<R: Request<Kind = kind::Command>>(self, f: fn(&mut Tx, R) -> Result<R::Response>) -> Service {
         self.entry::<R>(Run::Command(Arc::new(move |tx, body| {
-            // The node that accepted the call knew that the endpoint's format is active, even if this node does not
-            // know yet.
+            // The node that accepted the call checked that the format which this endpoint needs is active. This node
+            // may not have learned that yet.
             tx.format = tx.format.max(R::SINCE);
             let reply = f(tx, decode(body)?);
             match tx.failed.take() {
@@ -210,7 +210,8 @@ impl Service {
         provider.settings().fold(self, Service::setting)
     }
 
-    /// Declares an allowance and its setting.
+    /// Declares an allowance, which limits what one account may spend in a period, and the setting that holds the
+    /// limit.
     pub fn allowance(mut self, allowance: &'static Allowance) -> Service {
         assert_eq!(allowance.service, self.name, "the allowance belongs to another service");
         let (endpoint, run) = provider::spend_endpoint(self.name);
@@ -290,12 +291,14 @@ impl Service {
         self.summary
     }
 
-    /// Returns all endpoints, including internal ones and extensions, in the order of their registration.
+    /// Returns all endpoints in the order of their registration, including internal ones and later versions of an
+    /// endpoint (extensions).
     pub fn endpoints(&self) -> impl Iterator<Item = &Endpoint> {
         self.entries.iter().map(|(endpoint, _)| endpoint)
     }
 
-    /// Returns the public endpoint `name` with its extensions. Internal endpoints and extensions have no public name.
+    /// Returns the public endpoint `name` with its later versions (extensions). Internal endpoints and extensions
+    /// cannot be looked up by their own names.
     pub fn versions(&self, name: &str) -> Option<Versions> {
         let released = self.endpoints().find(|e| e.name == name && !e.internal && e.extends.is_none())?;
         Some(Versions::of(released, self.endpoints()))
@@ -335,7 +338,11 @@ impl Service {
         assert!(self.run(endpoint.name).is_none(), "endpoint {} is there twice", endpoint.name);
         let is_one = matches!(endpoint.kind, wire::Kind::Command | wire::Kind::Query);
         assert!(is_one || !endpoint.shared, "{}: only commands and queries have an entity to share", endpoint.name);
-        assert!(!(endpoint.settles && endpoint.sensitive), "{}: a reply that is held is not sealed", endpoint.name);
+        assert!(
+            !(endpoint.settles && endpoint.sensitive),
+            "{}: `settles` cannot be combined with `sensitive`, because a reply that is held back is not encrypted",
+            endpoint.name
+        );
         if endpoint.extends.is_some() {
             let previous = self.endpoints().filter(|known| known.public_name() == endpoint.public_name()).last();
             let previous =

@@ -41,7 +41,8 @@ pub struct RawItems {
 }
 
 impl RawItems {
-    /// Waits until the stream is live. If an error occurs before then, the whole call fails with it.
+    /// Waits until the stream's code calls [`Sink::live`] or sends its first item. If an error occurs before then, the
+    /// whole call fails with it.
     pub async fn begun(&mut self) -> Result<()> {
         let first = {
             let live = async { self.live.wait_for(|live| *live).await.map(drop) };
@@ -168,8 +169,8 @@ impl<T: Serialize> Sink<T> {
         self.raw.send(wire::endpoint::encode(&item).map(Bytes::from)).await
     }
 
-    /// Sends an item while also polling `beside`. If `beside` finishes first, the send is cancelled and its output is
-    /// the error.
+    /// Sends an item while also polling `beside`. If `beside` finishes first, the send is cancelled and the output of
+    /// `beside` is returned as the error.
     pub async fn send_beside<E>(&mut self, item: T, beside: impl Future<Output = E>) -> Result<Result<(), Closed>, E> {
         match select(pin!(self.send(item)), pin!(beside)).await {
             Either::Left((sent, _)) => Ok(sent),

@@ -20,7 +20,7 @@ pub const TIMERS: &str = "~timers";
 pub struct Timer {
     /// The name of a command of the service.
     pub endpoint: String,
-    /// The request as JSON, because a newer release with other types may run it.
+    /// The request as JSON, because the timer may fire in a newer release whose request type has changed.
     pub body: wire::Bytes,
 }
 
@@ -41,7 +41,7 @@ impl Timer {
         let (Some(stored), Some((_, key))) = (row, keys::parse_timer(service, index)) else { return Ok(None) };
         let value = Value::decode(TIMERS, stored)?;
         if !value.is_due(now_ns) {
-            // The timer was set again after a range deletion, so it has another index entry.
+            // This entry was left behind by a range deletion. The timer has since been set again, with a new entry.
             return Ok(None);
         }
         let (account, entity, _) =

@@ -226,8 +226,8 @@ impl<'a> Tx<'a> {
         self.random.fill_bytes(out);
     }
 
-    /// Returns a digest of `bytes` that needs the account's key and differs for each entity. Store it in place of a
-    /// secret that is too short for a plain hash.
+    /// Returns a digest of `bytes` that cannot be computed without the account's key, and differs for each entity.
+    /// Store it in place of a secret that is so short that a plain hash could be brute-forced.
     pub fn keyed_digest(&self, bytes: &[u8]) -> [u8; 32] {
         derive(&self.account_key().key, &frame(&[b"digest", self.scope.entity.as_bytes(), bytes]))
     }

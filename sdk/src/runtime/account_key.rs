@@ -1,8 +1,8 @@
-//! The key under which one account's secrets in one service are encrypted and digested.
+//! The key that encrypts one account's secrets in one service, and computes their keyed digests.
 //!
 //! The key is derived from the cluster's data key, unless the account was imported with its own. An imported key is
-//! stored as a row in every group, wrapped under the data key. Rows can therefore move between clusters unchanged, and
-//! a cluster's data key never leaves it.
+//! stored as a row in every group, encrypted with the data key. Rows can therefore move between clusters unchanged, and
+//! a data key never leaves its cluster.
 
 use super::keys::RowKey;
 use super::seal::{NONCE_BYTES, Seal, derive, frame};

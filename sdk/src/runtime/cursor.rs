@@ -4,7 +4,7 @@ use crate::{Error, Result};
 use data_encoding::HEXLOWER;
 use wire::error::reasons;
 
-/// The first character of a cursor, which allows its layout to change.
+/// The version of the cursor format. It is the first character of every cursor, so that the format can change later.
 const VERSION: char = '1';
 
 /// Returns the cursor of the page that starts after the key `last`.

@@ -54,7 +54,8 @@ impl Delta {
 
     /// Forgets the writes with stamps up to and including `stamp`, once they have been applied to the underlying rows.
     pub fn settle(&mut self, stamp: u64) {
-        // Few stamps are staged at a time, so scanning all keys is cheaper than tracking the keys of each stamp.
+        // Only a few proposals are staged at a time, so scanning all keys is cheaper than tracking the keys of each
+        // proposal's stamp.
         self.points.retain(|_, (staged, _)| *staged > stamp);
         self.ranges.retain(|(staged, ..)| *staged > stamp);
     }

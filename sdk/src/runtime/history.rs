@@ -1,7 +1,7 @@
-//! The rows behind [`Read::history`].
+//! The rows that store the number which [`Read::history`] returns.
 //!
-//! A restore, a recovery or a rebuild marks the whole group, and an import marks one account's data in one service. Both
-//! rows start with the history number as eight bytes, big-endian.
+//! A restore, a recovery or a rebuild sets the number for the whole group, and an import sets it for one account's data
+//! in one service. Both kinds of row start with the history number as eight bytes, big-endian.
 
 use super::account_key::KEY;
 use super::keys::RowKey;
@@ -10,8 +10,8 @@ use super::{Op, Scope};
 use crate::{Read, Result, Tx};
 use bytes::Bytes;
 
-/// The key of the row that holds the group's history number. `cluster::runtime::begin_history` writes this row as a
-/// fencing mark.
+/// The key of the row that holds the group's [history number](Read::history). `cluster::runtime::begin_history` writes
+/// this row in the format of a fencing mark, with the number as the mark's epoch.
 pub const GROUP_ROW: &[u8] = b"\0~history";
 
 /// Returns the key of the row that holds an account's history number. It is in the same table as the account's imported
@@ -27,7 +27,8 @@ pub(crate) fn read(rows: &(impl Read + ?Sized)) -> Result<i64> {
     Ok(number(of_group).max(number(of_account.map(|row| row.payload))))
 }
 
-/// Begins a new history for the command's account and service, in the command's group.
+/// Sets the [history number](Read::history) of the command's account and service to the current time, in the command's
+/// group.
 pub fn begin(tx: &mut Tx) {
     let number = tx.now().0 / 1000;
     let (key, value) = (account_row(tx.scope()).into_bytes(), Value::encode(1, 0, &number.to_be_bytes()));

@@ -256,7 +256,7 @@ fn of_account(tag: u8, account: &str) -> Vec<u8> {
     key
 }
 
-/// Returns the service whose shard writes `key`, which may have any tag.
+/// Returns the service whose shard writes `key`. It accepts every kind of key, such as that of a row or an index entry.
 pub fn service_of(key: &[u8]) -> Option<String> {
     let rest = match key.split_first()? {
         (&ROW | &ORDERED, rest) => &rest[escaped_end(rest)?..],

@@ -94,7 +94,8 @@ pub enum Run {
         wanted: fn(&[u8]) -> Result<PageRequest>,
         /// Builds the response from the merged page.
         page: fn(Vec<Gathered>, String) -> Result<Vec<u8>>,
-        /// Converts items to and from JSON, for nodes whose types have another schema hash.
+        /// Converts items to and from JSON, so that they can be exchanged with a node whose item type differs (it has
+        /// another schema hash).
         item: ItemJson,
     },
     Local(Arc<LocalFn>),

@@ -68,7 +68,8 @@ mod tests {
         }
     }
 
-    /// Stored rows and links depend on these bytes, which the first release produced.
+    /// Encrypted rows and signed links depend on key derivation, so it must still give the bytes that the first release
+    /// produced.
     #[test]
     fn derived_keys_are_frozen() {
         let key = crate::hex(&derive(&[7; 32], b"signed links"));
@@ -76,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn different_lists_of_parts_give_different_frames() {
+    fn different_lists_of_parts_are_joined_into_different_bytes() {
         assert_ne!(frame(&[b"a", b"bc"]), frame(&[b"ab", b"c"]));
         assert_ne!(frame(&[b"a", b""]), frame(&[b"a"]));
     }

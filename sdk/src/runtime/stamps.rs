@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// How far stamps may run ahead of the clock.
+/// How far the issued timestamps may run ahead of the clock.
 const AHEAD_MAX_NS: i128 = 50_000_000;
 
 /// Stamps were requested faster than the counter allows, or the machine's clock went back.
@@ -18,7 +18,7 @@ pub struct Stamps {
 }
 
 impl Stamps {
-    /// See [`crate::NodeContext::stamp`]. `random` is called once for each unit.
+    /// See [`crate::NodeContext::stamp`]. `random` is called once for each `unit` of time in which stamps are issued.
     pub fn next(
         &self,
         counter: &'static str,
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn stamps_in_one_unit_share_a_random_number_and_counters_are_independent() {
+    fn stamps_in_one_time_unit_share_a_random_number_and_counters_are_independent() {
         let stamps = Stamps::default();
         let at = |counter, random: u128| stamps.next(counter, MS, 9, Rfc3339(1), || random).unwrap();
         assert_eq!((at("a", 1).random, at("a", 2).random, at("b", 3).random), (1, 1, 3));

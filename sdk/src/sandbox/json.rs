@@ -7,10 +7,11 @@ use wire::coerce::Coercer;
 use wire::unknown::Strictness;
 
 impl Sandbox {
-    /// Calls a public endpoint by its released name, as an HTTP caller does.
+    /// Calls a public endpoint by its public name, as an HTTP caller does.
     ///
-    /// The request passes the [policy for unknown fields](wire::unknown) and goes to the released endpoint or to its
-    /// [extension](wire::extension). In the reply, 64-bit integers are strings. A stream returns an array of its items.
+    /// The request is checked against the [policy for unknown fields](wire::unknown), and goes to the endpoint as first
+    /// released or to a later version of it (an [extension](wire::extension)). In the reply, 64-bit integers are
+    /// strings. A stream returns an array of its items.
     pub fn call_json(&self, endpoint: &str, request: Value) -> Result<Value> {
         let versions = self.lock().service.versions(endpoint).ok_or_else(|| no_such_endpoint(endpoint))?;
         versions.unknown_fields(&request, Strictness::Lenient)?;

@@ -37,7 +37,7 @@ struct InFlight {
     /// Whether the message was sent by an endpoint declared with `settles`, whose caller gets the error if the message
     /// is refused.
     is_awaited: bool,
-    /// Whether the message is an undo, which must not be refused.
+    /// Whether the message is an undo, which reverses the sender's change after a refusal. It must not be refused.
     is_undo: bool,
 }
 
@@ -60,8 +60,9 @@ impl Sandbox {
         self.lock().outbox.parked.clone()
     }
 
-    /// Holds all further messages until [`Sandbox::deliver`] is called. A call that `settles` and sends messages then
-    /// fails with `settling`, as it does when its deadline passes.
+    /// Holds back all further messages, which [`Sandbox::deliver`] can then deliver one by one. If an endpoint waits
+    /// for its messages (it is declared with `settles`) and sends any, the call fails with `settling`, as it does when
+    /// its deadline passes.
     pub fn hold_messages(&self) {
         self.lock().outbox.held = true;
     }
@@ -97,8 +98,8 @@ impl Sandbox {
 }
 
 impl Inner {
-    /// Dispatches a command's messages. Returns an error if the endpoint `settles` and a message is refused or held.
-    /// That error replaces the call's reply.
+    /// Dispatches a command's messages. If the endpoint waits for its messages (`settles`) and one is refused or held
+    /// back, this returns an error, which replaces the call's reply.
     pub(super) fn settle(
         &mut self,
         account: &Arc<str>,

@@ -251,8 +251,8 @@ fn no_such_endpoint(endpoint: &str) -> crate::Error {
     reasons::NO_SUCH_ENDPOINT.refuse(format!("no endpoint {endpoint}"))
 }
 
-/// Polls a future to completion. An executor's `block_on` cannot be nested, and here a stream may wait for an event
-/// that calls a handler.
+/// Polls a future to completion. An executor's `block_on` would not work, because it cannot be nested: while a stream
+/// waits, the sandbox runs a queued event, which may call a handler.
 fn finish<T>(work: impl Future<Output = T>) -> T {
     let (mut work, mut context) = (std::pin::pin!(work), Context::from_waker(Waker::noop()));
     loop {

@@ -43,7 +43,7 @@ impl NodeServices for Sandbox {
         inner.stamps.next(counter, unit, per_unit, now, || random)
     }
 
-    /// Advances the clock instead of waiting, after other futures have been polled once.
+    /// Yields once so that other futures can run, and then advances the clock instead of waiting.
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         let sandbox = self.clone();
         Box::pin(async move {

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 type Answer = Arc<dyn Fn(&Fetch) -> Result<Fetched> + Send + Sync>;
 
-/// The simulated servers and neighbouring services, and the requests that the servers have received.
+/// The simulated HTTP servers, the sandboxes of other services (neighbours), and the requests that the servers have
+/// received.
 #[derive(Default)]
 pub(super) struct Outside {
     asked: Vec<Fetch>,
@@ -21,7 +22,7 @@ impl Sandbox {
         self.lock().outside.answer = Some(Arc::new(answer));
     }
 
-    /// Routes calls to the service of `neighbour` to that sandbox, as the same account.
+    /// Connects the sandbox of another service. Calls to that service then run in `neighbour`, as the same account.
     pub fn beside(self, neighbour: &Sandbox) -> Sandbox {
         self.lock().outside.neighbours.push(neighbour.clone());
         self
@@ -49,7 +50,7 @@ impl Sandbox {
         drop(inner);
         match answer {
             Some(answer) => answer(&fetch),
-            None => Err(OUTBOUND_OFF.refuse("this sandbox has no answer_fetches")),
+            None => Err(OUTBOUND_OFF.refuse("this sandbox cannot fetch: call Sandbox::answer_fetches first")),
         }
     }
 }

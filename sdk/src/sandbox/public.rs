@@ -37,12 +37,13 @@ impl Sandbox {
         }
     }
 
-    /// Sends one public request after `change` has modified it, for example to a `HEAD` or a single piece.
+    /// Sends one request to a public URL. `change` can modify the request first, for example to make it a `HEAD`
+    /// request or one piece of an upload.
     pub fn public_request(&self, url: &str, change: impl FnOnce(&mut PublicRequest)) -> Result<Served> {
         let found = self.lock().service.routes().iter().find_map(|routed| {
             Some((routed.clone(), url.strip_prefix(&format!("{PUBLIC_URL}/{}/", routed.route.name()))?))
         });
-        let (routed, rest) = found.ok_or_else(|| NO_SUCH_LINK.refuse(format!("no route has {url}")))?;
+        let (routed, rest) = found.ok_or_else(|| NO_SUCH_LINK.refuse(format!("no route matches {url}")))?;
         let (account, mut request) = site().open(&routed.route, rest, NodeServices::now(self))?;
         change(&mut request);
         let body = (routed.request)(&request)?;

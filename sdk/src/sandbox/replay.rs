@@ -42,7 +42,7 @@ impl Sandbox {
     /// Sets a cluster setting, as `commons config set` does.
     ///
     /// # Panics
-    /// If the value is invalid, or neither this service nor a neighbour declares the setting.
+    /// If the value is invalid, or neither this service nor one added with [`Sandbox::beside`] declares the setting.
     pub fn configure(&self, key: &str, value: &str) {
         let declared = self.lock().service.settings().iter().copied().find(|setting| setting.key == key);
         let Some(setting) = declared.or(Some(&crate::provider::RATE_LIMITS).filter(|setting| setting.key == key))

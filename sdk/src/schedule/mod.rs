@@ -1,9 +1,9 @@
 //! Recurring schedules: a cron expression in a time zone, or a fixed period.
 //!
-//! The parser is our own because the cron crates differ from the rules that stored schedules rely on. `croner` repeats
-//! a daily time that the clocks show twice, `cronexpr` takes `*/2` for "any day", and `cron` and `jiff-cron` require
-//! seconds and cannot match either of the two day fields. Time zones come from the database in the binary, so all nodes
-//! agree.
+//! The parser is our own because the cron crates differ from the rules that stored schedules rely on. `croner` fires a
+//! daily schedule twice if a clock change repeats its time, and `cronexpr` treats `*/2` as "any day". `cron` and
+//! `jiff-cron` require seconds, and require both day fields to match. Time zones come from the database in the binary,
+//! so all nodes agree.
 
 mod days;
 mod parse;
@@ -28,7 +28,7 @@ pub const MISSED_MAX: u32 = 1_000;
 /// | Text | Meaning |
 /// |---|---|
 /// | `30 9 * * MON-FRI` | Minute, hour, day of month, month and day of week. Each is `*`, `?`, `5`, `1,2`, `1-5`, `*/15`, `5-30/5` or `3/10` |
-/// | `15 30 9 * * *` | With six fields, the first is the second. At most six seconds of a minute may match |
+/// | `15 30 9 * * *` | With six fields, the first gives the seconds. At most six seconds of a minute may match |
 /// | `L`, `L-2`, `15W`, `LW` as day of month | The last day, two days before it, the working day nearest the 15th, the last working day |
 /// | `FRIL`, `FRI#2` as day of week | The last Friday and the second Friday of the month |
 /// | `@yearly` `@monthly` `@weekly` `@daily` `@hourly` | The start of each period. `@annually` and `@midnight` work too |
@@ -37,8 +37,8 @@ pub const MISSED_MAX: u32 = 1_000;
 ///
 /// If both day fields are restricted, a day needs to match only one of them. `*/2` counts as a restriction.
 ///
-/// When the clocks go forward, the times that they skip fire once, at the end of the gap. When they go back, a schedule
-/// that matches every hour or several minutes of an hour fires in both passes. Any other fires only in the first.
+/// When the clocks go forward, skipped times fire once, at the end of the gap. When they go back, a schedule that
+/// matches every hour or several minutes of an hour fires again at the repeated times. Other schedules do not.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Schedule(When);
 
@@ -127,7 +127,8 @@ impl Schedule {
 }
 
 impl Cron {
-    /// Searches one period of constant UTC offset after another. Within such a period, local time only moves forward.
+    /// Returns the first firing later than `after`. It searches each period between two clock changes separately,
+    /// because within such a period local time only moves forward.
     fn next(&self, after: Time) -> Option<Time> {
         let mut start = Timestamp::from_second(after.0.div_euclid(1_000_000_000)).ok()?;
         let mut from = self.zone.to_datetime(start).checked_add(SECOND).ok()?;

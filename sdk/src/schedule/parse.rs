@@ -78,7 +78,7 @@ pub(super) fn schedule(text: &str) -> Result<Schedule, NoSchedule> {
 fn check_dialect([_, hours, days, months, weekdays]: [&str; 5]) -> Result<(), NoSchedule> {
     // Amazon EventBridge has no seconds and ends with a year. One of its day fields is always `?`.
     if hours == "?" || months == "?" {
-        return no("the first of six fields is the second; if the last one is a year, leave it out".into());
+        return no("six fields start with the seconds; if the last field is a year, leave it out".into());
     }
     // Quartz needs the `?` and counts from Sunday as 1. Spring allows the `?` and counts from Sunday as 0.
     let is_number = |item: &str| item.starts_with(|c: char| c.is_ascii_digit());
@@ -170,7 +170,7 @@ fn go_duration(text: &str) -> Option<i64> {
             return None;
         }
         let whole: i64 = if whole.is_empty() { 0 } else { whole.parse().ok()? };
-        // More than twelve digits after the point are less than a nanosecond of any unit.
+        // Ignore the digits after the twelfth decimal place. Even for hours, they add only a few nanoseconds.
         let part = &part[..part.len().min(12)];
         let tenths = 10i128.pow(part.len() as u32);
         let part: i64 = if part.is_empty() { 0 } else { part.parse().ok()? };

@@ -161,7 +161,7 @@ fn schedules_handle_local_times_that_are_skipped_or_repeated() {
     fires("TZ=Europe/Paris 15 2 28 3 *", "2026-12-01T00:00:00Z", &["2027-03-28T01:00:00Z", "2028-03-28T00:15:00Z"]);
     fires("TZ=Europe/Paris 15 2 28 3 *", "2027-03-28T00:59:59.5Z", &["2027-03-28T01:00:00Z"]);
     fires("CRON_TZ=Europe/London */30 * * * *", "2026-03-29T00:30:00Z", &["2026-03-29T01:00:00Z"]);
-    // The search starts during the second pass of the repeated hour.
+    // The search starts in the repeated hour, after the clocks have gone back.
     fires("TZ=Europe/London 45 1 * * *", "2026-10-25T01:15:00Z", &["2026-10-26T01:45:00Z"]);
     fires("TZ=America/New_York 30 2 * * *", "2026-03-07T12:00:00Z", &["2026-03-08T07:00:00Z", "2026-03-09T06:30:00Z"]);
     fires("TZ=America/New_York 30 1 * * *", "2026-11-01T00:00:00Z", &["2026-11-01T05:30:00Z", "2026-11-02T06:30:00Z"]);
@@ -194,8 +194,8 @@ fn parse_errors_explain_what_is_wrong() {
         ("0 * * * * * *", "five fields are needed (minute, hour, day of month, month, day of week), not 7"),
         ("* * * * * *", "second: * fires more than 6 times a minute; use */10 or slower"),
         ("60 * * * * *", "second: \"60\" is not within 0-59"),
-        ("0 12 * * ? *", "the first of six fields is the second; if the last one is a year, leave it out"),
-        ("0 9 ? * MON *", "the first of six fields is the second; if the last one is a year, leave it out"),
+        ("0 12 * * ? *", "six fields start with the seconds; if the last field is a year, leave it out"),
+        ("0 9 ? * MON *", "six fields start with the seconds; if the last field is a year, leave it out"),
         ("0 0 9 ? * 6#3", "day of week: 6#3 is ambiguous, because Sunday is 1 in Quartz and 0 here; use SUN-SAT"),
         ("0 0 L-31 * *", "day of month: L- takes a number from 0 to 30, not \"31\""),
         ("0 0 32W * *", "day of month: \"32\" is not within 1-31"),
@@ -331,7 +331,7 @@ proptest! {
         let is_frequent = hour.1.len() == 24 || minute.1.len() > 1;
         let local = |nanos: i64| zone.to_datetime(self::moment(Time(nanos)).expect("of this era"));
         let step = jiff::SignedDuration::from_mins(1);
-        // The walk starts a day early, so that it does not begin in the second pass of a repeated hour.
+        // The model starts a day early, so that it does not begin in an hour that repeats after the clocks go back.
         let first = begin - 24 * 60 * MINUTE;
         let (mut expected, mut latest) = (Vec::new(), local(first - MINUTE));
         for nanos in (first..=end).step_by(MINUTE as usize) {

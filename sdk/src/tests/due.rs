@@ -1,4 +1,5 @@
-//! Tests that rows expire exactly on time, that the expiry index is exact and that sweeps leave nothing.
+//! Tests that rows expire exactly on time, that the expiry index matches the rows, and that a sweep deletes all expired
+//! rows.
 
 use super::{pick, random, run, scope, view};
 use crate::runtime::{Order, Rows, expiry, keys, keys::RowKey};

@@ -1,4 +1,5 @@
-//! Extensions of released endpoints, and the active format.
+//! Tests extensions, which are later versions of a released endpoint, and how the cluster's active format limits their
+//! use.
 
 use crate::describe::describe;
 use crate::prelude::*;

@@ -1,4 +1,4 @@
-//! Tests against a model that indexes match their rows after every command and leave no stale entries.
+//! Tests that indexes match their rows after every command and hold no stale entries, by comparing them with a model.
 
 use super::{pick, random};
 use crate::runtime::Order;

@@ -164,7 +164,7 @@ fn delete_all_also_deletes_timers_and_jobs() {
 }
 
 #[test]
-fn a_job_runs_and_leaves_nothing_behind() {
+fn a_finished_job_leaves_no_job_rows_behind() {
     let sandbox = Sandbox::new(service());
     start(&sandbox, "hello");
     assert_eq!(seen(&sandbox, "a"), ["hello", "1"]);

@@ -132,7 +132,7 @@ fn filled(random: &mut SmallRng) -> World {
 }
 
 #[test]
-fn every_live_entity_and_the_implicit_one_are_listed_once_in_order() {
+fn unexpired_entities_and_the_implicit_entity_are_listed_once_in_order() {
     for seed in 0..500 {
         let random = &mut random(seed);
         let world = filled(random);

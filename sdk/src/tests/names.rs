@@ -145,7 +145,7 @@ fn a_withdrawn_claim_is_never_granted() {
 }
 
 #[test]
-fn a_claimant_is_asked_only_about_an_overdue_unconfirmed_reservation() {
+fn a_reservation_is_checked_with_its_claimant_only_if_it_is_overdue_and_unconfirmed() {
     let people = people();
     check(&people, "ann");
     people.hold_messages();
@@ -163,7 +163,8 @@ fn a_claimant_is_asked_only_about_an_overdue_unconfirmed_reservation() {
     assert!(people.waiting().is_empty(), "it is confirmed");
 }
 
-/// If the `Granted` and `Release` messages both become dead letters, only the overdue check can free the name.
+/// If the `Granted` and `Release` messages both become dead letters, the name stays reserved until the check for
+/// overdue reservations frees it.
 #[test]
 fn the_overdue_check_frees_a_name_whose_claim_is_gone() {
     let people = people();

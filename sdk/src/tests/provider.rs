@@ -40,7 +40,7 @@ fn cached() -> ProviderRequest {
 }
 
 #[test]
-fn a_call_fails_without_a_request_if_a_setting_is_missing_or_not_loaded_yet() {
+fn a_call_fails_without_contacting_the_provider_if_a_setting_is_missing_or_not_loaded_yet() {
     let sandbox = sandbox(200, "1");
     sandbox.unconfigure("tide.key");
     let error = send(&sandbox, cached()).unwrap_err();
@@ -64,7 +64,7 @@ fn caller_text_is_escaped_and_credentials_are_sent_only_to_the_provider() {
 }
 
 #[test]
-fn failures_are_mapped_and_never_quote_the_provider() {
+fn provider_failures_map_to_error_reasons_and_errors_never_quote_the_response_body() {
     let cases = [
         (400, PROVIDER_REFUSED, 1),
         (401, PROVIDER_UNAUTHORIZED, 1),
@@ -85,7 +85,7 @@ fn failures_are_mapped_and_never_quote_the_provider() {
 }
 
 #[test]
-fn a_request_with_an_effect_is_sent_once_and_its_outcome_is_unknown() {
+fn a_failed_request_with_side_effects_is_not_retried_and_its_outcome_is_unknown() {
     let sandbox = sandbox(503, "");
     assert_eq!(send(&sandbox, TIDE.post("/buy")).unwrap_err().outcome, Outcome::Unknown);
     assert_eq!(sandbox.fetches().len(), 1);
@@ -127,7 +127,7 @@ fn an_outage_serves_stale_replies_opens_the_circuit_and_recovers() {
 }
 
 #[test]
-fn outbound_off_neither_opens_the_circuit_nor_uses_the_rate_limit() {
+fn requests_blocked_by_outbound_off_do_not_count_for_the_circuit_breaker_or_rate_limit() {
     let sandbox = sandbox(200, "1");
     sandbox.answer_fetches(|_| Err(OUTBOUND_OFF.refuse("off")));
     assert!((0..10).all(|_| send(&sandbox, cached()).unwrap_err().is(&OUTBOUND_OFF)));
@@ -135,7 +135,7 @@ fn outbound_off_neither_opens_the_circuit_nor_uses_the_rate_limit() {
 }
 
 #[test]
-fn concurrent_misses_share_one_call_and_its_failure() {
+fn concurrent_cache_misses_share_one_provider_call_even_if_it_fails() {
     for status in [200, 500] {
         let sandbox = sandbox(200, "1");
         // The first request fails, so that the call is still in flight, waiting to retry, when the others arrive.
@@ -179,7 +179,7 @@ fn the_public_rate_limit_applies_to_the_default_server_unless_the_operator_sets_
 }
 
 #[test]
-fn an_allowance_counts_real_calls_of_one_account_for_one_day() {
+fn a_daily_allowance_counts_only_the_uncached_calls_of_its_own_account() {
     let sandbox = sandbox(200, "1");
     let paid = |sandbox: &Sandbox, port: u32| send(sandbox, cached().segment(port).costs(&DAILY, 1));
     assert!([1, 1, 1, 2].iter().all(|port| paid(&sandbox, *port).is_ok()));
@@ -220,7 +220,7 @@ fn a_paid_request_is_retried_only_if_it_did_not_run() {
 }
 
 #[test]
-fn a_pause_and_an_open_circuit_apply_to_one_resource() {
+fn a_rate_limit_pause_or_open_circuit_breaker_affects_only_the_resource_that_failed() {
     for (status, reason) in [(429, PROVIDER_LIMITED), (500, PROVIDER_DOWN)] {
         let sandbox = sandbox(status, "");
         let to = |resource: &str| send(&sandbox, TIDE.post("/ask").resource(resource));
@@ -232,7 +232,7 @@ fn a_pause_and_an_open_circuit_apply_to_one_resource() {
 }
 
 #[test]
-fn an_error_can_be_explained_from_the_body() {
+fn the_explain_hook_can_set_the_error_detail_from_the_response_body() {
     let sandbox = sandbox(429, "no credit");
     let request =
         cached().explain(|error, it| crate::Error { detail: String::from_utf8_lossy(&it.body).into(), ..error });

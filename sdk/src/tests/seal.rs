@@ -69,7 +69,7 @@ fn decryption_errors_name_a_foreign_data_key_or_an_unknown_version() {
     assert_eq!(error.detail, "cannot decrypt: it has version 2; this program reads 1");
 }
 
-/// The ciphertexts must not reveal that the plain texts are equal, even if only the nonce differs.
+/// The ciphertexts must not reveal that the plain texts are equal, even with the same key, entity and label.
 #[test]
 fn encrypting_the_same_text_twice_gives_different_ciphertexts() {
     run(&mut Memory::default(), scope(TABLES, 0), |tx| assert_ne!(tx.seal("", b"plain"), tx.seal("", b"plain")));

@@ -119,7 +119,7 @@ fn deleting_the_entity_deletes_its_sections() {
 }
 
 #[test]
-fn a_query_that_reads_a_section_depends_only_on_what_it_reads() {
+fn a_query_that_reads_a_section_records_only_the_tables_it_reads_as_dependencies() {
     filled().view("e", |view| {
         assert_eq!(view.with_dependencies(|view| view.get(&NOTES)).1, None);
         let (_, prefixes) = view.with_dependencies(|view| (view.get(&NOTES), view.read_section("a").get(&NAME)));

@@ -1,4 +1,5 @@
-//! Tests that a stream follows its reader's pace and ends with it, and that a handler calls as the same account.
+//! Tests that a stream produces items at its reader's pace and ends when the reader disconnects, and that a handler
+//! makes its calls as its caller's account.
 
 use crate::{Cx, Error, Reason, Result, Row, Sandbox, Service, Sink, Tx};
 use crate::{Read, View};

@@ -185,7 +185,8 @@ fn a_keyed_digest_differs_for_each_entity_account_and_cluster() {
     others.into_iter().for_each(|change| assert_ne!(plain, digest(change)));
 }
 
-/// A retried call must draw the same id as it did in the first release.
+/// The same random bytes must give the same id as in the first release, so that a call retried across an upgrade keeps
+/// its id.
 #[test]
 fn the_text_of_a_uuid_is_frozen() {
     let counting = std::array::from_fn(|at| at as u8 * 17);

@@ -49,8 +49,8 @@ const SHORT: Bound = Bound::bytes(0, 32);
 api_types! {
     /// Get a language model's reply to a prompt or a conversation.
     ///
-    /// The model gets `system`, `messages`, `context` and then the prompt. With the tools they may have 256 KiB, and their
-    /// pictures 5 MiB.
+    /// The model gets `system`, `messages`, `context` and then the prompt. These and the tools may have 256 KiB in
+    /// total, and the pictures 5 MiB.
     pub struct ChatRequest {
         /// The prompt. It may be empty if `messages` is given.
         #[schemars(transform = PROMPT.on())]
@@ -88,7 +88,8 @@ api_types! {
         /// `auto` (the default), `none`, `required`, or the name of the tool that the model must call.
         #[schemars(transform = NAME.on())]
         pub tool_choice: String,
-        /// The JSON Schema of the object that the reply must be, or OpenAI's object with a `type` such as `json_schema`.
+        /// A JSON Schema of type `object` that the reply must match. OpenAI's form is accepted too, with the `type`
+        /// `json_schema` or `json_object`.
         #[schemars(transform = OBJECT.on())]
         pub response_format: JsonObject,
     }
@@ -124,7 +125,7 @@ api_types! {
 
     /// A model's request that you call a tool.
     pub struct ToolCall {
-        /// The id, which the message with the result repeats.
+        /// The call's id. Pass it as `tool_call_id` in the message with the result.
         #[schemars(transform = CALL_ID.on())]
         pub id: String,
         /// Always `function`.
@@ -133,7 +134,7 @@ api_types! {
         pub kind: String,
         /// The function and its arguments.
         pub function: FunctionCall,
-        /// Data that the server needs back with the call, such as Gemini's signature.
+        /// Data that you must send back unchanged with this tool call, such as Gemini's signature.
         #[schemars(transform = OBJECT.on())]
         pub extra_content: JsonObject,
     }
@@ -206,7 +207,8 @@ api_types! {
         /// `auto` (the default), `none`, `required`, or the name of the tool that the model must call.
         #[schemars(transform = NAME.on())]
         pub tool_choice: String,
-        /// The JSON Schema of the object that the reply must be, or OpenAI's object with a `type` such as `json_schema`.
+        /// A JSON Schema of type `object` that the reply must match. OpenAI's form is accepted too, with the `type`
+        /// `json_schema` or `json_object`.
         #[schemars(transform = OBJECT.on())]
         pub response_format: JsonObject,
     }

@@ -66,7 +66,7 @@ pub struct ImportedRow {
 }
 
 impl AccountData {
-    /// Takes the service, the account and the cluster's data key.
+    /// Creates the handle to the data of `account` in `service`. `key` is the cluster's data key.
     pub fn new(service: Arc<Service>, account: &str, key: &[u8; 32]) -> AccountData {
         AccountData { service, account: account.into(), owner: Owner::of(key, account) }
     }
@@ -144,7 +144,8 @@ impl AccountData {
             return Err(bad("`piece` must be true in tables of blobs and false in all other tables"));
         }
         match row.table.as_str() {
-            // A timer bypasses the ingress, so it may name only a command that the service itself could have scheduled.
+            // A timer's command bypasses the checks on incoming calls, so an imported timer may name only a command
+            // that the service itself could have scheduled.
             TIMERS => match self.service.run(&wire::endpoint::decode::<Timer>(&row.content.0)?.endpoint) {
                 Some((endpoint, Run::Command(_))) if endpoint.internal && !endpoint.shared => Ok(()),
                 _ => Err(bad("a timer must run an internal command of its own entity")),

@@ -74,8 +74,9 @@ impl TableType {
 }
 
 impl Service {
-    /// Declares which field of a `shared` entity's row names its owner. The row is then exported, imported and erased
-    /// with that account, and must hold nothing encrypted. Other shared rows belong to the cluster and stay.
+    /// Declares which field of a `shared` entity's row names the account that owns it. The row is then exported,
+    /// imported and erased with that account, and must hold nothing encrypted. Other shared rows belong to the cluster,
+    /// and are never exported or erased with an account.
     pub fn owned<V: Stored>(mut self, row: &'static Row<V>, owner: fn(&mut V) -> &mut Owner) -> Service {
         self.type_mut(row.name()).hand_over = Some(Arc::new(move |stored, to| {
             let mut value = row.layout.decode(stored)?;
@@ -87,7 +88,7 @@ impl Service {
 
     pub(crate) fn type_mut(&mut self, table: &str) -> &mut TableType {
         let found = self.types.iter_mut().find(|known| known.values.name() == table);
-        found.unwrap_or_else(|| panic!("table {table} is not declared yet: add .row() or .table() before"))
+        found.unwrap_or_else(|| panic!("table {table} is not declared yet: call .row() or .table() first"))
     }
 
     pub(super) fn type_of(&self, table: &str) -> Option<&TableType> {

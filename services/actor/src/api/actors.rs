@@ -71,7 +71,8 @@ api_types! {
         /// The actor's key.
         #[schemars(transform = KEY.on())]
         pub key: String,
-        /// The last `id` that you have, or 0 for all events that are kept. Leave it out for new events only.
+        /// The `id` of the last event that you received, or 0 for all events that are kept. Leave it out for new events
+        /// only.
         #[schemars(transform = NUMBER.on())]
         pub after: Option<i64>,
         /// Whether to take part in presence: to see which other watchers join and leave, and to get signals.
@@ -92,11 +93,11 @@ api_types! {
         pub name: String,
         /// The data of an event or signal, or of the watcher who joins.
         pub data: Json,
-        /// The watcher who joins, leaves or signals. In `open`, it is you.
+        /// The id of the watcher who joins, leaves or signals. In an `open` item, it is your own id.
         pub peer: String,
         /// The verified id of that watcher's end user, if it has one.
         pub user: String,
-        /// In `open`, the secret with which this watcher calls `Signal`.
+        /// In an `open` item, the secret that you pass to `Signal` as `connection`.
         pub connection: String,
     }
 
@@ -108,7 +109,7 @@ api_types! {
         /// The actor's key.
         #[schemars(transform = KEY.on())]
         pub key: String,
-        /// The `connection` of your open `Watch`. End users must give it.
+        /// The `connection` from the `open` item of your running `Watch` stream. It is required for end users.
         #[schemars(transform = WORD.on())]
         pub connection: String,
         /// The signal's name.

@@ -26,7 +26,7 @@ api_types! {
         pub open: Vec<String>,
         /// The scopes that limit which endpoints a script may call.
         pub scopes: Vec<String>,
-        /// The time limit of a turn, in seconds.
+        /// The time limit of a turn (one run of the code on a batch of messages), in seconds.
         pub timeout: i32,
         /// The memory limit of a script's turn, in MiB.
         pub memory: i32,
@@ -48,7 +48,7 @@ api_types! {
         /// `js`, which is the default, `ts`, or `worker` for a class that your own programs run.
         #[schemars(transform = WORD.on())]
         pub runtime: String,
-        /// With the runtime `worker`, the name of the class. With a script, the only one of its classes to deploy.
+        /// With the runtime `worker`, the name of the class. With a script, set it to deploy only that class.
         #[schemars(transform = ANY_CLASS.on(), regex(pattern = CLASS_PATTERN))]
         pub class: String,
         /// The methods that end users may call, for a class that workers run. A script lists them in `static open`.
@@ -60,7 +60,7 @@ api_types! {
         /// The scopes for `this.call`, or `none`. A new class gets the caller's scopes by default.
         #[schemars(transform = SCOPES.on())]
         pub scopes: Vec<String>,
-        /// The time limit of a turn, in seconds. The default is 10.
+        /// The time limit of a turn (one run of the code on a batch of messages), in seconds. The default is 10.
         #[schemars(transform = TIMEOUT.on())]
         pub timeout: i32,
         /// The memory limit of a turn, in MiB. The default is 128.

@@ -93,7 +93,8 @@ api_types! {
         /// The class's entity.
         #[schemars(transform = ENTITY.on())]
         pub entity: String,
-        /// The revision that the caller was authorised against, which is empty for a new class.
+        /// The revision of the class at the time when the caller's permissions were checked. It is empty for a new
+        /// class.
         #[schemars(transform = WORD.on())]
         pub revision: String,
         /// The script.
@@ -113,7 +114,7 @@ api_types! {
         /// The version.
         #[schemars(transform = VERSION.on())]
         pub version: i32,
-        /// The revision that the caller was authorised against.
+        /// The revision of the class at the time when the caller's permissions were checked.
         #[schemars(transform = WORD.on())]
         pub revision: String,
         /// The request id of the rollback.
@@ -190,7 +191,7 @@ api_types! {
         pub position: u64,
         /// Whether the inbox was empty.
         pub is_first: bool,
-        /// Whether the actor was offered to workers.
+        /// Whether the actor was added to the queue of actors that wait for a worker.
         pub is_offered: bool,
     }
 
@@ -201,7 +202,7 @@ api_types! {
         pub entity: String,
         /// The message, without an id.
         pub message: Message,
-        /// Its place in its chain.
+        /// Its position in the chain of messages that result from one external message or timer.
         pub chain: Chain,
     }
 
@@ -215,14 +216,14 @@ api_types! {
         pub name: String,
     }
 
-    /// Starts a runner for an actor whose messages have waited for too long.
+    /// Starts a job that handles an actor's messages, because they have waited for too long.
     pub struct WakeRequest {
         /// The actor's entity.
         #[schemars(transform = ENTITY.on())]
         pub entity: String,
     }
 
-    /// Reads an actor's next turn.
+    /// Reads an actor's next turn: its state and the messages to handle next.
     pub struct ReadTurnRequest {
         /// The actor's entity.
         #[schemars(transform = ENTITY.on())]
@@ -283,12 +284,12 @@ api_types! {
         /// The revision of the class that ran the turn.
         #[schemars(transform = WORD.on())]
         pub code: String,
-        /// The scopes of its calls.
+        /// The scopes with which the turn's calls to services are made.
         #[schemars(transform = SCOPES.on())]
         pub scopes: Vec<String>,
         /// Whether a worker ran it.
         pub by_worker: bool,
-        /// Whether the runner is a job that will run the next turn too.
+        /// Whether a job ran this turn and will run the next turn too.
         pub continues: bool,
         /// The additional changes to commit if the actor is a workflow run.
         pub run: Option<RunChanges>,
@@ -296,9 +297,9 @@ api_types! {
 
     /// The result of a commit.
     pub struct Applied {
-        /// Whether the turn was still current.
+        /// Whether the turn was still current, which means that no other turn was committed first.
         pub is_current: bool,
-        /// Whether its outcomes were stored as they were given.
+        /// Whether the turn's outcomes were stored. It is false if the turn was stale, failed or exceeded a limit.
         pub has_outcomes: bool,
         /// Whether the inbox is now empty.
         pub is_idle: bool,
@@ -350,7 +351,7 @@ api_types! {
         pub call: ServiceCall,
         /// Its scopes.
         pub scopes: Vec<String>,
-        /// The position of the reply message in its chain of messages.
+        /// The reply's position in the chain of messages that result from one external message or timer.
         pub chain: Chain,
     }
 

@@ -90,15 +90,16 @@ pub const CLASS_NOT_FOUND: Reason = Reason::not_found("class_not_found");
 pub const METHOD_NOT_FOUND: Reason = Reason::not_found("method_not_found");
 /// The runtime is not `js`, `ts` or `worker`, or a worker asked for a class that is a script.
 pub const BAD_RUNTIME: Reason = Reason::bad_request("bad_runtime");
-/// The outcomes in a commit do not match the first messages of its turn.
+/// The `outcomes` of a commit do not match the first messages that the worker was given.
 pub const BAD_OUTCOMES: Reason = Reason::bad_request("bad_outcomes");
 /// Too many messages are waiting for the actor.
 pub const INBOX_FULL: Reason = Reason::too_many("inbox_full");
 /// The method threw an exception. The message had no effect.
 pub const FAILED: Reason = Reason::internal("actor_failed");
-/// The message crashed its runner three times. It had no effect, and is now a dead letter.
+/// The actor's script or worker crashed three times on this message. The message had no effect, and is now a dead
+/// letter.
 pub const CRASHED: Reason = Reason::internal("actor_crashed");
-/// The message would continue a chain of messages beyond its limit. It had no effect.
+/// One message or timer has led to too many further messages, in a row or in total. This message had no effect.
 pub const CHAIN_TOO_LONG: Reason = Reason::unprocessable("chain_too_long");
 /// The actor has messages or calls that are not finished.
 pub const ACTOR_BUSY: Reason = Reason::conflict("actor_busy");
@@ -111,7 +112,7 @@ pub const HINTS: &[(Reason, &str)] = &[
     (ACTOR_BUSY, "Wait until the actor is idle, or set `force` to discard its messages and calls."),
 ];
 
-/// The most messages of one turn.
+/// The most messages that an actor handles in one turn, which is one run of its code with one commit.
 pub const TURN_MESSAGES_MAX: usize = 32;
 /// The most messages, timers, calls, events and row changes that one commit holds together.
 pub const EFFECTS_MAX: usize = 1000;

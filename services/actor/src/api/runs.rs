@@ -16,10 +16,11 @@ pub const RUN_NOT_FAILED: Reason = Reason::conflict("run_not_failed");
 pub const RUN_NOT_FINISHED: Reason = Reason::conflict("run_not_finished");
 /// Repeating the failed step could repeat an effect, or contradict a later step.
 pub const UNSAFE_RETRY: Reason = Reason::conflict("unsafe_retry");
-/// Too many signals are waiting for the run's `waitFor`.
+/// The run has too many signals that no `waitFor` has consumed yet.
 pub const TOO_MANY_SIGNALS: Reason = Reason::conflict("too_many_signals");
 
-/// The longest input, value of a signal, or result. It leaves room for the other fields of a message or a row.
+/// The maximum size of a run's input, a signal's value or a result. It leaves room for the other fields of a message or
+/// a row.
 pub const VALUE_BYTES_MAX: usize = 56 << 10;
 /// The most steps of one run that execute at a time.
 pub const PARALLEL_STEPS_MAX: usize = 16;
@@ -41,7 +42,7 @@ pub fn run_entity(name: &str, id: &str) -> String {
     actor_id(&format!("{PREFIX}{name}"), id)
 }
 
-/// Returns the name of the workflow that a class, or the entity of a class, stands for.
+/// Returns the workflow's name, given the name or entity id of its class. Returns `None` for an ordinary class.
 pub fn workflow_name(class: &str) -> Option<&str> {
     class.trim_start_matches('/').strip_prefix(PREFIX)
 }
@@ -243,7 +244,7 @@ api_types! {
         pub rows: Vec<Json>,
     }
 
-    /// What the turn of a run commits, beside its outcomes.
+    /// The changes that a workflow run commits in addition to the outcomes of its messages.
     pub struct RunChanges {
         /// The run's summary. Without one, the actor is deleted.
         pub summary: Option<Run>,

@@ -1,4 +1,5 @@
-//! Turns and their outcomes, which are the same for scripts and for workers, and the requests of workers.
+//! The types of a turn, in which an actor handles a batch of messages, and the requests that workers make. Scripts and
+//! workers use the same types.
 
 use super::{CLASS, CLASS_PATTERN, EFFECTS_MAX, KEY, NAME, STATE, TEXT, TURN_MESSAGES_MAX, VALUE, VERSION, WORD};
 use service_support_guest::gateway::Context;
@@ -73,8 +74,8 @@ api_types! {
         pub state: Json,
         /// The version of the state, which is 0 for a new actor.
         pub state_version: u32,
-        /// The attempt number for the first message, starting at 1. It rises each time that message alone crashes a
-        /// turn.
+        /// The attempt number for the first message, starting at 1. It rises after each crash of a turn that had only
+        /// this message.
         pub attempt: u32,
         /// The messages, in order.
         pub messages: Vec<Message>,
@@ -191,7 +192,8 @@ api_types! {
         /// The most seconds to wait.
         #[schemars(transform = WAIT.on())]
         pub wait: i32,
-        /// The version of the state that the worker writes. Newer state is left to other workers.
+        /// The version of the state that the worker writes. Actors whose state has a newer version are left to other
+        /// workers.
         #[schemars(transform = VERSION.on())]
         pub state_version: u32,
         /// Metadata of the call, such as the caller's scopes. The server sets it.

@@ -1,4 +1,5 @@
-//! An actor's calls to services. A job makes each one under a fixed request id, and its answer is a message (P34).
+//! An actor's calls to services. A job makes each call under a fixed request id, and the actor gets the reply as a
+//! message (P34).
 
 use super::classes::append_log;
 use super::inbox;
@@ -95,7 +96,7 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
         Ok(reply) => success(&reply),
         // The call may still take effect, or may succeed later. A job is retried only after a 5xx error.
         Err(error) if is_temporary(&error) => return Err(Error { code: 503, ..error }),
-        // This attempt was turned away before it reached the service, which says nothing about earlier attempts.
+        // This attempt was rejected before it reached the service, but an earlier attempt may have taken effect.
         Err(error) if !error.is_refusal() && job.attempt() > 1 => failure(&error.with_outcome(CallOutcome::Unknown)),
         Err(error) => failure(&error),
     };
@@ -107,7 +108,8 @@ fn is_temporary(error: &Error) -> bool {
     error.outcome == CallOutcome::Unknown || !error.is_refusal() && may_pass
 }
 
-/// A result that does not fit into a message is left out. It is not an error, because the call has succeeded.
+/// Builds the reply message of a successful call. A result that does not fit into a message is replaced with null. That
+/// is not an error, because the call has succeeded.
 fn success(reply: &str) -> Value {
     let result =
         Some(reply).filter(|reply| reply.len() <= RESULT_BYTES_MAX).and_then(|text| wire::exact::parse(text).ok());

@@ -33,7 +33,7 @@ api_types! {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct StoredVersion {
     code: Blob,
-    /// The sealed settings, whose environment may hold secrets.
+    /// The encrypted settings. Their environment variables may hold secrets.
     settings: Bytes,
     shape: Shape,
     created: Time,
@@ -170,7 +170,7 @@ pub fn append(tx: &mut Tx, req: AppendRequest) -> Result<Done> {
     ClassRecord::append_log(tx, req.lines).map(|()| Done {})
 }
 
-/// Returns the request that adds an actor's lines, as pairs of a level and a text, to the log of its class.
+/// Returns the request that appends an actor's log lines to the log of its class. Each line is a level and a text.
 pub fn append_log(class: &str, key: &str, lines: Vec<(String, String)>) -> AppendRequest {
     let lines = lines.into_iter().map(|(level, text)| (level, format!("[{key}] {text}")));
     AppendRequest { entity: class_id(class), lines: logs::lines(lines.collect()) }

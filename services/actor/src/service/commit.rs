@@ -17,10 +17,11 @@ pub const CHAIN_DEPTH_MAX: u32 = 1000;
 pub const TIMERS_MAX: u32 = 1000;
 const CALLS_MAX: u32 = 1000;
 const ROWS_MAX: u32 = 1_000_000;
-/// A timer with at least this delay starts a new chain, so an actor can repeat work for ever, but not in a tight loop.
+/// A timer with at least this delay starts a new [`Chain`] of messages, with fresh limits. An actor can therefore
+/// repeat work for ever, but not in a tight loop.
 const NEW_CHAIN_SECONDS: f64 = 1.0;
-/// When an actor sends exactly one message to itself, each of its other messages gets at most this chain budget. The
-/// message to itself gets the rest.
+/// When an actor sends exactly one message to itself, each other message that it sends may cause at most this many
+/// further messages. The message to itself gets the rest of the [`Chain`]'s budget.
 const SIDE_BUDGET: u32 = 250;
 /// The method that decides who may watch. It has no effects.
 pub const WATCH: &str = "watch";
@@ -70,7 +71,7 @@ pub fn apply(tx: &mut Tx, mut req: ApplyRequest) -> Result<Applied> {
     Ok(Applied { is_current: true, has_outcomes, is_idle: record.inbox.is_empty() })
 }
 
-/// Records that a turn of `attempted` messages has no outcomes. The caller must replace the revision.
+/// Records that a turn with `attempted` messages has failed as a whole. The caller must replace `record.revision`.
 pub fn fail(tx: &mut Tx, record: &mut Record, attempted: u32, mut error: Problem) -> Result<()> {
     if attempted > 1 && error.reason != CLASS_NOT_FOUND.word {
         record.alone_before = record.inbox.first + u64::from(attempted);
@@ -100,7 +101,7 @@ fn has_effects(queued: &Queued, outcome: &Outcome) -> bool {
 fn succeed(tx: &mut Tx, record: &mut Record, req: ApplyRequest, messages: Vec<Queued>) -> Result<()> {
     if messages.iter().zip(&req.outcomes).any(|(queued, outcome)| has_effects(queued, outcome)) {
         record.state_version = record.state_version.max(req.state_version).max(1);
-        // The texts are compared, because the order of an object's fields is part of the state.
+        // The states are compared as JSON text, because the order of an object's fields is part of the state.
         let (old, new) = (tx.get_or_default(&STATE)?.0.to_string(), req.state.0.to_string());
         if old != new {
             tx.put(&STATE, &req.state)?;
@@ -187,8 +188,9 @@ fn continues_chain(timer: &Timer) -> bool {
     !timer.method.is_empty() && timer.seconds < NEW_CHAIN_SECONDS
 }
 
-/// Divides a message's budget between the messages that it causes, so that a chain is bounded however it branches.
-/// Returns one [`Chain`] for messages to the actor itself and one for all others, or `None` if the chain must end.
+/// Divides a message's budget (how many further messages it may cause) between the messages that it sends, so that a
+/// chain is bounded however it branches. Returns one [`Chain`] for messages to the actor itself and one for all others,
+/// or `None` if the chain must end.
 fn next_links(entity: &str, chain: &Chain, outcome: &Outcome) -> Option<(Chain, Chain)> {
     let timers = outcome.timers.iter().filter(|timer| continues_chain(timer)).count();
     let own = timers + outcome.sends.iter().filter(|outgoing| is_to(entity, outgoing)).count();
@@ -198,7 +200,8 @@ fn next_links(entity: &str, chain: &Chain, outcome: &Outcome) -> Option<(Chain, 
     }
     let left = chain.budget.checked_sub(all).filter(|_| chain.depth < CHAIN_DEPTH_MAX)?;
     let link = |budget| Chain { depth: chain.depth + 1, budget };
-    // A single message to the actor itself is a loop, which would end after a few rounds if it got an equal share.
+    // An actor that sends itself one message is looping. With only an equal share of the budget, the loop would end
+    // after a few rounds.
     let share = if own == 1 { (left / all).min(SIDE_BUDGET) } else { left / all };
     Some((link(if own == 1 { left - share * (all - 1) } else { share }), link(share)))
 }

@@ -39,7 +39,7 @@ impl Kind {
 }
 
 pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
-    // A retry needs no stored reply, because it finds that nothing changes.
+    // A deploy needs no deduplication, because a retry finds the classes up to date and changes nothing.
     let (cx, mut classes) = (&fresh(&cx), vec![]);
     for change in prepare(cx, &req, Kind::Class).await? {
         classes.push(inner::call(cx, change.source(req.source.clone())).await?);
@@ -70,7 +70,7 @@ pub async fn prepare(cx: &Cx, req: &DeployRequest, kind: Kind) -> Result<Vec<Sto
     Ok(changes)
 }
 
-/// Returns the settings of a class after the deploy, and checks that the caller may give them.
+/// Returns the settings that a class will have after the deploy, and checks that the caller is allowed to set them.
 fn settings(cx: &Cx, req: &DeployRequest, runtime: &str, kind: Kind, old: Option<&Loaded>) -> Result<Settings> {
     let (entrypoint, timeout, needed): (_, _, &[&str]) = match kind {
         Kind::Class => (script::ENTRYPOINT, TIMEOUT_SECS, &[SEND_SCOPE]),

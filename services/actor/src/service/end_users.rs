@@ -1,4 +1,4 @@
-//! What end users may do. A class names its open methods, and everything else is closed.
+//! What end users may do. They can call only the methods that a class lists as `open`.
 
 use super::classes::{self, WORKER};
 use super::commit::WATCH;
@@ -30,7 +30,8 @@ pub async fn check_watch(cx: &Cx, user: &EndUser, class: &str, key: &str) -> Res
     }
 }
 
-/// Reads a class. The error is the same whether it is missing or closed.
+/// Reads a class for an end user. The error is the same whether the class is missing or `method` is not open to end
+/// users.
 async fn open(cx: &Cx, class: &str, method: &str) -> Result<Loaded> {
     let loaded = classes::find(cx, class).await?.filter(|loaded| loaded.class.open.iter().any(|open| open == method));
     loaded.ok_or_else(|| NOT_ALLOWED.because(format!("{class}.{method} is not open to end users")))

@@ -18,8 +18,9 @@ pub fn append(tx: &mut Tx, events: &[Event]) -> Result<()> {
     }
     let (mut last, history) = (tx.get_or_default(&LAST_EVENT)?, tx.history()?.unsigned_abs());
     if last < history {
-        // A watcher may hold the id of an event that a restore has lost, so new ids start above the history number. The
-        // older events are deleted, because the stored ids must be consecutive.
+        // The data was restored or imported, and a watcher may hold the id of an event that was lost. New ids therefore
+        // start above `history`, which exceeds all earlier ids. The older events are deleted, because the stored ids
+        // must be consecutive.
         tx.delete_table(&EVENTS);
         last = history;
     }

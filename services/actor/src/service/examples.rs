@@ -38,7 +38,7 @@ pub fn add(service: Service) -> Service {
             ],
         )
         .example(
-            "Tell its watchers something that is not stored",
+            "Send its watchers a signal, which is not stored",
             SignalRequest::default().class(class()).key(key()).name("typing".into()),
             SignalResponse {},
         )

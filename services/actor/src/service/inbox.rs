@@ -1,8 +1,8 @@
-//! Adds messages to an inbox, and chooses the runner that handles them.
+//! Adds messages to an inbox, and chooses their *runner*, which runs the actor's code on them.
 //!
-//! The choice depends on the first waiting message. If it has a caller, that caller's handler is the runner, and
-//! otherwise a job is. An actor whose class has workers is offered to them instead. While the inbox is not empty, a
-//! timer is set that starts a job if that runner is lost (P36).
+//! The choice depends on the first waiting message. If a caller waits for its result, the handler of that call is the
+//! runner, and otherwise a job is. If the actor's class has workers, the actor is queued for them instead. While the
+//! inbox is not empty, a timer is set that starts a job if the runner is lost (P36).
 
 use super::mutants::Mutant;
 use super::rows::*;
@@ -19,10 +19,10 @@ pub const CALLERS_WAITING_MAX: u32 = 1000;
 pub const WAITING_MAX: u32 = 10_000;
 /// How many messages one outside message or timer may cause in total.
 pub const CHAIN_MESSAGES_MAX: u32 = 100_000;
-/// How long messages wait for their runner before another one is started.
+/// How long messages may wait before a job is started to handle them, in case their runner was lost.
 pub const WAKE_AFTER: Duration = Duration::from_secs(2);
 const WAKE_AFTER_MAX: Duration = Duration::from_secs(300);
-/// A turn stops adding messages at this size.
+/// The size limit for the batch of messages that one turn handles.
 const TURN_BYTES_MAX: usize = 256 << 10;
 const WAKE: &str = "wake";
 const RUN: &str = "run";
@@ -38,13 +38,13 @@ pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
     }
     let mut record = Record::open(tx)?;
     if record.inbox.len() >= CALLERS_WAITING_MAX {
-        // This is not a refusal, so it is not stored under the request id, and a retry can succeed.
+        // This error counts as temporary, so it is not stored under the request id, and a retry can succeed.
         let detail = format!("the actor has {} messages waiting: try again later", record.inbox.len());
         return Err(INBOX_FULL.refuse(detail).retry_after_ms(200));
     }
     if req.keep_seconds > 0 {
-        // The result is stored later than this reply and kept equally long, so a retry that gets this reply also finds
-        // the result (P34).
+        // The message's result is stored after this reply and kept for the same duration, so it expires later. A retry
+        // that gets this stored reply therefore also finds the result (P34).
         tx.keep_reply_until(tx.now().plus(Duration::from_secs(req.keep_seconds.into())));
     }
     let (id, is_first) = (tx.new_id(), record.inbox.is_empty());
@@ -91,14 +91,16 @@ pub fn push(tx: &mut Tx, record: &mut Record, mut queued: Queued) -> Result<u64>
 }
 
 pub fn add_dead_letter(tx: &mut Tx, record: &mut Record, message: Message, error: Problem) -> Result<()> {
-    // Callers see these ids, so after a restore they continue above the history number and never repeat a lost id.
+    // Callers see these ids, so a restore must not cause one to be reused. `history()` exceeds all ids from before the
+    // last restore.
     record.last_dead_letter = record.last_dead_letter.max(tx.history()?.unsigned_abs()) + 1;
     record.dead_letters += 1;
     let letter = DeadLetter { id: record.last_dead_letter as i64, message, error, time: tx.now() };
     tx.put_at(&DEAD_LETTERS, &record.last_dead_letter, &letter)
 }
 
-/// Arranges the next turn. `continues` says that a job has committed the last turn and will run the next.
+/// Decides who runs the actor's next turn: a worker, the waiting caller or a job. `continues` says that a job has
+/// committed the last turn and will run the next.
 pub fn schedule(tx: &mut Tx, record: &mut Record, continues: bool) -> Result<()> {
     record.wakes = 0;
     let Some(first) = tx.get_at(&INBOX, &record.inbox.first)? else { return stop(tx) };

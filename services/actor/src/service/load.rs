@@ -49,7 +49,7 @@ impl Drop for Running {
     }
 }
 
-/// Begins work, unless the account already has `max` of it in progress on this node.
+/// Counts `work` as in progress. Returns `None` if the account already has `max` such tasks in progress on this node.
 pub fn enter(cx: &Cx, work: Work, max: u32) -> Option<Running> {
     let (counts, key) = (cx.node_context().resources().get_or_default::<Counts>(), (cx.account(), work));
     {
@@ -63,12 +63,12 @@ pub fn enter(cx: &Cx, work: Work, max: u32) -> Option<Running> {
     Some(Running(counts, key))
 }
 
-/// Begins a job, or fails so that the job is retried later.
+/// Counts a job as in progress. If the account is at its limit, this fails so that the job is retried later.
 pub fn enter_job(cx: &Cx, work: Work) -> Result<Running> {
     enter(cx, work, JOBS_MAX).ok_or_else(|| TOO_BUSY.refuse("too many of the account's actors are busy on this node"))
 }
 
-/// Counts a turn that has no caller as a call of `actor.Send` against the account's quotas.
+/// Charges the account's quotas for a turn that a job runs, as if it were a call of `actor.Send`.
 pub async fn admit_turn(cx: &Cx, class: &str) -> Result<()> {
     let call = GuestCall { service: "actor".into(), endpoint: "Send".into(), ..guest_call(cx, class) };
     gateway(cx)?.admit(call).await

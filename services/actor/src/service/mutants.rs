@@ -7,7 +7,7 @@
 pub enum Mutant {
     /// A turn is committed although another one came first (P33).
     CommitStaleTurn,
-    /// A turn that lost its race still sends its messages (P33).
+    /// A turn whose commit is rejected as stale still sends its messages (P33).
     SendWithoutCommit,
     /// A message that failed keeps its effects (P33).
     KeepFailedEffects,

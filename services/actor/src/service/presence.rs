@@ -30,7 +30,7 @@ pub enum Note {
     Here(Update),
     Leave(String),
     Signal(Update),
-    /// A signal that a client asks its own stream to publish for this actor.
+    /// A client's signal for the given actor. The client's own `Watch` stream forwards it to the other watchers.
     Relay(String, Update),
 }
 

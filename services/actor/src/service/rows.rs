@@ -21,13 +21,13 @@ pub static LAST_EVENT: Row<u64> = Row::new("last_event").expiring();
 /// The dead letters by id.
 pub static DEAD_LETTERS: Table<u64, DeadLetter> = Table::new("dead_letters").large();
 
-/// How deeply JSON may be nested. It is well below what the readers of messages and exports accept.
+/// How deeply JSON may be nested. It is well below the limits of the parsers that read messages and exports.
 pub const NESTING_MAX: usize = 64;
 /// How long the router may keep retrying an internal command.
 const ROUTER_RETRY_TIME: Duration = Duration::from_secs(60);
 
 api_types! {
-    /// An actor's counters, and what its runners need to know.
+    /// An actor's counters, and the bookkeeping for scheduling and committing its turns.
     pub struct Record {
         /// A random value that distinguishes this actor from a deleted actor with the same key.
         pub incarnation: String,
@@ -49,7 +49,7 @@ api_types! {
         pub alone_before: u64,
         /// How many times the first message in the inbox has crashed a turn in which it ran alone.
         pub crashes: u32,
-        /// How often the actor was woken since its last turn.
+        /// How often the wake-up timer has fired since the actor's last turn.
         pub wakes: u32,
         /// Whether the actor's class was run by workers, and not as a script, when a runner last checked.
         pub has_workers: bool,
@@ -108,7 +108,8 @@ impl Record {
         })
     }
 
-    /// Writes the record. An actor whose messages have all been refused leaves no record.
+    /// Writes the record, or deletes it if the actor has no state, no waiting messages and no dead letters. That is the
+    /// case if all its messages have been refused.
     pub fn save(&self, tx: &mut Tx) -> Result<()> {
         let is_empty = self.state_version == 0 && self.inbox.is_empty() && self.dead_letters == 0;
         if is_empty { tx.delete(&ACTOR) } else { tx.put(&ACTOR, self) }
@@ -152,7 +153,8 @@ pub fn problem(reason: Reason, detail: impl Into<String>) -> Problem {
     Problem { code: reason.code, reason: reason.word.into(), detail }
 }
 
-/// Lets the reply of a command that was called through [`fresh`] expire early.
+/// Keeps the command's stored reply only as long as the router may retry it. Use it in commands that are called with a
+/// random request id from [`fresh`].
 pub fn keep_reply_briefly(tx: &mut Tx) {
     tx.keep_reply_until(tx.now().plus(ROUTER_RETRY_TIME));
 }

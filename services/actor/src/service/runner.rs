@@ -21,8 +21,8 @@ use wire::Outcome as CallOutcome;
 const UNRETRIED_KEPT: Duration = Duration::from_secs(120);
 /// A job ends after this many turns, so that other actors get to run.
 const JOB_TURNS_MAX: u32 = 16;
-/// During this many attempts, which take about three seconds, a job does not run an actor that a caller is already
-/// running.
+/// In its first attempts, up to this number, a job backs off if a caller is already running the actor. These attempts
+/// take about three seconds in total.
 const JOB_YIELDS_MAX: u32 = 5;
 /// How often a caller tries again to run a turn after a temporary error, and the delay before it does.
 const RETRIES_MAX: u32 = 50;
@@ -67,8 +67,8 @@ fn retention(context: &Context) -> Duration {
     if context.request_id.is_empty() { UNRETRIED_KEPT } else { context.invoker().0.retention() }
 }
 
-/// Waits for the outcome of a message. The caller runs a turn when its message is the next one, or when the actor's
-/// runner is overdue, as it is while a restored cluster is paused.
+/// Waits for the outcome of a message. This handler runs the actor itself if its message is the next one, or if the
+/// message has waited too long for another runner, as happens while a restored cluster is paused.
 async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted) -> Result<Outcome> {
     let request = AwaitRequest { entity: entity.clone(), id: posted.id.clone(), position: posted.position };
     let (has_workers, nothing) =
@@ -110,8 +110,8 @@ async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted) -
 pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
     let (cx, (class, key)) = (&fresh(&job), split(&entity));
     let _job = load::enter_job(cx, Work::Run)?;
-    // A caller's turn is aborted at the caller's deadline. If the job always yielded, callers that keep retrying a slow
-    // turn could block it for ever.
+    // A turn that a caller runs is aborted at that caller's deadline. If the job always gave way to callers, a slow
+    // turn that they keep retrying might never finish.
     let runners_max = if job.attempt() > JOB_YIELDS_MAX { u32::MAX } else { 1 };
     let running = load::enter(cx, Work::Turn(entity.clone()), runners_max);
     let _running = running.ok_or_else(|| TOO_BUSY.refuse("this node is already running the actor"))?;
@@ -132,12 +132,12 @@ pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
     Ok(())
 }
 
-/// What a runner knows after a turn.
+/// The result of running and committing one turn.
 #[derive(Default)]
 struct Turned {
-    /// The outcomes that it has committed.
+    /// The outcomes of the messages that the turn has committed.
     outcomes: Vec<Outcome>,
-    /// Whether messages may still be waiting for a runner on a node.
+    /// Whether the inbox may hold more messages. It is false if the actor was handed over to workers.
     has_more: bool,
 }
 

@@ -16,7 +16,7 @@ use service_support_guest::run::{Guest, ReadCode};
 use service_support_guest::settings::Settings;
 use std::sync::OnceLock;
 
-/// The entrypoint that makes the prelude run a script's classes.
+/// The entrypoint that tells the engine's JavaScript prelude to run a script's actor classes.
 pub const ENTRYPOINT: &str = "commons:actor";
 
 /// The placeholder URL of every request to a script. The script never sees it.
@@ -57,7 +57,8 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
     Ok(classes.into_iter().map(shape).collect())
 }
 
-/// Runs a turn. An error means that the turn could not be run for a reason other than its messages.
+/// Runs a turn. It returns an error only if the turn could not be run at all. A failure that the messages cause is
+/// reported in [`Ran`].
 pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
     let body = wire::exact::print(serde_json::json!(turn).to_string());
     let Report { result, logs } = run_confined(cx, loaded, body, Some(turn)).await?;

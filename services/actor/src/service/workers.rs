@@ -1,8 +1,8 @@
-//! Workers, which are runners in users' own programs.
+//! Workers, which are users' own programs that run the turns of actors.
 //!
-//! An actor with waiting messages offers its key to its class, which keeps a queue of keys. A worker takes a key and
-//! reserves that actor's turn. Neither step matters for safety: a key that is lost is offered again (P36), and the
-//! reservation only keeps other workers from doing the same work.
+//! An actor with waiting messages adds its key to a queue in its class. A worker takes a key and reserves that actor's
+//! turn. Neither step matters for safety: a key that is lost is queued again (P36), and the reservation only keeps
+//! other workers from doing the same work.
 
 use super::classes::{self, CLASS, WORKER};
 use super::deploy::SEND_SCOPE;
@@ -24,9 +24,9 @@ pub static POSITIONS: Table<String, u64> = Table::new("positions");
 
 /// The time that `Take` sets aside before the call's deadline for reserving turns.
 const RESERVE_TIME: Duration = Duration::from_secs(1);
-/// Actors whose reservations expire together are offered again at random times within this many milliseconds.
-/// Otherwise, if one message crashes a worker, that worker's other turns would be taken together with the same message
-/// again, and their messages would become dead letters too.
+/// Actors whose reservations expire together are queued again at random times within this many milliseconds. Otherwise
+/// a message that crashes a worker would be handed out with the same other actors each time, and their messages would
+/// become dead letters too.
 const SPREAD_MS: u64 = 2000;
 
 pub fn hand_over(tx: &mut Tx, _: HandOverRequest) -> Result<Done> {

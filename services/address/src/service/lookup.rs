@@ -15,12 +15,13 @@ static API: Setting =
 static KEY: Setting =
     Setting::text("address.key", "The key for Ideal Postcodes, which charges for each lookup.").secret();
 static DAILY_CALLS: Setting =
-    Setting::number("address.daily_calls", "The most paid lookups that one account causes in a day.").default("500");
+    Setting::number("address.daily_calls", "The most paid lookups that one account may make in a day.").default("500");
 pub static IDEAL_POSTCODES: Provider = Provider::new("ideal-postcodes", &API).auth(Auth::Query("api_key", &KEY));
 pub static PAID_CALLS: Allowance = Allowance::daily("address", &DAILY_CALLS);
 
 const DAY: Duration = Duration::from_secs(86_400);
-/// The provider's code for an unknown postcode. It uses status 404 for an unknown key as well.
+/// The provider's code for an unknown postcode. The HTTP status is not enough, because an unknown API key also gives
+/// 404.
 const UNKNOWN_POSTCODE: u32 = 4040;
 /// The provider answers this postcode with test data and does not charge for it.
 const FREE_POSTCODE: &str = "ID1 1QD";

@@ -82,7 +82,7 @@ fn columns_are_recognised_by_their_usual_names() {
 }
 
 #[test]
-fn nothing_is_dropped_or_merged_without_a_report() {
+fn an_import_reports_everything_that_it_drops_or_merges() {
     let doors = b"postcode,street,Door\nLS1 1AA,High St,1\nLS1 1AA,High St,2";
     assert_eq!(
         summary(&[("a.csv", doors), ("b.xlsx", b"")]).unwrap(),

@@ -1,4 +1,4 @@
-//! The test of `commons config check`: the server answers, and it has the default models.
+//! The provider check for `commons config check`. It verifies that the server answers and has the default models.
 
 use super::prompt::Prompt;
 use super::provider::{self, EMBEDDING_MODEL, EMBEDDING_SERVER, IMAGE_MODEL, MODEL, MODERATION_MODEL};
@@ -59,7 +59,8 @@ fn unlisted(setting: &Setting, model: &str, listed: &[String], tried: Result<()>
     Err(Error { detail, ..error })
 }
 
-/// Ollama adds a tag to a model's name, and Gemini a prefix.
+/// Returns whether the server lists `model`. It allows for the tag that Ollama appends to a model's name, and for the
+/// prefix that Gemini adds.
 fn is_listed(listed: &[String], model: &str) -> bool {
     listed
         .iter()

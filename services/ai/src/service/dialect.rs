@@ -1,7 +1,7 @@
 //! Adapts a chat request to servers that differ from OpenAI's API.
 //!
-//! A server that refuses a field has not run the request, so it is sent again in another form. The node remembers the
-//! form that worked for each server and model.
+//! A server that refuses a field has not run the request, so the request can be sent again in another form. The node
+//! remembers the form that worked for each server and model.
 
 use super::prompt::{Prompt, schema_format};
 use super::provider::{self, TOKENS};

@@ -11,7 +11,7 @@ const REMOVED: &str = "[removed]";
 /// A word that shares this many consecutive characters with a key is removed, because servers quote parts of keys.
 const KEY_PART_CHARS: usize = 8;
 
-/// Refines the error for a failed status. `feature` names what was requested.
+/// Makes the error for an unsuccessful HTTP response more specific. `feature` names what was requested.
 pub fn explain(feature: &str, keys: &[String], error: Error, response: &Fetched) -> Error {
     let body = String::from_utf8_lossy(&response.body);
     let lower = body.to_lowercase();
@@ -77,8 +77,8 @@ fn without_keys(text: &str, keys: &[String]) -> String {
     words.map(|word| if is_secret(word) { REMOVED } else { word }).collect::<Vec<_>>().join(" ")
 }
 
-/// Makes an error final if the server may have run the request. Clients retry only the errors of the cluster, and a
-/// retry would be paid for again.
+/// Stops clients from retrying if the model server may have run the request, because a retry would be paid for again.
+/// Clients retry only errors that come from the cluster, so this marks the error as coming from the service.
 pub fn not_to_be_retried(error: Error) -> Error {
     if error.outcome == Outcome::Unknown { Error { source: Source::Service, ..error } } else { error }
 }

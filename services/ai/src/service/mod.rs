@@ -87,7 +87,7 @@ fn other_examples(service: Service) -> Service {
     let scores = categories.clone().map(|(name, applies)| (name, if applies { 0.9 } else { 0.01 }));
     service
         .example(
-            "Turn a text into a vector, of which three numbers are shown",
+            "Turn a text into a vector (only three numbers are shown)",
             EmbedRequest::default().texts(vec!["The weather is lovely today.".into()]),
             EmbedResponse::default().vectors(vec![vec![0.0193, 0.12, 0.1596]]).usage(usage(8, 0)).source(source()),
         )
@@ -101,7 +101,7 @@ fn other_examples(service: Service) -> Service {
                 .source(source()),
         )
         .example(
-            "Generate a picture, of which the first bytes are shown",
+            "Generate a picture (only its first bytes are shown)",
             GenerateRequest::default().text("A lighthouse at dawn".into()),
             GenerateResponse::default().images(vec![Image::default().base64("iVBORw0KGgo=".into())]).source(source()),
         )

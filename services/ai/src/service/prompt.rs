@@ -147,7 +147,7 @@ fn tools(given: Vec<JsonObject>, choice: &str) -> Result<(Vec<Value>, Option<&'s
     let choice = match choice {
         "" | "auto" => None,
         "none" => (!functions.is_empty()).then_some("none"),
-        // llama.cpp and others cannot be told which tool to call, so they are given only that one.
+        // llama.cpp and some other servers cannot be told which tool to call, so only the chosen tool is sent.
         name => {
             functions.retain(|function| name == "required" || function["name"] == name);
             if functions.is_empty() {
@@ -178,7 +178,7 @@ fn response_format(JsonObject(given): JsonObject, json: bool) -> Result<Option<V
         "object" => Ok(Some(schema_format(format))),
         _ => Err(BAD_OPTION.because(
             "response_format: must be the JSON Schema of an object, or have the type json_object, or have the type \
-             json_schema and json_schema.schema",
+             json_schema and a schema in json_schema.schema",
         )),
     }
 }

@@ -81,7 +81,7 @@ pub fn model(cx: &Cx, named: &str, default: &Setting) -> Result<String> {
     }
 }
 
-/// Returns the keys, which no error may quote.
+/// Returns the configured API keys, which must be removed from every error.
 pub fn keys(cx: &Cx) -> Result<Vec<String>> {
     Ok([cx.settings().get(&KEY)?, cx.settings().get(&EMBEDDING_KEY)?].into_iter().flatten().collect())
 }
@@ -101,7 +101,8 @@ pub async fn call<J: DeserializeOwned, T>(
     request.json_with(cx, convert).await.map_err(errors::not_to_be_retried)
 }
 
-/// Estimates the tokens of a text. The estimate is counted before a call, and [`settle`] adds the rest afterwards.
+/// Estimates the number of tokens in a text. The account is charged the estimate before a call, and [`settle`] charges
+/// any further tokens afterwards.
 pub fn estimate(bytes: usize) -> u64 {
     bytes.div_ceil(BYTES_PER_TOKEN) as u64
 }
@@ -112,7 +113,7 @@ pub async fn settle(cx: &Cx, estimated: u64, usage: Option<&Usage>, reply_tokens
     let used = usage.map(|usage| u64::from(usage.prompt_tokens) + u64::from(usage.completion_tokens));
     let rest = used.map_or(reply_tokens, |used| used.saturating_sub(estimated));
     if rest > 0 {
-        // The reply has been paid for, so the caller gets it even if it cannot be counted.
+        // The reply has been paid for, so the caller gets it even if recording its tokens fails.
         let _ = TOKENS.add(cx, rest).await;
     }
 }

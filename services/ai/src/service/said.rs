@@ -48,7 +48,7 @@ struct CallPiece {
 #[derive(Default, Deserialize)]
 struct FunctionPiece {
     name: Option<String>,
-    /// JSON text or a piece of it, or the object itself.
+    /// The arguments as JSON text or a fragment of it, or as a JSON object.
     arguments: Option<Value>,
 }
 

@@ -16,7 +16,7 @@ pub fn service() -> Service {
     let event = || Event { name: name(), created: Time(0), value: 3 };
     let properties = [("browser".into(), "firefox".into())].into();
     let all = Listing::of(&commands::TOTAL, |name, total, _: &ListRequest| Some(total.of(name)));
-    Service::new("analytics", "Count named events, in all and over time")
+    Service::new("analytics", "Count named events, in total and over time")
         .category("web")
         .audited(|req: DeleteRequest| Some(format!("event={}", req.name)))
         .hints(HINTS)

@@ -15,7 +15,7 @@ const COUNTERS_MAX: usize = 100;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Counter {
     count: u64,
-    /// The count inherited from the value that this one replaced.
+    /// The most by which `count` may be too high. It is the count of the value that had this counter before.
     error: u64,
 }
 

@@ -6,7 +6,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use sha2::{Digest, Sha256};
 
-/// The registers are split into rows, so that one id writes at most 256 bytes.
+/// The HyperLogLog registers. They are split into rows, so that tracking one id writes at most 256 bytes.
 pub static REGISTERS: Table<u8, Bytes> = Table::new("registers");
 
 const ROWS: u8 = 64;

@@ -7,7 +7,7 @@ const DEPTH_MAX: u32 = 32;
 /// Evaluates `text`. Returns `None` if it is not a calculation or has no result.
 pub fn answer(text: &str) -> Option<String> {
     let expression = text.trim_end_matches(['=', ' ']).replace(['×', 'x'], "*").replace('÷', "/").replace('−', "-");
-    // Text such as `1984`, `9/11` and `1914-1918` names a topic, unless it ends with `=`.
+    // Text such as `1984`, `9/11` and `1914-1918` is a topic and not a calculation, unless it ends with `=`.
     let is_name = ['/', '-'].iter().any(|sign| text.chars().all(|c| c.is_ascii_digit() || c == '.' || c == *sign));
     let mut parser = Parser { rest: &expression };
     let value = parser.sum(0).filter(|_| parser.rest.trim().is_empty() && !is_name)?;

@@ -88,7 +88,8 @@ pub async fn check(cx: Cx) -> Result<String> {
     Ok("the wiki and duckduckgo each answered a search".into())
 }
 
-/// Questions to the operator's own wiki must not reach a public server unless the operator asks for that.
+/// Returns whether DuckDuckGo may be asked. If the operator has set their own wiki, questions must not reach a public
+/// server unless the operator has also set DuckDuckGo's URL.
 fn has_fallback(cx: &Cx) -> Result<bool> {
     Ok(cx.settings().configured(&API)?.is_none() || cx.settings().configured(&duckduckgo::API)?.is_some())
 }

@@ -10,7 +10,7 @@ use wire::{Reason, Rfc3339, api_types};
 pub const BAD_DOMAIN: Reason = Reason::bad_request("bad_domain");
 /// No TXT record of the domain names your account. The detail gives the record to create.
 pub const DOMAIN_NOT_VERIFIED: Reason = Reason::bad_request("domain_not_verified");
-/// The domain belongs to another of your apps, or to another account that its TXT records still name.
+/// The domain belongs to another of your apps, or to another account that the domain's TXT records still name.
 pub const DOMAIN_TAKEN: Reason = Reason::conflict("domain_taken");
 /// The account has as many domains as the setting `app.domains_per_account` allows.
 pub const TOO_MANY_DOMAINS: Reason = Reason::conflict("too_many_domains");
@@ -38,7 +38,7 @@ api_types! {
     pub struct AddDomainResponse {
         /// The domain in lower-case ASCII.
         pub domain: String,
-        /// The app's address there.
+        /// The app's URL at this domain.
         pub url: String,
     }
 
@@ -55,13 +55,13 @@ api_types! {
         pub domain: String,
         /// The app's name.
         pub app: String,
-        /// The app's address there.
+        /// The app's URL at this domain.
         pub url: String,
         /// `pending`, `valid` or `expired`, or `unmanaged` if the cluster does not get certificates.
         pub certificate: String,
         /// When the certificate expires, if there is one.
         pub expires: Option<Rfc3339>,
-        /// Why the last order of a certificate failed, if it did.
+        /// Why the last attempt to get a certificate failed, if it did.
         pub error: String,
     }
 
@@ -98,7 +98,7 @@ api_types! {
         /// The app's public id.
         #[schemars(transform = ID.on())]
         pub id: String,
-        /// When the app was created, which tells it from a later app of the same name.
+        /// When the app was created. This distinguishes it from a later app of the same name.
         pub app_created: Rfc3339,
         /// When the TXT record was last checked.
         pub verified: Rfc3339,

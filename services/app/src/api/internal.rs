@@ -11,7 +11,8 @@ use wire::{Bytes, api_types};
 
 pub(crate) const FILES_PER_WRITE: usize = 500;
 pub(crate) const WHY_BYTES_MAX: usize = 4 << 10;
-/// The most routes, headers and redirects of an app, and their total length. They are read for every request.
+/// The limits on the number and total length of an app's routes, headers and redirects, which are read for every
+/// request.
 pub(crate) const RULES_MAX: usize = 300;
 pub(crate) const RULES_BYTES_MAX: usize = 16 << 10;
 
@@ -61,7 +62,8 @@ api_types! {
         pub is_script: bool,
     }
 
-    /// What a version serves. Its content is the module, followed by the files.
+    /// What a version of an app serves. The version's content is one blob: its module (the server code), followed by
+    /// its static files.
     pub struct Layout {
         /// The module's runtime. It is empty if there is no module.
         #[schemars(transform = WORD.on())]
@@ -72,15 +74,15 @@ api_types! {
         /// The length of the module.
         #[schemars(transform = OFFSET.on())]
         pub code_bytes: u64,
-        /// The path at which a new version must answer.
+        /// The path of the health check, at which a new version must answer before it is used.
         #[schemars(transform = TEXT.on())]
         pub health: String,
         /// Whether `index.html` is the page for unknown paths.
         pub is_spa: bool,
         /// Whether there are static files.
         pub has_files: bool,
-        /// The patterns of the paths that never get the single-page fallback. This field and the following ones are
-        /// written since format 5.
+        /// The patterns of the paths that never fall back to `index.html` in a single-page app. This field and the
+        /// following ones are written only once format 5 is active.
         #[schemars(transform = ROUTES.on())]
         pub routes: Vec<String>,
         /// The declared headers, with the most specific pattern first.
@@ -162,7 +164,7 @@ api_types! {
         pub origin: Origin,
         /// What it serves.
         pub layout: Layout,
-        /// Its content or, until it has been deployed, its upload.
+        /// The version's content or, until the version is deployed, the archive or script to build it from.
         pub content: Code,
         /// Whether `content` and `layout` are final.
         pub is_built: bool,
@@ -334,7 +336,7 @@ api_types! {
         pub account: String,
     }
 
-    /// Keeps or frees a public id.
+    /// Confirms the claim of a public id if its app exists, and otherwise frees the id.
     pub struct BindRequest {
         /// The public id.
         #[schemars(transform = ID.on())]

@@ -101,7 +101,7 @@ api_types! {
         pub status: String,
         /// The URL of the app's own host. It equals `backend` if the cluster has no domain for apps.
         pub url: String,
-        /// The address below the cluster's public URL, where pages are sandboxed and run no script.
+        /// The app's URL under the cluster's public URL. Pages served there are sandboxed and cannot run scripts.
         pub backend: String,
         /// When the app was created.
         pub created: Rfc3339,
@@ -136,10 +136,10 @@ api_types! {
         /// The branch. The default is `master`, or `main` if that does not exist.
         #[schemars(transform = TEXT.on())]
         pub branch: String,
-        /// One of `Regions`. It is recorded, and does not affect where the app runs.
+        /// One of the names that `Regions` returns. It is recorded, and does not affect where the app runs.
         #[schemars(transform = WORD.on())]
         pub region: String,
-        /// It is recorded and not used, because apps do not listen on ports. The default is 8080.
+        /// A port number. It is recorded but not used, because apps do not listen on ports. The default is 8080.
         #[schemars(transform = PORT.on())]
         pub port: i32,
         /// The environment variables. The value `secret:KEY` stands for that secret, which is read at each request.
@@ -261,7 +261,7 @@ api_types! {
     /// The app is gone.
     pub struct DeleteResponse {}
 
-    /// Returns the backend address of any account's app.
+    /// Returns the `backend` URL of the app with this id, whichever account owns it.
     pub struct ResolveRequest {
         /// The app's id.
         #[schemars(transform = PUBLIC_ID.on())]
@@ -314,7 +314,8 @@ api_types! {
         pub logs: String,
     }
 
-    /// Uploads one piece of a .tar or .tar.gz of up to 64 MiB, for a `Run` or `Update` within an hour.
+    /// Uploads one piece of a .tar or .tar.gz of up to 64 MiB. Deploy the archive with `Run` or `Update` within an
+    /// hour.
     pub struct UploadRequest {
         /// The app's name. It does not have to exist yet.
         #[schemars(transform = NAME.on())]

@@ -1,4 +1,4 @@
-//! Chooses what to serve from an archive's files, and joins it into the content of a version.
+//! Chooses which of an archive's files to serve, and concatenates them into the content of a version.
 
 use super::manifest::{MANIFEST, Manifest, invalid};
 use crate::api::*;
@@ -46,7 +46,8 @@ pub struct Bundle {
 }
 
 impl Bundle {
-    /// `is_format_5` says whether the version may use what older nodes cannot read: rules and compressed copies.
+    /// Builds the bundle from an archive's files. `is_format_5` says whether it may use features that older nodes
+    /// cannot read: the routes, headers and redirects of `app.toml`, and compressed copies of files.
     pub fn of(mut files: Files, is_format_5: bool) -> Result<Bundle> {
         let mut manifest: Manifest = archive::take_manifest(&mut files, MANIFEST)?.unwrap_or_default();
         if manifest.module.is_none() && manifest.site.is_none() {

@@ -3,7 +3,7 @@
 //! A file whose name holds a hash of its content is cached for a year. Mistaking a word for a hash would hide updates
 //! from visitors, so an ambiguous name is treated as having no hash.
 
-/// A browser must ask whether its copy is current.
+/// The `Cache-Control` value that makes a browser revalidate its copy before each use.
 pub const NONE: &str = "no-cache";
 pub const IMMUTABLE: &str = "public, max-age=31536000, immutable";
 
@@ -11,7 +11,7 @@ pub const IMMUTABLE: &str = "public, max-age=31536000, immutable";
 const HASHED_FOLDERS: [&str; 3] = ["_next/static/", "_app/immutable/", "_astro/"];
 const CODE: [&str; 4] = ["js", "mjs", "css", "wasm"];
 const MEDIA: [&str; 12] = ["avif", "gif", "ico", "jpeg", "jpg", "otf", "png", "svg", "ttf", "webp", "woff", "woff2"];
-/// The length of the hashes of Vite, Rollup and esbuild, and the least length of a hexadecimal one.
+/// The length of the file name hashes of Vite, Rollup and esbuild, and the minimum length of a hexadecimal hash.
 const HASH_BYTES: usize = 8;
 
 /// Returns the `Cache-Control` of the file with this path, which has no leading slash.
@@ -25,8 +25,8 @@ fn has_hash(path: &str) -> bool {
     if !is_code && !MEDIA.contains(&extension) {
         return false;
     }
-    // webpack and Parcel write names such as `main.3f2a1b9c.chunk.js`. In the name of a media file a hash needs two
-    // letters, because `20240131a` is a date.
+    // webpack and Parcel write names such as `main.3f2a1b9c.chunk.js`. In the name of a media file, a hash must contain
+    // at least two letters, so that a date such as `20240131a` is not mistaken for one.
     let is_hexadecimal = |part: &str| {
         let letters = part.bytes().filter(|c| (b'a'..=b'f').contains(c)).count();
         let digits = part.bytes().filter(u8::is_ascii_digit).count();
@@ -43,7 +43,8 @@ fn suffix(stem: &str) -> Option<&str> {
     (name.ends_with('-') && last.bytes().all(|c| c.is_ascii_alphanumeric() || b"-_".contains(&c))).then_some(last)
 }
 
-/// Tells `BxK3_a9Z` from words such as `Dropdown`, `SemiBold` and `IMG_2041`.
+/// Returns whether `text` looks like a hash such as `BxK3_a9Z`, and not like a word such as `Dropdown`, `SemiBold` or
+/// `IMG_2041`.
 fn looks_random(text: &str, is_code: bool) -> bool {
     let bytes = text.as_bytes();
     let starts_word = |at: usize| bytes.get(at + 1..at + 3).is_some_and(|next| next.iter().all(u8::is_ascii_lowercase));

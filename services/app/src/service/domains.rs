@@ -20,7 +20,7 @@ pub static PER_ACCOUNT: Setting =
             _ => Err(format!("expected at most {DOMAINS_MAX}")),
         });
 
-/// The label below a domain at which its TXT records name accounts.
+/// The subdomain whose TXT records say which accounts may use a domain, as in `_commons.example.com`.
 const RECORD_LABEL: &str = "_commons";
 
 pub async fn add(cx: Cx, req: AddDomainRequest) -> Result<AddDomainResponse> {
@@ -105,7 +105,7 @@ async fn named_accounts(cx: &Cx, domain: &str) -> Result<Vec<String>> {
         (key.trim() == "account" && value.len() <= 128).then(|| value.trim().to_string())
     };
     let mut named: Vec<String> = answer.answers.iter().filter_map(|record| account(&record.data)).collect();
-    // Resolvers shuffle records, and a retry must make the same call.
+    // Sort the names, because resolvers shuffle records and a retry of this handler must send the same request.
     named.sort();
     Ok(named)
 }

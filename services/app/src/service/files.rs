@@ -19,7 +19,8 @@ pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<
     let target = request.url.splitn(4, '/').nth(3).unwrap_or_default();
     let (encoded, query) = target.split_at(target.find('?').unwrap_or(target.len()));
     let path = percent_decode_str(encoded).decode_utf8_lossy();
-    // The node sets this header on the origin that apps share with the console, and removes it elsewhere.
+    // The node sets `x-forwarded-prefix` if the request came to the origin that apps share with the console. It removes
+    // the header from all other requests.
     let (prefix, absolute) = (header(request, "x-forwarded-prefix"), format!("/{path}"));
     if let Some((status, location)) = rules::redirect(layout, &absolute, query, prefix.unwrap_or_default()) {
         let headers = vec![Header::new("location", location), Header::new("cache-control", caching::NONE)];
@@ -55,7 +56,7 @@ pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<
     let is_own = own.contains(&file.path);
     let mut headers = rules::headers(layout, &absolute, &file.path, prefix.is_some());
     if !is_own {
-        // A page that stands in for a missing file must not be cached as that file, or take its type.
+        // A fallback page must not get the caching and content headers that were declared for the missing file.
         headers.retain(|header| !["cache-control", "content-type", "content-disposition"].contains(&&*header.name));
     }
     let cached = if is_own { caching::default_for(&file.path) } else { caching::NONE };
@@ -68,7 +69,7 @@ pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<
     send(cx, loaded, file, headers, request, is_found).await.map(Some)
 }
 
-/// Sends a file. Unless `is_found`, it is the 404 page, and conditional headers do not apply.
+/// Sends a file. If `is_found` is false, the file is the 404 page, and conditional headers do not apply.
 async fn send(
     cx: &Cx,
     loaded: &Loaded,

@@ -118,7 +118,8 @@ fn examples(service: Service) -> Service {
     let reservation = Reservation::default().name("shop".into()).owner("local".into());
     let reservation =
         reservation.token("12056e595d56b0f6eef090f0cd25a20949248c27".into()).expires(Time(365 * 86_400_000_000_000));
-    // The black-box tests use this name as the public URL's host, so there the example is refused before any DNS query.
+    // In the black-box tests this domain is the cluster's own host, so they see the example refused before any DNS
+    // query is made.
     let domain = || "example.com".to_string();
     let added = Domain::default().domain(domain()).app(name()).url("http://example.com:8080/".into());
     let added = added.certificate("unmanaged".into());

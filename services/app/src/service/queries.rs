@@ -81,7 +81,8 @@ pub fn find(view: &View, req: FindRequest) -> Result<Found> {
     Ok(Found { file: found.next().transpose()? })
 }
 
-/// Content is named by its digest, so that a download continues unchanged across an update.
+/// Reads a piece of a version's content. The request identifies the content by its digest, so that a download in
+/// progress continues unchanged when the app is updated.
 pub fn read_content(view: &View, req: ReadContentRequest) -> Result<Piece> {
     let mut versions = Record::versions(view)?.into_iter().map(|(_, version)| version);
     let version =

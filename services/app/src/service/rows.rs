@@ -33,7 +33,7 @@ pub struct StoredVersion {
     /// The content or, while `key` is [`UPLOADS`], the archive or script to build it from.
     pub content: Blob,
     pub layout: Layout,
-    /// The sealed [`Settings`], whose environment may hold secrets.
+    /// The encrypted [`Settings`]. Their environment variables may hold secrets.
     pub settings: Bytes,
     pub origin: Origin,
     pub created: Time,

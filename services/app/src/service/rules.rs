@@ -1,13 +1,13 @@
 //! Applies the routes, headers and redirects of `app.toml` to a request.
 //!
-//! A *pattern* is a path with at most one `*`, which matches any text. It is compared with the decoded path, by which
-//! files are found too, so that another spelling of a path gets the same headers.
+//! A *pattern* is a path with at most one `*`, which matches any text. It is compared with the percent-decoded path,
+//! which is also used to find files, so that every encoding of a path gets the same headers.
 
 use crate::api::Layout;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use service_support_guest::http::Header;
 
-/// The only declared headers that are sent on the origin that apps share with the API and the console.
+/// On the origin that apps share with the API and the console, only these headers from `app.toml` are sent.
 const ON_SHARED_ORIGIN: [&str; 3] = ["cache-control", "x-frame-options", "x-robots-tag"];
 /// The characters that cannot appear in a `Location`. Browsers read a backslash as a slash.
 pub const NOT_IN_URL: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'\\');

@@ -64,7 +64,7 @@ fn the_class_decides_who_may_watch_and_the_permission_is_rechecked() {
 }
 
 #[test]
-fn a_signal_is_relayed_only_for_its_own_user_and_actor_and_a_silent_peer_leaves() {
+fn a_watcher_relays_only_signals_that_match_its_user_and_actor_and_drops_silent_watchers() {
     let sandbox = sandbox();
     let (cx, peer) = (sandbox.cx(), peer_of("secret"));
     let mut presence = Presence::new("Box/a".into(), peer.clone(), "ann".into(), Json::default());

@@ -1,4 +1,4 @@
-//! Tests in the sandbox, with a stand-in for the engine. The prelude is tested on real nodes.
+//! Tests in the sandbox, with a fake script engine. The JavaScript side (the prelude) is tested on real nodes.
 
 mod end_users;
 mod failures;
@@ -142,7 +142,7 @@ impl Gateway for AllowingGateway {
 }
 
 #[test]
-fn nothing_is_stored_before_format_5() {
+fn deploys_and_calls_are_refused_until_format_5_is_active() {
     let sandbox = empty().0;
     sandbox.set_format(Format::V4);
     let errors =
@@ -186,7 +186,7 @@ fn a_token_cannot_gain_scopes_through_a_class() {
 }
 
 #[test]
-fn a_name_cannot_reach_the_entity_of_another_class_or_actor() {
+fn a_crafted_class_name_gives_no_access_to_another_class_or_actor() {
     let sandbox = sandbox();
     for class in ["Box/a", "/Box", "", "1st"] {
         assert_eq!(sandbox.call(DeleteClassRequest { class: class.into() }).unwrap_err().code, 400, "{class}");

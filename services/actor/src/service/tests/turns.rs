@@ -136,7 +136,7 @@ fn a_result_is_kept_as_long_as_its_request_id_even_if_the_actor_is_deleted() {
 }
 
 #[test]
-fn a_turn_from_before_a_deletion_cannot_change_the_new_actor() {
+fn a_turn_that_began_before_a_deletion_cannot_change_the_recreated_actor() {
     let sandbox = sandbox();
     let waiting = post(&sandbox, "a", 600);
     let old = sandbox.call(ReadTurnRequest { entity: waiting.entity.clone() }).unwrap().turn;

@@ -72,7 +72,7 @@ fn a_worker_gets_no_turn_whose_state_version_is_newer_than_its_own() {
 }
 
 #[test]
-fn effects_have_the_scopes_of_the_workers_token() {
+fn a_workers_messages_and_service_calls_are_limited_to_the_scopes_of_its_token() {
     let (sandbox, gateway) = workers();
     send(&sandbox, "a", json!({}));
     let mut commit = commit_of(&take(&sandbox, 1)[0]).context(with_scopes(&["actor:Commit"]));

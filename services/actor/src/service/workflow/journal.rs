@@ -74,7 +74,7 @@ pub struct State {
     pub error: String,
     /// The step whose error the function has thrown, if any.
     pub failed_step: String,
-    /// The revision of the class that made the last replay.
+    /// The revision of the workflow's code that was used for the last replay.
     pub code: String,
     pub created: Time,
     pub updated: Time,
@@ -82,7 +82,8 @@ pub struct State {
     pub keep_seconds: Option<u32>,
     /// The signals that no wait has used yet, oldest first.
     pub signals: Vec<(String, Json)>,
-    /// The [`StoredStep::order`] of the last step that has finished, and of the last that a replay has seen.
+    /// `finished` is the [`StoredStep::order`] of the last step that has finished. `replayed` is the value that
+    /// `finished` had at the last replay.
     pub finished: u32,
     pub replayed: Option<u32>,
     /// How many attempts have been started.
@@ -100,7 +101,8 @@ pub struct StoredStep {
     pub status: StepStatus,
     /// How many steps the run had before this one.
     pub position: u32,
-    /// Its place among the finished steps, starting at 1. A replay hands out results in this order.
+    /// The step's place in the order of finishing, starting at 1. A replay gives the results to the workflow function
+    /// in this order.
     pub order: u32,
     /// The `order` of the last result that the workflow function had received when it requested this step.
     pub after: u32,
@@ -237,7 +239,7 @@ impl Journal {
         self.state.status == Status::Running
     }
 
-    /// Returns how many attempts have not reported yet.
+    /// Returns how many step attempts are running, which means that they have not reported a result yet.
     pub fn in_flight(&self) -> usize {
         self.steps.values().filter(|step| step.status == StepStatus::Running).count()
     }

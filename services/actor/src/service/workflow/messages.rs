@@ -22,8 +22,8 @@ pub const RETRIES_MAX: u32 = 20;
 const BACKOFF_SECONDS_MAX: f64 = 3600.0;
 /// A step fails after this many attempts whose replay did not reach it. One such miss is normal after a deploy.
 const MISSES_MAX: u32 = 10;
-/// Refusals are counted for at most this many calls of a step. Any further calls keep their request ids after a
-/// refusal.
+/// A refused service call gets a new request id in the step's next attempt. This is tracked for at most this many calls
+/// of a step, and any further calls keep their request ids.
 pub const REFUSALS_MAX: usize = 50;
 
 /// The arguments of any message.
@@ -75,7 +75,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
         }
         return Ok(method == START);
     };
-    // The clock of this node may be behind that of the timer or of the last turn.
+    // This node's clock may be behind the timer's due time or the run's last update, and time must not go backwards.
     let now = context.now.max(journal.state.updated).max(args.due);
     match method {
         START => return Ok(false),
@@ -120,7 +120,7 @@ impl Journal {
         let is_awaited = self.next_wait(&signal.0).is_some() && signals.iter().all(|(name, _)| *name != signal.0);
         if is_full && !is_awaited {
             let kib = SIGNALS_BYTES_MAX >> 10;
-            return Err(TOO_MANY_SIGNALS.because(format!("unused signals are limited to {SIGNALS_MAX} and {kib} KiB")));
+            return Err(TOO_MANY_SIGNALS.because(format!("too many unused signals (max {SIGNALS_MAX} or {kib} KiB)")));
         }
         if is_awaited {
             self.end_wait(signal);
@@ -130,8 +130,8 @@ impl Journal {
         Ok(())
     }
 
-    /// Returns the key of the wait that receives a signal. Later waits take precedence, because an earlier wait that is
-    /// still open has usually lost a `Promise.race`.
+    /// Returns the key of the `waitFor` step that receives a signal. Later waits take precedence, because an earlier
+    /// wait that is still open has usually lost a `Promise.race`.
     fn next_wait(&self, signal: &str) -> Option<String> {
         let is_open = |step: &StoredStep| step.kind == Kind::Signal && step.order == 0 && step.signal == signal;
         let waits = self.steps.iter().filter(|(_, step)| is_open(step));
@@ -160,8 +160,8 @@ impl Journal {
         true
     }
 
-    /// Ends the sleeps, waits and retry delays that are due at `time`, for which the timer was set. With the current
-    /// time instead, a wait could time out although its signal is already in the inbox.
+    /// Ends the sleeps, waits and retry delays that are due at `time`, which is the time for which the timer was set.
+    /// If the current time were used, a wait could time out although its signal is already in the inbox.
     fn pass_time(&mut self, time: Time) {
         if !self.is_running() {
             return;
@@ -260,7 +260,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_result_or_a_signal_fails_its_step_when_the_run_has_no_room_for_it() {
+    fn a_step_fails_if_its_result_or_signal_would_exceed_the_size_limit_of_the_run() {
         let text = |bytes: usize| Json(json!("x".repeat(bytes - 2)));
         let steps = [
             StoredStep { result: text((2 << 20) - 100), order: 1, ..Default::default() },

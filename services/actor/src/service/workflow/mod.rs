@@ -23,7 +23,7 @@ use journal::{Journal, STEPS_MAX};
 use sdk::prelude::*;
 use serde_json::json;
 
-/// The entrypoint that makes the prelude run a script's workflows.
+/// The entrypoint that tells the engine's JavaScript prelude to run a script's workflows.
 pub const ENTRYPOINT: &str = "commons:workflow";
 
 static BY_START: Index<Run, String> =
@@ -82,7 +82,8 @@ pub fn list() -> Listing<RunsRequest, Run> {
     Listing::of(&RUN, item).by(&BY_START).prefix(|req| &req.prefix).backwards()
 }
 
-/// Stores the part of a turn that ordinary actors do not have. The caller must save the record.
+/// Stores what only workflow runs commit: the run's summary and the jobs for new step attempts. The caller must save
+/// the record.
 pub fn commit(tx: &mut Tx, record: &mut Record, changes: RunChanges) -> Result<()> {
     let Some(summary) = changes.summary else {
         // The turn has deleted the run's rows and timer. A record without a state is deleted once its inbox is empty.

@@ -12,12 +12,12 @@ use serde_json::{Value, json};
 use service_support_guest::code::digest;
 use std::time::Duration;
 
-/// The longest name of a step, with the number that tells repeated sleeps and waits apart.
+/// The maximum length of a step's name, including the number that is appended to distinguish repeated sleeps and waits.
 const NAME_BYTES_MAX: usize = 136;
 const WAIT_MAX: Duration = Duration::from_secs(3650 * 86_400);
 const KEEP_SECONDS_MAX: u32 = 365 * 86_400;
 
-/// Where a replay has stopped.
+/// The result of a replay: the steps that the workflow function waits for, and how it ended, if it did.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Replayed {
@@ -27,7 +27,7 @@ pub struct Replayed {
     pub keep_seconds: Option<u32>,
 }
 
-/// A step, a sleep or a wait as the function asks for it.
+/// A step, a sleep or a wait that the workflow function has requested.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Wanted {
@@ -148,7 +148,8 @@ impl Wanted {
 pub const WOULD_REPEAT: &str = "an earlier attempt may have had an effect, which another attempt would repeat";
 
 impl StoredStep {
-    /// Returns the next attempt, or fails the step if that could repeat an effect.
+    /// Returns the request for the step's next attempt. If another attempt could repeat an effect, it fails the step
+    /// and returns `None`.
     fn begin(&mut self, state: &mut State, entity: &str) -> Option<RunStepRequest> {
         if self.is_too_old(state.updated) || self.policy.once && self.failures > 0 {
             self.fail(state, StepError::unknown(WOULD_REPEAT));

@@ -113,7 +113,7 @@ async fn execute(
     let mut report: Report = match ran.result {
         Ok(response) => script::parse(&response).unwrap_or_else(|why| failed(StepError::unstored(why))),
         Err(error) if error.outcome == wire::Outcome::NotRun => return Err(error),
-        // Other guests are using the engine's memory, so the job repeats this attempt, as it would after losing its
+        // Other scripts are using the engine's memory, so the job repeats this attempt, as it would after losing its
         // node.
         Err(error) if !step.policy.once && error.detail.starts_with(MEMORY_IN_USE) => return Err(error),
         // The next replay gets the same error, which then fails the run.

@@ -1,4 +1,5 @@
-//! Runs one turn of a run. Like any turn it has no effect until it is committed (P33).
+//! Runs one turn (a batch of messages) of a workflow run. Like any actor's turn, it has no effect until it is committed
+//! (P33).
 
 use super::journal::{Journal, Status, word};
 use super::messages::{self, ALARM, Args, TurnContext};
@@ -12,9 +13,10 @@ use serde_json::{Value, json};
 use service_support_guest::engine::{Failure, Report};
 use std::time::Duration;
 
-/// The most replays in one turn. Each signal that arrived before its wait needs another replay.
+/// The most replays in one turn. Each signal that arrived before the workflow called `waitFor` needs another replay.
 const REPLAYS_MAX: usize = 16;
-/// A run fails when this many replays in a row have crashed or timed out. Fewer failures may be caused by a busy node.
+/// A run fails when this many replays in a row have crashed or timed out. The first failures are tolerated, because a
+/// busy node can cause them.
 const CRASHES_MAX: u32 = 3;
 const AFTER_CRASH: Duration = Duration::from_secs(1);
 
@@ -100,8 +102,8 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
     Ok(Progress { again: Some(journal.state.updated), ..progress })
 }
 
-/// Returns `None` if the replay crashed or timed out and should be retried. An error means that it could not be
-/// started.
+/// Replays the workflow function once. Returns `None` if the replay crashed or timed out and should be retried. An
+/// error means that the replay could not be started.
 async fn replay(
     cx: &Cx,
     loaded: Option<&Loaded>,

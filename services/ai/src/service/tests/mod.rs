@@ -44,7 +44,7 @@ fn examples_match_the_actual_replies() {
 }
 
 #[test]
-fn nothing_goes_to_openai_without_a_key_and_its_key_goes_nowhere_else() {
+fn openai_is_called_only_with_an_api_key_which_is_never_sent_to_another_server() {
     let on = recorded();
     on.unconfigure("ai.api");
     let error = on.call(chat()).unwrap_err();

@@ -1,4 +1,5 @@
-//! Tests of how other servers' refusals and failures are handled. The refusals follow the servers' bug trackers.
+//! Tests of how refusals and failures of model servers other than OpenAI's are handled. The refusals are modelled on
+//! reports in those servers' bug trackers.
 
 use super::*;
 use sdk::provider::PROVIDER_LIMITED;
@@ -52,7 +53,7 @@ fn lm_studio_gets_a_schema_and_mistral_no_stream_options() {
 }
 
 #[test]
-fn a_refusal_is_passed_on_without_keys() {
+fn the_servers_error_message_is_passed_on_with_api_keys_removed() {
     for (status, body, said) in [
         (400, r#"{"error":{"message":"No tools for key=0123456789abcdef here"}}"#, "No tools for [removed] here"),
         (400, r#"[{"error":{"message":"Bad key 0123456789…\nfor sk-other"}}]"#, "Bad key [removed] for [removed]"),
@@ -86,7 +87,7 @@ fn a_request_that_may_have_run_is_sent_once_and_its_error_is_final() {
 }
 
 #[test]
-fn a_rate_limit_pauses_only_its_model() {
+fn a_429_pauses_requests_only_for_the_model_that_returned_it() {
     let on = refusing(&[("large", 429, "")], HELLO);
     for _ in 0..2 {
         assert!(on.call(chat().model("large".into())).unwrap_err().is(&PROVIDER_LIMITED));
