@@ -1,5 +1,5 @@
-//! HTTP proxies. Every connection through one is a `CONNECT` tunnel, also for plain HTTP, because only a tunnel can name
-//! the checked address while the request still names the host.
+//! HTTP proxies. Every connection through a proxy is a `CONNECT` tunnel, even for plain HTTP. Only a tunnel lets the
+//! client choose the IP address that it has checked while the request still carries the host name.
 
 use crate::stream::Stream;
 use base64::prelude::{BASE64_STANDARD, Engine};

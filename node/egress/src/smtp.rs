@@ -1,7 +1,7 @@
 //! The SMTP client behind the `email` service. It opens one connection for each mail.
 //!
-//! lettre speaks the protocol, and [`Client`] connects and encrypts, so SMTP follows the same switches, proxy and
-//! trusted roots as HTTP.
+//! The `lettre` crate implements the protocol, and [`Client`] connects and encrypts. SMTP therefore uses the same
+//! outbound restrictions, proxy and trusted root certificates as HTTP.
 
 use crate::{Client, Stream};
 use futures::future::BoxFuture;
@@ -24,7 +24,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::timeout;
 use wire::Outcome;
 
-/// The time for everything before the content of the mail.
+/// The time limit for all steps that come before sending the content of the mail.
 const PREPARE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time limit for sending the content and receiving its confirmation. It is long, because a timeout here leaves the
 /// outcome unknown.
@@ -113,7 +113,7 @@ async fn log_in(connection: &mut AsyncSmtpConnection, server: &Server) -> Result
     }
 }
 
-/// Names the sender and the recipients, and asks to send the content.
+/// Sends the SMTP commands that precede the content: `MAIL FROM`, `RCPT TO` for each recipient, and `DATA`.
 async fn announce(connection: &mut AsyncSmtpConnection, mail: &Envelope) -> Result<(), Failure> {
     let parse = |address: &str| address.parse::<Address>().map_err(|_| BAD_FETCH.refuse("an address is malformed"));
     let sender = commands::Mail::new(Some(parse(&mail.from)?), vec![]);

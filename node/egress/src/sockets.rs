@@ -44,8 +44,8 @@ impl Sockets for Client {
 }
 
 impl Client {
-    /// Returns the first address that passed the guard. A connectionless protocol cannot test which of several
-    /// addresses works.
+    /// Returns the first of the target's addresses that the node is allowed to call. A connectionless protocol cannot
+    /// test which of several addresses works.
     async fn one_address(&self, target: &Target) -> Result<(SocketAddr, Permit)> {
         let permit = self.admit(Some(&target.account), server(target)).await?;
         let addresses = self.addresses(server(target)).await.map_err(|error| explain(&target.host, error))?;

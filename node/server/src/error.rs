@@ -18,18 +18,18 @@ pub enum StartError {
     Folder(#[from] DataDirError),
     #[error("{0}")]
     State(#[from] storage::state::rocks::OpenError),
-    #[error("the log directory {}: {error}", folder.display())]
+    #[error("cannot open the log directory {}: {error}", folder.display())]
     LogFolder { folder: PathBuf, error: std::io::Error },
     #[error("{0}")]
     Assembly(#[from] AssemblyError),
     #[error(
-        "cannot listen on {0} ({1}): is another node or program there? Give this one other addresses with --http and --listen"
+        "cannot listen on {0} ({1}). If the port is in use, choose other addresses with --http and --listen"
     )]
     Listen(SocketAddr, std::io::Error),
     #[error("dev mode answers without a token, so it listens on loopback only, and {0} is not a loopback address")]
     NotLoopback(SocketAddr),
     #[error(
-        "--listen {0} is every address of this machine: use --advertise HOST:PORT to name the one at which other nodes reach it"
+        "--listen {0} is a wildcard address: use --advertise HOST:PORT to tell other nodes how to reach this node"
     )]
     Unreachable(SocketAddr),
     #[error("{} is not a node's data directory yet, so there is nothing to repair", .0.display())]
@@ -40,14 +40,15 @@ pub enum StartError {
     Trust(#[from] cluster::trust::TrustError),
     #[error("{0}")]
     Kept(#[from] CachedMetaError),
-    #[error("{} is missing: it says which cluster this node belongs to", .0.display())]
+    #[error("{} is missing: this file records which cluster the node belongs to", .0.display())]
     KeptLost(PathBuf),
     #[error("{0}")]
     Joining(#[from] join::Refused),
     #[error("{0}")]
     List(#[from] formation::ListError),
     #[error(
-        "{node} runs at {elsewhere} right now: this data directory is a copy of that node's. Delete the copy, and join with an empty directory as a new node"
+        "{node} is already running at {elsewhere}, so this data directory is a copy of that node's. Delete the copy, \
+         and join with an empty directory as a new node"
     )]
     Twin { node: NodeId, elsewhere: String },
     #[error("{0}")]

@@ -119,7 +119,7 @@ async fn a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data() -> Result<(
         all_there(&cluster, 0).await.with_context(|| name.clone())?;
         // A node that starts successfully may still have the damage. Either a read finds it now, or it is in data that
         // is never read.
-        let met = |cluster: &Cluster| cluster.nodes[VICTIM].said().contains("a read met damage");
+        let met = |cluster: &Cluster| cluster.nodes[VICTIM].said().contains("a read found damaged data");
         all_there(&cluster, VICTIM).await.or_else(|why| if met(&cluster) { Ok(()) } else { Err(why) })?;
         if met(&cluster) {
             cluster.nodes[VICTIM].ended(SOON).await?;
@@ -165,10 +165,10 @@ async fn a_running_node_reads_a_damaged(extension: &str) -> Result<()> {
     // Every read is answered, including the one that finds the damage. That read makes the node exit.
     let met = wait::until("a read to meet the damage", SOON, || async {
         let said = cluster.nodes[VICTIM].said();
-        if !said.contains("a read met damage") {
+        if !said.contains("a read found damaged data") {
             all_there(&cluster, VICTIM).await.or_else(|why| {
                 let said = cluster.nodes[VICTIM].said();
-                if said.contains("a read met damage") { Ok(()) } else { Err(why) }
+                if said.contains("a read found damaged data") { Ok(()) } else { Err(why) }
             })?;
             return Ok(None);
         }

@@ -92,7 +92,7 @@ async fn a_proxy_that_has_worked_is_not_bypassed() {
 }
 
 #[tokio::test]
-async fn an_object_may_be_larger_than_a_services_response_and_a_failed_read_is_retried() {
+async fn a_backup_download_is_retried_and_may_exceed_the_usual_response_size_limit() {
     let (large, has_failed) = ("x".repeat(9 << 20), AtomicBool::new(false));
     let response = ok(&large);
     let server = Server::start(move |_| match has_failed.swap(true, Ordering::SeqCst) {

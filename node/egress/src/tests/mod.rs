@@ -152,7 +152,7 @@ async fn dns_rebinding_cannot_change_the_address_after_it_was_checked() {
 }
 
 #[tokio::test]
-async fn redirects_are_followed_three_times() {
+async fn at_most_three_redirects_are_followed() {
     let server = Server::start(|request| {
         let path = request.split(' ').nth(1).unwrap_or_default();
         match path {

@@ -127,7 +127,7 @@ async fn only_connections_to_the_operators_servers_are_reused() {
 }
 
 #[tokio::test]
-async fn a_request_with_an_effect_is_never_sent_twice() {
+async fn a_get_is_resent_after_a_closed_connection_but_a_post_is_not() {
     // The server closes the connection instead of answering its second request.
     let closing = || async {
         let count = std::sync::atomic::AtomicUsize::new(0);
@@ -146,7 +146,7 @@ async fn a_request_with_an_effect_is_never_sent_twice() {
 }
 
 #[tokio::test]
-async fn a_busy_operator_server_delays_neither_other_ports_nor_callers_requests() {
+async fn reaching_the_call_limit_of_an_operators_server_does_not_block_calls_to_another_port() {
     let slow = Server::start(|_| ("HTTP/1.1 200 OK\r\n\r\n".into(), Behind::Waits)).await;
     let other = Server::start(|_| (ok(""), Behind::Waits)).await;
     let (node, mut held) = (Node::new(Reach::Private), vec![]);

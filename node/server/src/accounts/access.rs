@@ -30,7 +30,7 @@ pub struct Access {
     account: Arc<str>,
     /// Whether callers on loopback need no token, as in dev mode.
     keyless: bool,
-    /// Logs the first made-up token that dev mode ignores.
+    /// Ensures that dev mode warns only once about ignoring a token that is not a Commons token.
     ignored_token_logged: Once,
     /// The origins whose pages may read responses. Empty means all.
     allowed_origins: Vec<String>,
@@ -66,12 +66,13 @@ impl Access {
         Access { keyless: true, ..Access::with_token(token, account) }
     }
 
-    /// Also accepts the tokens in the registry, which is reached through `inside`.
+    /// Also accepts the tokens of accounts, which are looked up by calling the `account` service through `inside`.
     pub fn with_accounts(self, inside: Arc<dyn Dispatch>) -> Access {
         Access { tenants: Some(Tenants::new(inside, None)), ..self }
     }
 
-    /// Like [`Access::with_accounts`], and also reads which tokens are strict once `status` reports format 4.
+    /// Like [`Access::with_accounts`]. Once `status` reports format 4, it also reads which tokens are in strict mode,
+    /// in which unknown request fields are refused.
     pub(crate) fn with_registry(self, inside: Arc<dyn Dispatch>, status: Arc<dyn Status>) -> Access {
         Access { tenants: Some(Tenants::new(inside, Some(status))), ..self }
     }
@@ -120,7 +121,8 @@ impl Access {
     /// from this machine. Every invalid token gets the same 401. Returns 503 if the registry cannot be read.
     pub async fn check(&self, key: Option<&str>, from_loopback: bool) -> Result<Caller, Error> {
         let root = |keyless| Ok(Caller::new(Proof::Root { account: self.account.clone(), keyless }));
-        // Clients that require a token send an empty or made-up one, which counts as no token.
+        // Some client libraries insist on a token, so their users pass an empty or made-up one. That counts as no
+        // token.
         let Some(key) = key.filter(|key| secret::is_commons_token(key)) else {
             if !(self.keyless && from_loopback) {
                 return Err(unauthorized());

@@ -26,8 +26,8 @@ pub struct Caller(pub(super) Proof, Option<IpAddr>);
 
 #[derive(Clone)]
 pub(super) enum Proof {
-    /// A caller with the cluster token, or without a token in dev mode. It needs no registry row, so that operators can
-    /// access an unhealthy cluster.
+    /// A caller with the cluster token, or without a token in dev mode. It is authenticated without reading any stored
+    /// account, so that operators can access an unhealthy cluster.
     Root {
         account: Arc<str>,
         keyless: bool,
@@ -101,7 +101,7 @@ impl Caller {
         matches!(self.0, Proof::EndUser { .. })
     }
 
-    /// Returns the caller as a service's end-user function sees it.
+    /// Returns the caller's identity in the form that is passed to a service's functions for end users.
     pub(crate) fn end_user(&self) -> Arc<EndUser> {
         match &self.0 {
             Proof::EndUser { user, .. } => user.user(),
@@ -172,7 +172,8 @@ impl Caller {
     }
 
     /// Admits a call, waiting until the account's quotas allow it. The cluster token is subject only to the node's
-    /// limits. `runs_as` is the kind of the function that will run, which for an end user is not the endpoint's own.
+    /// limits. `runs_as` is the kind of the function that will run. It can differ from the endpoint's kind, because a
+    /// separate function serves end users.
     pub(crate) async fn admit(&self, call: &Call, runs_as: Kind) -> Result<Option<Share>, Error> {
         let Some(tenant) = self.tenant() else { return Ok(None) };
         let mut open = None;

@@ -23,7 +23,7 @@ fn entity<R>(_: &R) -> String {
     "_certificates".into()
 }
 
-/// A later attempt has begun.
+/// The attempt to get a certificate was replaced by a later attempt.
 pub const SUPERSEDED: Reason = Reason::conflict("superseded");
 
 /// The certificates by host name. A row is kept after its domain is removed, so that adding the domain again does not
@@ -40,10 +40,10 @@ const HOUR: Duration = Duration::from_hours(1);
 const DAY: Duration = Duration::from_hours(24);
 /// The seconds to wait after consecutive failures. Let's Encrypt allows five failed validations of a name in an hour.
 const WAITS_S: [u64; 7] = [10, 60, 300, 1200, 3600, 3 * 3600, 6 * 3600];
-/// The limit on new orders of all accounts together. Let's Encrypt allows 300 orders in three hours, and the rest of
-/// those is left for renewals and for the cluster's own names.
+/// The limit on new orders of all accounts together. Let's Encrypt allows 300 orders in three hours. The remaining 100
+/// are left for renewals and for the cluster's own host names.
 const ALL_ACCOUNTS: (u64, Duration) = (200, Duration::from_hours(3));
-/// The label under which the account key is encrypted. The other keys use their host name.
+/// The label under which the ACME account's key is encrypted. A certificate's key uses its host name as the label.
 const ACCOUNT_LABEL: &str = "acme account";
 
 #[derive(Default, Serialize, Deserialize)]
@@ -59,7 +59,7 @@ struct Stored {
 
 #[derive(Default, Serialize, Deserialize)]
 struct Order {
-    /// Whether it is for one of the cluster's own names.
+    /// Whether the order is for one of the cluster's own host names, and not for an account's domain.
     is_own: bool,
     /// The encrypted key of the new certificate.
     key: Bytes,
@@ -85,7 +85,7 @@ api_types! {
         pub issuer: String,
         pub expires: Time,
         pub renew_at: Time,
-        /// The directory URL that the last attempt used, and when it began.
+        /// The ACME directory URL that the last attempt used. `tried` is when that attempt began.
         pub authority: String,
         pub tried: Time,
         pub retry_at: Time,
@@ -93,7 +93,7 @@ api_types! {
         pub error: String,
     }
 
-    /// Reads a page of summaries.
+    /// Reads a page of certificate summaries.
     pub struct ListCertificatesRequest {
         /// The revision that the node has. If it is the current one, the page is empty.
         pub revision: Option<u64>,
@@ -118,7 +118,7 @@ api_types! {
         pub key: Bytes,
     }
 
-    /// Reads the challenge of a name's order.
+    /// Reads the answer to the ACME challenge of a host name's current order.
     pub struct ReadChallengeRequest {
         pub name: String,
     }
@@ -128,7 +128,7 @@ api_types! {
         pub key_authorization: String,
     }
 
-    /// Begins an attempt if one is due.
+    /// Begins an attempt to get a certificate for a host name, if an attempt is due.
     pub struct BeginAttemptRequest {
         pub name: String,
         /// The account that has the domain. It is empty for the cluster's own names, whose orders are not limited.
@@ -138,7 +138,7 @@ api_types! {
         pub orders_per_day: u64,
         /// The directory URL of the authority.
         pub authority: String,
-        /// New keys, which are used only where none is stored.
+        /// New private keys for the ACME account and for the certificate. Each is used only if none is stored yet.
         pub account_key: Bytes,
         pub key: Bytes,
     }
@@ -251,9 +251,10 @@ fn begin(tx: &mut Tx, req: BeginAttemptRequest) -> Result<BeginAttemptResponse> 
     write(tx, &stored).map(|_| BeginAttemptResponse { attempt: Some(attempt) })
 }
 
-/// Returns the budgets that a new order counts against. Renewals have their own, so that failing orders cannot stop them.
+/// Returns the budgets that a new order counts against. Renewals have a separate budget, so that failing orders for new
+/// certificates cannot block them.
 fn budgets(req: &BeginAttemptRequest, is_renewal: bool) -> Vec<Budget> {
-    let exceeded = "the account has used up its orders for today, which tls.orders_per_day sets";
+    let exceeded = "the account has reached its daily limit of certificate orders (tls.orders_per_day)";
     let own = |kind: &str| Budget {
         key: format!("{kind} {}", req.account),
         limit: req.orders_per_day,
@@ -270,7 +271,8 @@ fn budgets(req: &BeginAttemptRequest, is_renewal: bool) -> Vec<Budget> {
     }
 }
 
-/// Counts one order in every budget. If one is used up, it counts nothing, and returns why and until when.
+/// Counts one order in every budget. If any budget is used up, nothing is counted, and the function returns that
+/// budget's error message and the end of its period.
 fn spend(tx: &mut Tx, budgets: &[Budget]) -> Result<Option<(&'static str, Time)>> {
     let mut counts = vec![];
     for Budget { key, limit, period, exceeded } in budgets {
@@ -297,7 +299,7 @@ fn end(tx: &mut Tx, req: EndAttemptRequest) -> Result<Saved> {
     let summary = stored.summary.error(req.error);
     if req.chain.is_empty() {
         let wait = Duration::from_secs(WAITS_S[(stored.failures as usize).min(WAITS_S.len() - 1)]);
-        // An account can end the wait by adding its domain again. An operator cannot do that for the cluster's own
+        // An account can end the wait by adding its domain again. An operator cannot do that for the cluster's own host
         // names, so their wait is capped.
         let wait = if order.is_own { wait.min(HOUR) } else { wait };
         let (summary, order) = (summary.retry_at(now.plus(wait)), req.keeps_order.then_some(order));
@@ -371,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn renewal_starts_after_two_thirds_and_a_failure_keeps_the_certificate_and_waits() {
+    fn renewal_starts_at_two_thirds_of_the_lifetime_and_backs_off_without_losing_the_certificate() {
         let (sandbox, request) = (sandbox(), request("a.test", ""));
         assert!(order(&sandbox, &request, true));
         sandbox.advance(59 * DAY);

@@ -32,7 +32,7 @@ pub(super) fn with_context(caller: &Caller, call: Call, active: Format) -> Resul
     add_context(call, caller.actor().scopes, caller.depth(), time, active)
 }
 
-/// Works like [`with_context`] for a caller with these scopes and this depth, who waits for `time`.
+/// Like [`with_context`], but takes the caller's scopes, nesting depth and remaining `time` as arguments.
 pub(crate) fn add_context(
     call: Call,
     scopes: Vec<String>,
@@ -42,8 +42,8 @@ pub(crate) fn add_context(
 ) -> Result<Call, Error> {
     let keeps_results = call.endpoint.public_name() == "Call" || call.endpoint.service == "workflow";
     let invoker = match &call.request_id {
-        // The invoker is encoded as a prefix of the request id. Older nodes would treat that prefix as part of the id,
-        // and so would a deployment that stores the id.
+        // Any invoker other than `Caller` is encoded as a prefix of the request id. Older nodes would treat that prefix
+        // as part of the id, and so would a deployment that stores the id.
         _ if active < Format::V5 || !keeps_results => Invoker::Caller,
         RequestId::None => Invoker::Caller,
         RequestId::Session { .. } => Invoker::Session,

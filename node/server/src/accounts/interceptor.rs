@@ -51,9 +51,9 @@ pub fn charged_kind(endpoint: &Endpoint) -> Kind {
     if endpoint.name == VISIT { Kind::Handler } else { endpoint.kind }
 }
 
-/// Dispatches a call that has been authorised. `active` is the cluster's format. `user_entry` is the end-user function
-/// that runs in place of the endpoint's own. `key` was extracted from the call's body, so it is passed on only if the
-/// body is unchanged.
+/// Dispatches a call that has been authorised. `active` is the cluster's format. `user_entry` is the function that
+/// serves an end user in place of the endpoint's ordinary function. `key` was extracted from the call's body, so it is
+/// passed on only if the body is unchanged.
 pub async fn dispatch(
     inside: &Arc<dyn Dispatch>,
     meter: &Meter,
@@ -124,7 +124,7 @@ async fn to_registry(
     let answer = inside.call(Call { account: SYSTEM.into(), request_id, body, ..call }).await?;
     if name == "Delete" {
         let erased = storage::erase(inside, &account, deadline).await.map_err(|error| {
-            let detail = format!("the account is closed, but not all of it is erased ({}): try again", error.detail);
+            let detail = format!("the account is closed, but some of its data remains ({}): try again", error.detail);
             Error { detail, outcome: Outcome::Unknown, ..error }
         })?;
         return Ok(Answer::Reply(wire::endpoint::encode(&erased)?.into()));
@@ -144,8 +144,8 @@ pub(super) fn separate(caller: &str, id: &RequestId) -> RequestId {
 }
 
 fn check_outcome(caller: &Caller, call: &Call) -> Result<(), Error> {
-    // `_.Outcome` reveals the replies, and can fence the calls, of every endpoint of the service, so it needs access to
-    // all of them.
+    // `_.Outcome` can reveal the replies and fence the calls of every endpoint of the service, so the caller needs a
+    // scope that covers the whole service.
     let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
     scope::need(&caller.actor().scopes, &format!("{}:*", if asked.service.is_empty() { "*" } else { &asked.service }))?;
     // Limit the id's length, because a fence stores the id once for each service in each group.

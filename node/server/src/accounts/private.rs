@@ -64,7 +64,7 @@ pub struct Hashed {
     pub token: Token,
 }
 
-/// Takes a batch of calls from a quota's token bucket.
+/// Reserves a batch of calls from the token bucket of an account's rate limit.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LeaseRequest {
@@ -95,7 +95,8 @@ pub struct ErasedRequest {
     pub account: String,
 }
 
-/// A timer that fires once all calls that were in flight when an account was deleted must have ended.
+/// The timer that starts the final erasure of a deleted account. It fires late enough that all calls that were in
+/// flight at the deletion have ended.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct QuietRequest {
@@ -149,7 +150,7 @@ pub struct LogV2Request {
     pub address: String,
 }
 
-/// Stores the address from which a request to the account is about to come, for that request's audit entry.
+/// Stores the client address of a request that is about to run, so that the request's audit entry can include it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]

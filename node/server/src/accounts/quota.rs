@@ -22,7 +22,8 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout_at;
 use wire::{Endpoint, Error, Kind};
 
-/// The longest wait for a slot in the window. It is long enough to outlast an election.
+/// The longest wait for a slot in the account's [`Window`], which limits its concurrent calls. It is long enough to
+/// outlast an election.
 const WAIT: Duration = Duration::from_secs(3);
 /// The default limit on an account's calls and streams in flight. It is an eighth of the node's limit.
 const IN_FLIGHT: i64 = 2048;
@@ -55,7 +56,8 @@ impl Quotas {
 #[derive(Default)]
 struct Budget {
     in_flight: AtomicI64,
-    /// The lock is held while a batch is requested, so that one call makes the request for all waiting calls.
+    /// The calls that this node has reserved from the account's rate limit. The lock is held while the next batch is
+    /// requested, so that one call makes the request for all waiting calls.
     leased: tokio::sync::Mutex<Leased>,
 }
 
@@ -134,7 +136,7 @@ impl Share {
             let until = deadline.min(Instant::now() + WAIT).into();
             let place = Box::pin(timeout_at(until, window.sized_for(in_flight).acquire_owned())).await;
             share.window =
-                place.map_err(|_| too_many("the account calls faster than the cluster answers".into(), 100))?.ok();
+                place.map_err(|_| too_many("the account is sending calls faster than they finish".into(), 100))?.ok();
         }
         Ok(share)
     }
@@ -155,7 +157,7 @@ impl Share {
         }
     }
 
-    /// Frees the slot in the window, which a stream no longer needs once it has started.
+    /// Frees the call's slot in the account's concurrency [`Window`]. A stream no longer needs it once it has started.
     pub fn leave_window(&mut self) {
         self.window = None;
     }
@@ -251,7 +253,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_token_can_be_revoked_while_its_calls_fill_the_window() {
+    async fn a_token_can_be_revoked_while_its_calls_occupy_all_concurrency_slots() {
         let tenant = Tenants::new(Arc::new(Registry), None).find("acme").await.unwrap().unwrap();
         let (get, revoke) = (Endpoint::of::<services::cache::GetRequest>(), Endpoint::of::<RevokeTokenRequest>());
         let (account, mut held) = (Account::default(), Vec::new());

@@ -1,5 +1,6 @@
-//! The text form of a token: `cmn_ACCOUNT_`, then 40 random hex digits, then the CRC-32 of all that in 8 hex digits.
-//! A publishable token has `pub_` before the digits. The digest covers that mark, so it cannot be removed.
+//! The text form of a token: `cmn_ACCOUNT_`, then 40 random hex digits, then the CRC-32 of all that in 8 hex digits. A
+//! publishable token has `pub_` before the digits. The token's stored digest covers `pub_` too, so removing it makes
+//! the token invalid.
 //!
 //! The account name says where to look the token up. The prefix and the checksum let listeners and secret scanners
 //! recognise a token without a lookup.

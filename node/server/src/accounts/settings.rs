@@ -30,7 +30,7 @@ struct SealedValue {
 }
 
 api_types! {
-    /// Reads all values.
+    /// Reads the values of all settings.
     pub struct ReadSettingsRequest {
         /// The revision that the node already has.
         pub revision: Option<u64>,
@@ -43,7 +43,7 @@ api_types! {
         pub settings: Option<Vec<StoredSetting>>,
     }
 
-    /// One value.
+    /// The stored value of one setting.
     pub struct StoredSetting {
         pub key: String,
         pub value: String,

@@ -17,7 +17,8 @@ use wire::Error;
 /// The service name under which stored replies (P5) are measured. They count towards the quota of the whole account.
 const KEPT: &str = "~replies";
 const REST_MIN: Duration = Duration::from_secs(1);
-/// Measuring reads every row, so a node then pauses for this multiple of the time that it took.
+/// Measuring an account's size reads all of its rows. The pause after a measurement is therefore this many times as
+/// long as the measurement took.
 const REST_FACTOR: u32 = 50;
 /// The time limit of one measurement. It is much longer than that of a call, because otherwise the quota of an account
 /// with very many rows could not be enforced.

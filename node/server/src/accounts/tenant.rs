@@ -20,14 +20,15 @@ use tokio::time::{timeout, timeout_at};
 use wire::error::reasons;
 use wire::{Error, Format, Rfc3339 as Time};
 
-/// How long a snapshot is trusted.
+/// How long a node relies on its cached [`Snapshot`] of an account.
 pub const TRUSTED: Duration = Duration::from_secs(1);
 /// How long a snapshot is trusted for reads that may be stale.
 pub const TRUSTED_STALE: Duration = Duration::from_secs(60);
 /// How long a caller waits for a newer snapshot. It is long enough to outlast an election.
 pub const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 const READ_EVERY: Duration = Duration::from_millis(300);
-/// The most concurrent first reads of accounts. They are limited because unauthenticated callers cause them.
+/// The most concurrent lookups of accounts that are not cached yet. They are limited because unauthenticated callers
+/// can cause them.
 const FIRST_READS: usize = 64;
 
 /// The state of an account at one point in time.
@@ -127,7 +128,7 @@ impl Tenant {
         if latest.asked + age >= now {
             return Ok(latest);
         }
-        // Waits are rare. They are boxed, because they would otherwise enlarge the future of every call.
+        // Waiting is rare. Its future is boxed, because it would otherwise enlarge the future of every call.
         Box::pin(self.wait_for_snapshot(age, now, deadline)).await
     }
 
@@ -166,7 +167,7 @@ pub fn unverified() -> Error {
 /// All accounts that are in use on this node.
 pub struct Tenants {
     inside: Arc<dyn Dispatch>,
-    /// Reports the active format. Without it, no token is strict.
+    /// Reports the cluster's active format. If it is `None`, no token is treated as being in strict mode.
     status: Option<Arc<dyn Status>>,
     known: Mutex<BTreeMap<Arc<str>, Arc<Tenant>>>,
     first_reads: Semaphore,

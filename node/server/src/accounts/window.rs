@@ -7,7 +7,8 @@ use tokio::sync::Semaphore;
 pub(super) const SIZE_MIN: usize = 128;
 /// The largest window. A call of another account may have to wait behind this many calls.
 const SIZE_MAX: usize = 1024;
-/// The window is this fraction of the account's quota of calls in flight, so the default quota gives [`SIZE_MIN`].
+/// The window's size is the account's quota of calls in flight divided by this number. The default quota gives
+/// [`SIZE_MIN`].
 const IN_FLIGHT_PER_PLACE: i64 = 16;
 
 pub(super) struct Window {

@@ -45,7 +45,9 @@ fn without_leader(seen: &Overview) -> Vec<Finding> {
     }
     let down: BTreeSet<NodeId> = seen.meta.nodes.iter().map(|row| row.node).filter(|n| is_dead(seen, *n)).collect();
     let remedy = match down.is_empty() {
-        true => "wait for the election, or for the copy after a forced removal; if this lasts, check the network between the nodes".into(),
+        true => "wait for the election, or for the data to be copied after a forced removal; if this persists, check \
+                 the network between the nodes"
+            .into(),
         false => format!(
             "start {}, which loses no data. If that is impossible (the last writes may be lost): {}",
             list(&down),
@@ -183,7 +185,7 @@ fn old_formats(seen: &Overview) -> Vec<Finding> {
         false => vec![finding(
             WARNING,
             format!("an old binary on {} keeps the cluster at {active}", list(older.iter().map(|row| row.node))),
-            "restart them with the new binary, one at a time; until then any node can be rolled back",
+            "restart those nodes with the new binary, one at a time; until then any node can be rolled back",
         )],
     }
 }

@@ -40,7 +40,8 @@ const LEADER_WITHIN: Duration = Duration::from_secs(3);
 /// The longest that the doctor waits for the groups to list their parked messages.
 const PARKED_WITHIN: Duration = Duration::from_secs(1);
 
-/// Returns the doctor's findings about nodes, groups, messages and the clock. `services` names those of this binary.
+/// Returns the doctor's findings about nodes, groups, messages and the clock. `services` lists the services that are
+/// built into this binary.
 pub(crate) async fn examine(
     member: &Member,
     router: &dyn Dispatch,

@@ -123,13 +123,13 @@ pub enum AssemblyError {
     Meta(#[from] meta::MetaError),
     #[error("{0}")]
     Actors(#[from] actors::router::StartError),
-    #[error("the network between nodes: {0}")]
+    #[error("cannot start the network between nodes: {0}")]
     Network(std::io::Error),
-    #[error("monitoring the disk's free space: {0}")]
+    #[error("cannot monitor the disk's free space: {0}")]
     Room(std::io::Error),
-    #[error("accessing this node's copy of the cluster metadata: {0}")]
+    #[error("cannot access this node's copy of the cluster metadata: {0}")]
     Kept(std::io::Error),
-    #[error("the cluster's key: {0}")]
+    #[error("cannot use the cluster's key: {0}")]
     Key(#[from] TrustError),
     #[error("{0}")]
     Secret(#[from] FollowError),
@@ -161,7 +161,7 @@ impl Opened {
     /// Like [`Opened::new`], with the given limits on the memory of log entries.
     pub(crate) fn within(node_parts: NodeParts, limits: Settings) -> Result<Opened, AssemblyError> {
         let mut random = StdRng::from_os_rng();
-        // Check ownership first, because opening the log writes to it.
+        // Check first that the data belongs to this node, because opening the log writes to it.
         storage::replica::claim(&*node_parts.engine, node_parts.cluster, node_parts.node, node_parts.is_new)?;
         let (log, recovered) = open_log(&node_parts, random.random())?;
         report(&recovered);
@@ -351,8 +351,8 @@ impl NodeParts {
             incarnation: self.incarnation,
             formats: formats::known(),
         };
-        // Gossip learns a node's new address before meta can record it, which matters when the addresses of all nodes
-        // have changed.
+        // Prefer the address from gossip, which learns a node's new address before the meta group can record it. That
+        // matters when the addresses of all nodes have changed.
         let known = Arc::downgrade(incoming);
         let book = Arc::new(move |node: NodeId| {
             let seen = gossip.get().and_then(|gossip| gossip.seen().into_iter().find(|s| s.member.node == node));

@@ -143,7 +143,7 @@ impl Peers for PeerClient {
         if standing == SkewStatus::Unknown {
             return Some(
                 reasons::NO_LEADER
-                    .refuse("this node has not compared its clock with another's yet")
+                    .refuse("this node has not compared its clock with another node's yet")
                     .retry_after_ms(100),
             );
         }

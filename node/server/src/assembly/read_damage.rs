@@ -18,7 +18,8 @@ pub(crate) const RESTORE: &str = "restore a backup with `commons restore`, or pu
 const STOP_DELAY: Duration = Duration::from_millis(500);
 
 thread_local! {
-    /// Whether damage is tolerated on this thread. The engine reports damage on the thread that made the read.
+    /// Whether a read on this thread may find damage without stopping the node. The engine reports damage on the thread
+    /// that made the read.
     static IS_TOLERATED: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -44,7 +45,10 @@ pub fn watch(engine: &dyn Engine, meta: watch::Receiver<Arc<Meta>>, on_fatal: On
         if IS_TOLERATED.get() || met.swap(true, Ordering::Relaxed) {
             return;
         }
-        tracing::error!(%error, "a read met damage, so this node is stopping, and its next start copies the data from other nodes");
+        tracing::error!(
+            %error,
+            "a read found damaged data, so this node is stopping; at its next start it copies the data from other nodes"
+        );
         let (on_fatal, fatal) = (on_fatal.clone(), Fatal::State(error.clone()));
         let end = move || {
             // tidy: sleep because this node is still forwarding the calls that found the damage to other nodes

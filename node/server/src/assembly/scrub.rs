@@ -68,7 +68,7 @@ impl Scrubber {
 
 impl Drop for Scrubber {
     fn drop(&mut self) {
-        // Both fail only if the thread has panicked, which the panic hook has reported.
+        // Sending and joining fail only if the thread has panicked, which the panic hook has reported.
         let _ = self.stop.send(());
         let _ = self.thread.take().map(JoinHandle::join);
     }

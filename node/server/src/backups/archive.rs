@@ -14,10 +14,11 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use wire::{Format, Rfc3339};
 
-/// The setting of the log archive.
+/// The setting that controls how often the log archive writes a restore point.
 pub static ARCHIVE_EVERY: Setting = Setting::duration(
     "backup.archive_every",
-    "The time between the restore points that are archived beside scheduled backups, at most 1m. 0 turns the log archive off.",
+    "The time between the log archive's restore points, at most 1m. They are stored with the scheduled backups. \
+     0 turns the log archive off.",
 )
 .default("10s")
 .validated(|every| match parse_duration(every) {
@@ -122,7 +123,8 @@ impl Archive {
         }
     }
 
-    /// Waits a moment for the archive to begin, so that the backup that follows can be its base.
+    /// Waits briefly for the archive's first restore point, so that the next backup can serve as the base from which
+    /// the archived log is replayed.
     pub(super) async fn begun(&self, location: &str) {
         if self.target().is_some() {
             let mut begun = self.begun.subscribe();
@@ -148,8 +150,8 @@ impl Archive {
         }
     }
 
-    /// Returns the age of the newest restore point, if archiving is on. Writes of that period would be lost if all
-    /// nodes were lost. Without any restore point, it returns how long archiving has been on.
+    /// Returns the age of the newest restore point, if archiving is on. The writes since that point would be lost if
+    /// all nodes were lost. Without any restore point, it returns how long archiving has been on.
     pub(super) fn point_age(&self) -> Option<Duration> {
         let on_since_ns = self.state().on_since_ns?;
         Some(age(self.agent.archive_report().restorable_ns.unwrap_or(on_since_ns), SystemEnv.wall_ns()))
@@ -168,7 +170,7 @@ fn finding(report: Report, behind: Duration, every: Duration, now_ns: i64) -> Op
     let late = format!("the log archive is {} seconds behind", behind.as_secs());
     match (report.problem, report.gap) {
         (Some(problem), _) if is_late => {
-            Some((format!("{late}: {problem}"), "remove that cause; the archive then continues by itself"))
+            Some((format!("{late}: {problem}"), "fix this error; the archive then continues by itself"))
         }
         (_, Some(Gap { from_ns, to_ns: None, why })) => Some((
             format!("the log archive has a gap since {}, because {why}", Rfc3339(from_ns)),
@@ -192,7 +194,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_doctor_reports_a_late_archive_and_a_gap_for_a_day() {
+    fn the_doctor_reports_a_late_log_archive_and_any_gap_that_ended_within_the_last_day() {
         const SECOND: i64 = 1_000_000_000;
         let what = |report: &Report, behind, now| {
             let found = finding(report.clone(), Duration::from_secs(behind), Duration::from_secs(10), now * SECOND);

@@ -34,7 +34,7 @@ impl Backups {
             && health::has_lost(&*store, &self.cluster.to_string(), last, SystemEnv.wall_ns()).await?
         {
             let (name, node) = (&last.name, last.node);
-            return Err(Error::Store(format!("this node does not find {name} in {location}, where {node} wrote it")));
+            return Err(Error::Store(format!("this node cannot find {name} in {location}, where {node} wrote it")));
         }
         let path = format!("{FOLDER}/{:016x}", rand::random::<u64>());
         let content = Bytes::from_static(b"This file of `commons config check backup` can be deleted.\n");

@@ -44,10 +44,10 @@ fn finding(
 ) -> Option<(String, &'static str)> {
     if paused {
         let what = "the cluster was restored from a backup, and its timers, jobs and outbound calls are paused";
-        return Some((what.into(), "commons resume, unless this cluster is a drill"));
+        return Some((what.into(), "run commons resume, unless this cluster is only a test restore"));
     }
     let (limit, remedy) = match every {
-        Some(every) => (every.saturating_mul(2).max(HOUR / 12), "commons config check backup, and commons logs"),
+        Some(every) => (every.saturating_mul(2).max(HOUR / 12), "run commons config check backup; see commons logs"),
         None => (AGE_MAX, "commons backup create --to DIR, or set a schedule with commons config set backup.to"),
     };
     let what = match age {
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_backup_is_old_after_a_day_or_two_intervals() {
+    fn a_backup_is_overdue_after_two_scheduled_intervals_or_after_a_day_without_a_schedule() {
         let hours = |count: Option<u32>| count.map(|count| count * HOUR);
         let what =
             |age, every, uptime: u32| finding(false, hours(age), hours(every), uptime * HOUR).map(|found| found.0);

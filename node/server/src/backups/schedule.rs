@@ -31,10 +31,11 @@ static EVERY: Setting =
     Setting::duration("backup.every", "The time between scheduled backups. 0 turns the schedule off.").default("1d");
 static AT: Setting = Setting::text(
     "backup.at",
-    "The time of day in UTC, such as 03:30, from which the intervals of backup.every are counted. Without it they count from the last backup.",
+    "The time of day in UTC, such as 03:30, from which the intervals of backup.every are counted. If unset, they \
+     are counted from the last backup.",
 )
 .validated(|at| time_of_day(at).map(drop).ok_or_else(|| "expected a time of day in UTC, such as 03:30".into()));
-static KEEP: Setting = Setting::number("backup.keep", "How many of this cluster's backups stay after a scheduled one.")
+static KEEP: Setting = Setting::number("backup.keep", "How many of this cluster's backups scheduled pruning keeps.")
     .default("14")
     .validated(|keep| if keep == "0" { Err("at least one backup must be kept".into()) } else { Ok(()) });
 static ENDPOINT: Setting = Setting::url("backup.s3_endpoint", "The URL of the S3 server, if it is not Amazon's.");
@@ -48,7 +49,7 @@ pub static SETTINGS: [&Setting; 9] =
     [&TO, &EVERY, &AT, &KEEP, &ARCHIVE_EVERY, &ENDPOINT, &REGION, &ACCESS_KEY_ID, &SECRET_ACCESS_KEY];
 
 const TICK: Duration = Duration::from_secs(1);
-/// The longest wait after a failure. It doubles from [`TICK`].
+/// The longest wait before a failed backup is retried. The wait starts at [`TICK`] and doubles with each failure.
 const RETRY_MAX: Duration = Duration::from_secs(300);
 /// How often the leader checks that a directory still holds the last backup. A disk can be unmounted at any time.
 const LOOK_AT_DIRECTORY: Duration = Duration::from_secs(5);

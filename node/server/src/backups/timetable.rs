@@ -6,7 +6,8 @@ use std::time::Duration;
 #[derive(Clone, Copy)]
 pub(super) struct Timetable {
     pub every: Duration,
-    /// The time of day in UTC from which the intervals are counted. Without it they count from the last backup.
+    /// The time of day in UTC from which the intervals are counted. If it is `None`, they are counted from the last
+    /// backup.
     pub at: Option<Duration>,
 }
 

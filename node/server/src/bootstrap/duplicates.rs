@@ -58,8 +58,8 @@ pub async fn watch(data: PathBuf, gossip: Arc<OnceLock<Gossip>>) {
         if let Some(twin) = gossip.get().and_then(Gossip::duplicate) {
             let (folder, elsewhere) = (data.display(), twin.listen);
             tracing::error!(
-                "this node also runs at {elsewhere}: {folder} is a copy of that data directory, or the other way \
-                 round. This process stops; delete the copy, and join with an empty directory as a new node"
+                "this node also runs at {elsewhere}, so either {folder} or that process's data directory is a copy. \
+                 This process is stopping; delete the copy, and join with an empty directory as a new node"
             );
             std::process::exit(1);
         }

@@ -3,12 +3,12 @@
 use std::sync::OnceLock;
 use wire::Formats;
 
-/// A variable for upgrade tests only. It imitates the binary of another release by overriding the known formats, as in
-/// `2-3`.
+/// An environment variable for upgrade tests only. It makes this binary imitate another release by overriding the range
+/// of formats that it knows, with a value such as `2-3`.
 const PLAYED: &str = "COMMONS_FORMATS";
 
-/// Returns the formats that this process announces to peers and to the meta group, and checks its data directory
-/// against.
+/// Returns the formats that this process supports. It announces them to peers and to the meta group, and checks that
+/// its data directory has one of them.
 pub fn known() -> Formats {
     static KNOWN: OnceLock<Formats> = OnceLock::new();
     *KNOWN.get_or_init(|| {

@@ -20,7 +20,8 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// If every address reports a different secret or format for this long, this node's own secret or format is assumed to
 /// be wrong.
 const REJECTED_FOR: Duration = Duration::from_secs(2);
-/// Nodes that are started together wait for each other, so a shorter wait is logged as information and not as a warning.
+/// A wait shorter than this is logged as information and not as a warning, because it is normal for nodes that start
+/// together to wait for each other.
 const USUAL_WAIT: Duration = Duration::from_secs(20);
 const SAY_FIRST: Duration = Duration::from_secs(1);
 const SAY_EVERY: Duration = Duration::from_secs(5);
@@ -70,12 +71,12 @@ pub struct Joiner<'a> {
 impl<'a> Joiner<'a> {
     pub fn new(seeds: &'a [String], keyring: &'a Keyring) -> Joiner<'a> {
         let started = Instant::now();
-        // A node that was started at the same time answers soon.
+        // Delay the first log message, because a node that was started at the same time will answer soon.
         Joiner { seeds, keyring, addresses: seeds.to_vec(), started, say_at: started + SAY_FIRST }
     }
 
-    /// Asks every address once, including those that the answers redirect to. The inner error lists the reason for
-    /// waiting on each.
+    /// Asks every address once, including those that the answers redirect to. If the node has to keep waiting, the
+    /// inner error gives the reason for each address.
     pub async fn ask(&mut self) -> Result<Result<Joined, Vec<String>>, Refused> {
         let body =
             wire::codec::encode(&MetaRequest::Join(formats::known())).map(bytes::Bytes::from).unwrap_or_default();

@@ -28,7 +28,7 @@ const FILE: &str = "other-copy";
 #[error(
     "this node was restored from a backup as a cluster of its own, and it found a node of another cluster with the same \
      secret at {address} in --join. Both would accept writes to the same data, so this node does not serve. Restore on \
-     one machine only. Start the others with empty data directories and --secret-file, and they join it. If this is the \
+     one machine only, and let the others join with empty data directories and --secret-file. If this is the \
      copy to keep, stop the others and delete {}. If it is meant to be separate, start it without --join and --expect",
     file.display()
 )]
@@ -83,8 +83,8 @@ pub async fn watch(member: Member, data: PathBuf, cluster: ClusterId, addresses:
     }
 }
 
-/// Answers other nodes during the check at the start. The handshake has told them the cluster's id, which is all that
-/// another copy needs to know.
+/// Answers other nodes while this node checks for other restored copies at startup. The handshake has told them the
+/// cluster's id, which is all that another copy needs to know.
 pub struct Starting;
 
 #[async_trait::async_trait]

@@ -1,5 +1,5 @@
-//! The thresholds of free disk space, which depend on the size of the disk. Leaving a level requires more free space
-//! than the threshold for entering it, so that the level does not flap.
+//! The thresholds of free disk space, which depend on the size of the disk. To stop counting as low or full, a disk
+//! needs more free space than the threshold at which it became so. This keeps its level from flapping.
 
 use cluster::runtime::DiskLevel;
 

@@ -22,7 +22,7 @@ use tokio_rustls::rustls::sign::CertifiedKey;
 
 const POLLING: RetryPolicy = RetryPolicy::new().backoff(1.5).timeout(Duration::from_secs(90));
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-/// The longest response, which keeps a certificate chain within the size of a row.
+/// The size limit of the authority's responses. It ensures that a certificate chain fits into a row.
 const RESPONSE_BYTES_MAX: usize = 48 << 10;
 
 /// Why an attempt failed.
@@ -97,7 +97,8 @@ pub async fn order(node: &Node, authority: &str, name: &str, attempt: &Attempt) 
     Ok((chain, validity))
 }
 
-/// Returns the cluster's account. An authority registers an unknown key, and otherwise returns the key's account.
+/// Returns the cluster's ACME account. The authority creates an account for an unknown key, and otherwise returns the
+/// existing account.
 async fn account(node: &Node, authority: &str, key: Vec<u8>) -> Result<Account, Failure> {
     let client = node.resources.get::<node_egress::Client>();
     let client = client.ok_or_else(|| Failure::refused("this node makes no calls to other servers"))?;

@@ -23,7 +23,7 @@ pub(crate) struct Attachment {
     pub verified: Time,
 }
 
-/// Domains, and the revision of the directory at which they were read.
+/// Custom domains, and the revision of the domain list at which they were read.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub struct Attachments {
@@ -44,7 +44,7 @@ impl Directory {
         Directory { router, endpoints: find("ReadDomains").zip(find("Detach")) }
     }
 
-    /// Reads all domains, unless `known` is the current revision. The revision of an empty directory is empty.
+    /// Reads all domains, unless `known` is the current revision. If there are no domains, the revision is empty.
     pub async fn read(&self, known: &str) -> Result<Option<Attachments>, Error> {
         let Some((read, _)) = &self.endpoints else { return Ok(None) };
         let mut all = self.page(read, json!({ "revision": known })).await?;

@@ -29,7 +29,8 @@ fn findings(snapshot: &Snapshot, now: Time) -> Vec<Finding> {
     own.chain(of_apps).collect()
 }
 
-/// An account's domain gives only a warning, because the operator does not control its DNS records.
+/// Returns the problem with a host name's certificate, if any. For an account's domain it is only a warning, because
+/// the operator does not control that domain's DNS records.
 fn finding(snapshot: &Snapshot, name: &str, account: &str, now: Time) -> Option<Finding> {
     let summary = snapshot.summaries.get(name)?;
     let (error, expires) = (&summary.error, summary.expires);
@@ -41,12 +42,13 @@ fn finding(snapshot: &Snapshot, name: &str, account: &str, now: Time) -> Option<
         (true, false) => {
             format!("the renewal of the certificate of {name}, which {tense} at {expires}, fails: {error}")
         }
-        (false, false) => format!("{name} has no certificate, because its order fails: {error}"),
+        (false, false) => format!("{name} has no certificate, because ordering one failed: {error}"),
     };
     let mend = match error.is_empty() {
-        true => "a restored cluster orders nothing until `commons resume`; otherwise check the meta group".into(),
+        true => "run `commons resume` if the cluster was restored; otherwise check the meta group".into(),
         false => format!(
-            "check that port 80 of the name leads to --http, and that nodes reach tls.acme_url; the next attempt is at {}",
+            "check that the domain's port 80 is routed to --http, and that nodes can reach tls.acme_url; \
+             the next attempt is at {}",
             summary.retry_at
         ),
     };

@@ -37,13 +37,14 @@ use wire::{Error, Rfc3339 as Time};
 
 static ACME_URL: Setting = Setting::url(
     "tls.acme_url",
-    "The directory URL of the ACME authority. Changing it replaces all certificates. Trust a private one with outbound.ca.",
+    "The directory URL of the ACME authority. Changing it replaces all certificates. For a private authority, \
+     set outbound.ca.",
 )
 .default("https://acme-v02.api.letsencrypt.org/directory");
 static ORDERS_PER_DAY: Setting = Setting::number(
     "tls.orders_per_day",
-    "The most certificates that are ordered for one account's domains in a day, failed orders included. As many \
-     renewals are allowed besides.",
+    "The most certificates that are ordered for one account's domains in a day, failed orders included. Renewals \
+     are counted separately, with the same limit.",
 )
 .default("40");
 
@@ -52,7 +53,7 @@ pub(crate) static SETTINGS: [&Setting; 3] = [&site::TLS_DOMAINS, &ACME_URL, &ORD
 
 /// The timeout of one call to the cluster. It outlasts an election.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a request to a starting node waits for the first read.
+/// How long a request waits for a starting node to load the domains.
 const FIRST_READ_WAIT: Duration = Duration::from_secs(1);
 
 /// A node's copy of the domains and certificates.
@@ -111,7 +112,7 @@ impl Domains {
         self.is_unused.load(Ordering::Relaxed)
     }
 
-    /// Waits briefly for the first read.
+    /// Waits briefly for this node to load the domains for the first time.
     pub async fn wait_until_loaded(&self) {
         if !self.snapshot.borrow().is_loaded {
             let mut snapshots = self.snapshot.subscribe();
@@ -129,7 +130,8 @@ impl Domains {
         !self.snapshot.borrow().own.is_empty()
     }
 
-    /// Returns the certificate of a name, and whether it is still valid. No name means the first of `tls.domains`.
+    /// Returns the certificate of a host name, and whether it is still valid. If `name` is `None`, the first name in
+    /// `tls.domains` is used.
     pub fn certificate(&self, name: Option<&str>) -> Option<(Arc<CertifiedKey>, bool)> {
         let snapshot = self.snapshot.borrow();
         let name = name.or_else(|| snapshot.own.first().map(String::as_str))?;

@@ -16,7 +16,8 @@ use wire::{Bytes, Error, Format, Rfc3339 as Time};
 
 const TICK: Duration = Duration::from_secs(1);
 const SWEEP_EVERY: Duration = Duration::from_secs(20);
-/// The most attempts that run at once. Each account has at most one, and the cluster's own names never wait for them.
+/// The most certificate orders that are worked on at once. Each account has at most one in progress. Orders for the
+/// cluster's own host names start even if this limit is reached.
 const ATTEMPTS_MAX: usize = 8;
 const ERROR_CHARS_MAX: usize = 500;
 
@@ -56,7 +57,7 @@ pub async fn run(domains: Arc<Domains>, node: Arc<Node>) {
                 let (node, begin) = (node.clone(), begin.authority(authority.clone()).orders_per_day(limit));
                 let attempt = attempts.spawn(async move {
                     if let Err(error) = attempt(&node, begin).await {
-                        tracing::warn!(%error, "cannot record an order of a certificate; it will be continued");
+                        tracing::warn!(%error, "cannot record a certificate order; it will be resumed later");
                     }
                 });
                 by_account.insert(account.into(), attempt);
@@ -82,7 +83,7 @@ async fn attempt(node: &Node, begin: BeginAttemptRequest) -> Result<(), Error> {
         Err(failure) => {
             // The text may quote the reply of a server that we do not trust.
             let error: String = failure.why.chars().filter(|c| !c.is_control()).take(ERROR_CHARS_MAX).collect();
-            tracing::warn!(name, error, "the order of a certificate failed");
+            tracing::warn!(name, error, "a certificate order failed");
             end.error(error).keeps_order(!failure.is_final)
         }
     };

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio_rustls::rustls::sign::CertifiedKey;
 use wire::{Error, Format};
 
-/// The interval between reads, and the shorter one until the first read has succeeded.
+/// The interval between reads of the domains and certificates. `FIRST_READ_EVERY` applies until a read has succeeded.
 const READ_EVERY: Duration = Duration::from_secs(1);
 const FIRST_READ_EVERY: Duration = Duration::from_millis(50);
 

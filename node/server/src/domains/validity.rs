@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn the_doctor_warns_before_expiry_and_fails_outside_the_validity_period() {
+    fn the_doctor_warns_before_expiry_and_reports_an_error_outside_the_validity_period() {
         let severity = |days: [i64; 2]| {
             let [not_before, not_after] = days.map(|day| now_s() + day * 86_400);
             Validity { not_before, not_after }.finding(NodeId(2)).map(|found| found.severity).unwrap_or_default()
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn the_warning_comes_after_the_usual_time_of_renewal() {
+    fn the_expiry_warning_starts_only_after_a_certificate_is_usually_renewed() {
         let state = |days: i64, day: i64| Validity { not_before: 0, not_after: days * 86_400 }.state(day * 86_400);
         assert_eq!(
             [-1, 75, 77, 91].map(|day| state(90, day)),

@@ -136,7 +136,7 @@ pub const GENERAL: &[(&str, &str)] = &[
     ),
     (
         "not_absent",
-        "The call was to set the key only if it had no value. Delete the key first, or drop that condition.",
+        "The call sets the key only if it is absent, but the key exists. Delete it first, or drop that condition.",
     ),
     (
         "unrecognised_image",

@@ -47,7 +47,7 @@ fn hints_name_reasons_and_endpoints_that_exist() {
         let mut refusals = service.endpoints().filter_map(|endpoint| service.refusals(endpoint.name)).flatten();
         // The reasons of field limits are declared in the request schemas.
         let mut schemas = service.endpoints().map(|endpoint| (endpoint.request)().to_string());
-        // `time` lists no refusals for its endpoints.
+        // The `time` service does not declare the error reasons of its endpoints, so they are listed here.
         let of_time = [services::time::INVALID_LOCATION.word, services::time::LOCATION_NOT_FOUND.word];
         let is_declared = refusals.any(|refusal| refusal.word == reason) || name == "time" && of_time.contains(&reason);
         assert!(is_declared || schemas.any(|schema| schema.contains(&format!("\"{reason}\""))), "{name} {reason}");

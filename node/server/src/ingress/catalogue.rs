@@ -33,11 +33,13 @@ pub struct Catalogue {
     /// For each endpoint whose calls may belong in the audit log, the position of its service in `definitions`.
     audited: BTreeMap<(&'static str, &'static str), usize>,
     definitions: Vec<Service>,
-    /// Built on first use, because it would take a third of the time that a node needs to start.
+    /// The descriptions of the services. They are built on first use, because building them would take a third of a
+    /// node's startup time.
     described: OnceLock<Vec<Described>>,
 }
 
-/// An operation that is compiled on first use. Compiling all of them would take most of a node's start.
+/// An endpoint with its later versions. Their schemas are compiled on first use, because compiling those of all
+/// endpoints would take most of a node's startup time.
 struct Entry {
     released: Endpoint,
     extensions: Vec<Endpoint>,
@@ -120,7 +122,7 @@ impl Catalogue {
         Some(self.services.get(service)?.get(endpoint)?.operation())
     }
 
-    /// Returns the operation of an endpoint that was found in this catalogue.
+    /// Returns all versions of an endpoint that was found in this catalogue, as an [`Operation`].
     pub(crate) fn operation(&self, resolved: &ResolvedEndpoint) -> &Arc<Operation> {
         self.services[resolved.endpoint.service][resolved.endpoint.public_name()].operation()
     }

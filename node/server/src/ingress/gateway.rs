@@ -112,7 +112,7 @@ async fn enter(
     if (found.endpoint.kind == Kind::Stream) != is_stream {
         let why = match is_stream {
             true => "this endpoint is not a stream: use commons.call",
-            false => "deployed code cannot call a stream: a script reads it with commons.stream",
+            false => "this endpoint is a stream and cannot be called: in a script, use commons.stream",
         };
         return Err(reasons::BAD_BODY.refuse(why).at(&found.id));
     }
@@ -139,8 +139,8 @@ fn as_json(resolved: Arc<ResolvedEndpoint>, items: Items) -> Pieces {
     Box::pin(futures::stream::try_unfold((resolved, items, 0), next))
 }
 
-/// Returns the origin with which the request ids of deployed code are tagged. It is chosen so that their replies are
-/// stored for as long as the invocation may be retried.
+/// Returns the [`Origin`] for the request ids of calls that deployed code makes. The origin determines how long a reply
+/// is stored, so it is chosen to keep the replies for as long as the code's invocation may be retried.
 pub(super) fn origin(invoker: Invoker, active: Format) -> Origin {
     match invoker {
         Invoker::Session if active >= Format::V5 => Origin::Session,
@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn guest_calls_share_the_invocations_retention_and_are_untagged_before_format_5() {
+    fn since_format_5_replies_to_deployed_code_are_kept_as_long_as_its_invocation_may_be_retried() {
         for invoker in [Invoker::Caller, Invoker::Session, Invoker::Trigger] {
             assert_eq!(origin(invoker, Format::V5).retention(), invoker.retention());
             assert_eq!(origin(invoker, Format::V4), Origin::Guest);

@@ -78,7 +78,8 @@ pub(crate) async fn run(inside: &dyn Dispatch, entry: &UserEntry, user: EndUser,
     }
 }
 
-/// Replaces the id of an end-user function's internal endpoint by that of the endpoint that was called.
+/// If the error carries the id of the internal endpoint that serves end users, replaces it with the id of the public
+/// endpoint that was called.
 pub(crate) fn with_public_id(error: Error, called: &Endpoint) -> Error {
     if error.id.ends_with("~user") { Error { id: called.id(), ..error } } else { error }
 }

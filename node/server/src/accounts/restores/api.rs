@@ -18,7 +18,7 @@ actors::system_endpoints! {
 }
 
 api_types! {
-    /// Shows the restores of accounts that need attention, and the last drill.
+    /// Shows the unfinished restores, the restored accounts that are still paused, and the last drill (test restore).
     pub struct RestoresRequest {}
 
     /// What the cluster has recorded about restores.
@@ -40,13 +40,13 @@ api_types! {
 
     /// Records that a restore into the running cluster begins or has finished.
     pub struct RecordRestoreRequest {
-        /// The account that is written.
+        /// The account that is restored.
         #[schemars(transform = NAME.on())]
         pub account: String,
-        /// The part that is written, such as `table orders`. Empty means the whole account.
+        /// The part of the account that is restored, such as `table orders`. Empty means the whole account.
         #[schemars(transform = TEXT.on())]
         pub part: String,
-        /// The moment that is restored.
+        /// The point in time to which the data is restored.
         pub point: Rfc3339,
         /// Whether the restore has finished.
         pub finished: bool,
@@ -56,9 +56,9 @@ api_types! {
         pub paused: bool,
     }
 
-    /// Records that a drill has passed.
+    /// Records that a drill, which is a test restore of a backup, has passed.
     pub struct RecordDrillRequest {
-        /// The moment that was restored.
+        /// The point in time to which the data was restored.
         pub point: Rfc3339,
         /// How long the drill took, in milliseconds.
         pub took_ms: u64,
@@ -68,7 +68,7 @@ api_types! {
     pub struct Drill {
         /// When it passed.
         pub passed: Rfc3339,
-        /// The moment that it restored.
+        /// The point in time to which it restored the data.
         pub point: Rfc3339,
         /// How long it took, in milliseconds.
         pub took_ms: u64,
@@ -77,8 +77,8 @@ api_types! {
     /// The call has succeeded.
     pub struct RestoreDone {}
 
-    /// Makes one of the calls that copy a table or a file, as an account. Only `commons restore` should use it, because
-    /// the calls are internal to their services.
+    /// Makes one of the calls that copy a table or a file, on behalf of an account. Only `commons restore` should use
+    /// it, because the calls are internal to their services.
     pub struct RestoreStepRequest {
         /// The account.
         #[schemars(transform = NAME.on())]

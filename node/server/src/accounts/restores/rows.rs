@@ -29,7 +29,7 @@ fn entity<R>(_: &R) -> String {
 }
 
 api_types! {
-    /// Reads the record.
+    /// Reads what the cluster has recorded about restores and drills.
     pub struct ReadRestoresRequest {}
 
     /// Fails unless an account with this name can be created.
@@ -38,7 +38,7 @@ api_types! {
         pub account: String,
     }
 
-    /// Changes the record.
+    /// Records the progress of a restore, a passed drill or a resumed account.
     pub struct UpdateRestoresRequest {
         /// A restore that begins or has finished.
         pub restore: Option<RecordRestoreRequest>,
@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unfinished_restore_of_an_account_is_kept_and_one_of_a_part_expires() {
+    fn an_unfinished_account_restore_stays_listed_but_a_table_restore_expires() {
         let sandbox = sdk::Sandbox::new(crate::accounts::service());
         let restore = |part: &str| RecordRestoreRequest::default().account("shop".into()).part(part.into());
         let record = |restore| sandbox.call(UpdateRestoresRequest::default().restore(Some(restore))).unwrap();

@@ -19,7 +19,7 @@ pub type Round = BTreeMap<String, Result<Answer, String>>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Next {
-    /// Every listed node is present, and none has a cluster.
+    /// This node creates the cluster, because every listed node has answered that it belongs to none.
     Found,
     /// A cluster exists, and this node may only join that one.
     Join,
@@ -35,7 +35,7 @@ pub fn next(list: &List, life: u64, before: &Round, now: &Round) -> Next {
         match heard {
             Ok(Answer::Refused(why)) => return Next::Refused { by: address.clone(), why: why.clone() },
             Ok(Answer::Forming { at, .. }) if at != address => {
-                let why = format!("the node there advertises {at}, which is in the list too: name each node once");
+                let why = format!("the node there advertises {at}, which is in --join too: list each node only once");
                 return Next::Refused { by: address.clone(), why };
             }
             _ => {}
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_different_list_or_a_node_listed_twice_is_refused() {
+    fn a_different_address_list_or_a_node_listed_twice_is_refused() {
         let now = round([said("b:1", Answer::Refused("another list".into())), forming("c:1", 2, Some(ME))]);
         assert!(matches!(next(&list("a:1"), ME, &ready(), &now), Next::Refused { by, .. } if by == "b:1"));
         let mut now = ready();

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ask {
     pub list: BTreeSet<String>,
-    /// The sender's address in the list.
+    /// The sender's own address, as it appears in the `--join` list.
     pub from: String,
 }
 
@@ -15,7 +15,7 @@ pub struct Ask {
 pub enum Answer {
     /// The node belongs to a cluster, so no other cluster may be created.
     Member,
-    /// The node belongs to no cluster, and is waiting with the same list.
+    /// The node belongs to no cluster, and is waiting to form one with the same `--join` list.
     Forming {
         /// The node's own address in the list.
         at: String,
@@ -24,10 +24,10 @@ pub enum Answer {
         /// The id of the process that the node found at the first address of the list, when it last asked there.
         first: Option<u64>,
     },
-    /// The node belongs to no cluster and has no list. It joins any cluster that admits it.
+    /// The node belongs to no cluster and was started without `--expect`. It joins any cluster that admits it.
     Joining,
     /// The node is being admitted to a cluster.
     Entering,
-    /// The node was started with a different list.
+    /// The node was started with a different `--join` list.
     Refused(String),
 }

@@ -20,10 +20,10 @@ use wire::Error;
 use wire::error::reasons;
 use wire::ids::NodeId;
 
-/// The most nodes with a different list that are remembered, so that each is logged only once.
+/// The most nodes that are remembered for having a different `--join` list, so that each is logged only once.
 const REMEMBERED: usize = 64;
 
-/// The state whose lock is held while this node has a formation or join request in flight.
+/// This node's progress in forming a cluster. It stays locked while the node has a formation or join request in flight.
 #[derive(Default)]
 pub struct Turn {
     /// The node has been admitted to a cluster or is creating one.
@@ -35,7 +35,8 @@ pub struct Turn {
 /// A node that belongs to no cluster. Clones share the same state.
 #[derive(Clone)]
 pub struct Waiting {
-    /// The list of `--expect`. Without one, the node joins any cluster that admits it.
+    /// The addresses of the nodes that form the cluster. It is `None` without `--expect`, and the node then joins any
+    /// cluster that admits it.
     pub list: Option<Arc<List>>,
     /// A random id that identifies this process.
     pub life: u64,
@@ -58,11 +59,11 @@ impl Waiting {
                     from = ask.from,
                     theirs,
                     ours,
-                    "refused a node that was started with another list; all nodes need the same --expect and --join"
+                    "refused a node with a different address list; all nodes need the same --expect and --join"
                 );
             }
             return Answer::Refused(format!(
-                "different lists: it was started with --join {ours}, this node with {theirs}; give all the same list"
+                "different lists in --join: that node has {ours}, but this node has {theirs}; all need the same list"
             ));
         }
         let turn = if ask.from == list.first() { Some(self.turn.lock().await) } else { self.turn.try_lock().ok() };
@@ -138,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_mismatch_names_both_lists_and_a_node_without_a_list_only_joins() {
+    fn a_different_address_list_is_refused_unless_the_node_was_started_without_expect() {
         let other = Ask { list: ["a:1", "c:1"].map(String::from).into(), from: "c:1".into() };
         let Some(Answer::Refused(why)) = waiting("a:1").answer(&other).now_or_never() else { panic!() };
         assert!(why.contains("a:1, b:1") && why.contains("a:1, c:1"), "{why}");

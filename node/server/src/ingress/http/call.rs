@@ -214,8 +214,8 @@ impl Admitted {
         admit().map_err(|error: Error| error.at(&resolved.id))
     }
 
-    /// Applies the unknown-field policy to the query and the body together, and returns the fields that are ignored. It
-    /// first rounds integers beyond 64 bits where the request does not support them, so call it before
+    /// Checks the query and the body together for unknown fields, and returns those that are ignored instead of
+    /// refused. It first rounds integers beyond 64 bits where the request does not support them, so call it before
     /// [`Admitted::prepare`].
     pub fn check_fields(&self, given: &mut Given) -> Result<Vec<String>, Error> {
         if let Given::Json(body) = given {

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 use wire::error::reasons;
 
-/// A smaller body fits into one packet without compression.
+/// The smallest body that is compressed. A smaller body fits into one packet anyway.
 const BYTES_MIN: u64 = 1024;
-/// A larger body is compressed on a blocking thread, so that it does not delay calls.
+/// A body larger than this is compressed on a blocking thread, so that it does not delay calls.
 const INLINE_BYTES_MAX: usize = 32 << 10;
 /// The number of large bodies that are compressed concurrently. Any more are sent uncompressed.
 const CONCURRENT_MAX: usize = 4;

@@ -164,7 +164,8 @@ fn set_socket_options(stream: &TcpStream) {
 struct ConnectionState {
     middleware: Arc<Middleware>,
     client: Client,
-    /// hyper times out the head of each request, but not the bytes that arrive before it has detected the HTTP version.
+    /// Whether a request has arrived. hyper has a timeout for the head of each request, but none for the time before it
+    /// has detected the HTTP version.
     has_request: AtomicBool,
 }
 
@@ -226,7 +227,7 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
 
 fn builder(limits: &Limits) -> auto::Builder<TokioExecutor> {
     let mut builder = auto::Builder::new(TokioExecutor::new());
-    // hyper allows 100 headers by default. Setting that limit would slow its parser down.
+    // Keep hyper's default limit of 100 headers, because setting a limit explicitly would slow its parser down.
     builder.http1().timer(TokioTimer::new()).header_read_timeout(limits.idle).max_buf_size(limits.head_bytes);
     builder
         .http2()

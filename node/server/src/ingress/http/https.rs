@@ -26,7 +26,7 @@ impl Https {
         if matches!(path, "/healthz" | "/readyz") || !service_support_guest::site::is_domain(&host) {
             return None;
         }
-        // A starting node would otherwise show the console to an app's visitors.
+        // Wait for the custom domains to load. A starting node would otherwise show the console to an app's visitors.
         if !path.starts_with("/v1/") {
             self.domains.wait_until_loaded().await;
         }

@@ -45,7 +45,7 @@ impl Client {
     }
 }
 
-/// The HTTP listener without its socket.
+/// The part of the HTTP listener that turns a request into a response. It does not own the socket.
 pub struct Middleware {
     ingress: Arc<IngressState>,
     own: Router,

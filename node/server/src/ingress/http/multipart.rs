@@ -55,7 +55,7 @@ pub async fn parse(headers: &HeaderMap, body: Bytes, schema: &Value) -> Result<V
 
 fn text(name: &str, bytes: &[u8]) -> Result<String, Error> {
     let text = std::str::from_utf8(bytes).map(str::to_string);
-    text.map_err(|_| reasons::BAD_BODY.refuse(format!("{name}: a text part must be UTF-8; bytes need a filename")))
+    text.map_err(|_| reasons::BAD_BODY.refuse(format!("{name}: must be UTF-8 text, or a part with a filename")))
 }
 
 fn broken(why: multer::Error) -> Error {
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn text_parts_nest_and_repeat_and_files_become_base64() {
+    async fn text_parts_may_be_nested_or_repeated_and_files_become_base64() {
         let body = [
             part("name=\"id\"", "Jörg"),
             part("name=\"tags\"", "a"),

@@ -19,14 +19,15 @@ const SERVER: &str = "http://the-address-asked.invalid";
 /// Describes the public endpoints of `account`, which is part of the node and so is not among the services.
 pub fn account() -> &'static [Described] {
     static DESCRIBED: LazyLock<Vec<Described>> = LazyLock::new(|| {
-        // The node answers these itself, so the registry lacks them. The functions are only described and never run.
+        // The node answers these two endpoints itself, so the `account` service lacks them. These stubs exist only to
+        // be described, and never run.
         let registry = accounts::service()
             .local(|_, _: api::WhoamiRequest| Ok(api::Actor::default()))
             .local(|_, _: api::RecentCallsRequest| Ok(api::RecentCallsResponse::default()));
         let (mut described, public) = (describe(&[registry]), api::endpoints());
         let endpoints = &mut described[0].endpoints;
         endpoints.retain(|endpoint| public.iter().any(|known| known.name == endpoint.name));
-        // The node fills in the caller, whatever a client sends.
+        // Hide the field `by`, because the node sets it to the caller whatever a client sends.
         for fields in endpoints.iter_mut().filter_map(|one| one.request.get_mut("properties")?.as_object_mut()) {
             fields.retain(|name, _| name != "by");
         }
@@ -35,8 +36,8 @@ pub fn account() -> &'static [Described] {
     &DESCRIBED
 }
 
-/// The document is serialised once, because it has megabytes and is served without a token. That happens at the first
-/// request, so that a node starts sooner.
+/// Serves the OpenAPI document of `services`. It is serialised only once, because it is megabytes long and is served
+/// without a token. That happens at the first request, so that a node starts sooner.
 pub fn route(services: fn(&IngressState) -> &[Described]) -> MethodRouter<Arc<IngressState>> {
     let text = Arc::new(OnceLock::new());
     get(move |State(ingress): State<Arc<IngressState>>, request: Request| {

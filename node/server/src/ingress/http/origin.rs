@@ -29,7 +29,8 @@ pub async fn enter_from(
     let is_local = peer.is_some_and(|peer| peer.0.ip().to_canonical().is_loopback());
     let token = token(parts);
     let in_url = token_in_url(parts);
-    // Dev mode would otherwise run the call as the operator, and not as the account that the caller meant.
+    // Refuse a call whose only token is in the URL. Dev mode would otherwise run the call as the operator, and not as
+    // the account that the caller meant.
     if !token.as_deref().is_some_and(is_commons_token) && in_url.is_some_and(is_commons_token) {
         return Err(reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1"));
     }
@@ -79,7 +80,7 @@ fn token_in_url(parts: &Parts) -> Option<&str> {
 /// Rejects a request from a foreign page or for a foreign host. It applies to requests without a token in dev mode.
 pub fn refuse_foreign(parts: &Parts, kind: Option<Kind>) -> Result<(), Error> {
     own_machine_only(parts, kind).map_err(|why| {
-        let detail = format!("{why}: in dev mode only pages and programs of this machine may call without a key");
+        let detail = format!("{why}: in dev mode only pages and programs on this machine may call without a token");
         reasons::FOREIGN_ORIGIN.refuse(detail).at("v1")
     })
 }

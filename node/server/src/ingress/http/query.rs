@@ -5,7 +5,7 @@ use wire::{Error, error::reasons};
 
 /// The most dot-separated parts in a parameter's name.
 const DEPTH_MAX: usize = 16;
-/// The limit on pairs, which is more than any endpoint has fields.
+/// The most parameters in a query or form. No endpoint has this many fields.
 const PAIRS_MAX: usize = 1_000;
 
 /// A builder that turns pairs into an object. Repeated names are joined with commas, and `a.b=1` becomes `{"a": {"b":
@@ -102,7 +102,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn pairs_nest_repeat_and_decode() {
+    fn encoded_dotted_and_repeated_parameters_are_parsed() {
         let rows = [
             ("", json!({})),
             ("amount=5&name=J%C3%B6rg+X", json!({"amount": "5", "name": "Jörg X"})),

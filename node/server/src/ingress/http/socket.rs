@@ -81,7 +81,7 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
         text = session.receive_request() => text?,
         () = sleep_until(late) => {
             let seconds = REQUEST_TIMEOUT.as_secs();
-            let detail = format!("no request came within {seconds} s: the first text frame holds it");
+            let detail = format!("no request arrived within {seconds} s: send it as the first text frame");
             return Err(TOO_SLOW.refuse(detail).at("v1").into());
         }
     };

@@ -48,7 +48,7 @@ fn in_full(ingress: &IngressState, name: &str) -> Result<Value, Error> {
     Ok(full)
 }
 
-/// Writes the request in the body as a curl command, a CLI command and Rust code. Nothing is called.
+/// Formats the posted request as a curl command, a CLI command and Rust code, without calling the endpoint.
 pub async fn snippets(
     State(ingress): State<Arc<IngressState>>,
     names: Result<Path<(String, String)>, PathRejection>,

@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn endpoints_that_can_delete_are_found_by_declaration_name_and_operation() {
+    fn destructive_endpoints_are_recognised_by_their_flag_or_name_or_a_delete_operation() {
         let mut found = vec![];
         for service in services::all() {
             for described in sdk::describe::describe(std::slice::from_ref(&service)).remove(0).endpoints {

@@ -67,7 +67,7 @@ impl Conditions {
             (None, Some([only])) if only == "*" => Some(ABSENT),
             (Some([only]), None) if only != "*" => {
                 let version = only.trim_matches('"').parse().ok();
-                // Any other tag becomes a version that no file has.
+                // A tag that is not a quoted version is mapped to a version that no file has, so it never matches.
                 Some(version.filter(|&version| version > 0 && *only == tag(version)).unwrap_or(i64::MAX))
             }
             _ => None,

@@ -25,8 +25,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// lose the response.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How many compressed bytes are unpacked at a time, and the most that may come out of them. Deflate expands data at
-/// most 1,032 times, so memory stays bounded whatever the body holds.
+/// How many compressed bytes are decompressed in one step. The next constant limits the output of a step. Deflate
+/// expands data at most 1,032 times, so memory stays bounded whatever the body holds.
 const PACKED_STEP_BYTES: usize = 1 << 10;
 const UNPACKED_STEP_BYTES_MAX: usize = 4 << 20;
 
@@ -54,7 +54,7 @@ pub(super) async fn put(
 ) -> Result<Response, Error> {
     let mut is_reading = false;
     let response = take(ingress, target, upload, parts, &mut body, &mut is_reading).await;
-    // Reading the body would send `100 Continue` to a client that is waiting for it.
+    // Drain a rejected body, unless the client is still waiting for `100 Continue`, which reading the body would send.
     if response.is_err() && (is_reading || !parts.headers.contains_key(header::EXPECT)) {
         drain(body);
     }
@@ -108,7 +108,7 @@ async fn take(
         // This is a retry after a lost response. The same content is not stored again.
         _ if at == 0 && pieces.digest().await? == resolved.digest => resolved,
         _ if at == 0 => {
-            return Err(reasons::ID_REUSED.refuse("this key was already used for another file").at("file.upload"));
+            return Err(reasons::ID_REUSED.refuse("this Idempotency-Key was used for another file").at("file.upload"));
         }
         _ => return Err(WRONG_PLACE.refuse("the upload has ended").at("file.upload")),
     };
@@ -187,7 +187,7 @@ impl Pieces<'_> {
     fn end(&mut self) -> Result<(), Error> {
         // An HTTP/2 request that the client cancels looks like a complete request, so check the length.
         if self.length.is_some_and(|length| length != self.arrived) {
-            return Err(bad(&format!("the body ended after {} bytes: Content-Length says more", self.arrived)));
+            return Err(bad(&format!("the body ended after {} bytes, short of its Content-Length", self.arrived)));
         }
         if let Some(decoder) = self.decoder.take() {
             self.waiting.extend_from_slice(&decoder.finish()?);
@@ -232,9 +232,9 @@ impl Upload {
             let if_version = if last { self.conditions.if_version(&self.ingress, &self.target).await } else { Ok(0) };
             let if_version = if_version.map_err(|error| error.at("file.upload"))?;
             let request = UploadRequest { content: wire::Bytes(content), last, if_version, ..self.request() };
-            // Resending a stored piece changes nothing, so only the last piece needs a request id. That id makes the
-            // upload complete only once for the same preceding content. It is derived from the upload's name, and
-            // contains spaces so that it cannot collide with an id that a caller chose.
+            // Resending a stored piece changes nothing, so only the last piece needs a request id. With that id, a
+            // retry that follows the same content does not complete the upload a second time. The id is derived from
+            // the upload's name, and contains spaces so that it cannot collide with an id that a caller chose.
             let id = match last {
                 true => RequestId::Caller(format!("{} {} {} {if_version}", self.name, self.at, self.digest)),
                 false => RequestId::None,

@@ -153,7 +153,7 @@ async fn an_interrupted_upload_without_a_key_is_discarded() {
     let length = [("content-length", "999999")];
     let body = Body::from_stream(futures::stream::iter(short));
     assert_eq!(send(&ingress, "PUT", "/v1/file/site/big", &length, body).await.0, 400, "it ended before it should");
-    // The timer that expires uploads remains.
+    // Wait until the upload's pieces are discarded. The timer that expires uploads stays stored.
     while files.0.row_count() > 2 {
         tokio::task::yield_now().await;
     }

@@ -41,7 +41,7 @@ fn tool(ResolvedEndpoint { endpoint, .. }: &ResolvedEndpoint, described: &Descri
     let mut schema = described.request.clone();
     wire::limits::open_api(&mut schema);
     if !endpoint.reads {
-        let doc = "a new random id without spaces for each action; repeating a call under its id does not do it twice";
+        let doc = "a new random id without spaces for each action; a call repeated with the same id runs only once";
         schema["properties"][REQUEST_ID] = json!({"type": "string", "description": doc});
     }
     json!({

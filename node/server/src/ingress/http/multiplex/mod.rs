@@ -123,7 +123,8 @@ impl Connection {
                 message = session.receive() => self.handle_message(message?).map_err(|error| error.at("v1"))?,
                 Some((id, event)) = events.recv() => self.handle_event(id, event),
             };
-            // Without this limit, a client that has no valid token could keep its socket for ever.
+            // Close a socket that has had no live stream for a while. Otherwise a client without a valid token could
+            // keep it open for ever.
             if had_live || self.has_live_stream() {
                 last_live = Instant::now();
             } else if last_live.elapsed() >= REQUEST_TIMEOUT {

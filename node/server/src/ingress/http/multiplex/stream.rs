@@ -106,8 +106,8 @@ async fn forward(
     let mut event = Event::Live { taker: items.taker(), time, ignored };
     let window = Arc::new(Semaphore::new(WINDOW_BYTES));
     while events.send((id, event)).await.is_ok() {
-        // Reserve the minimum share of the window before receiving an item. Receiving checks the token, so that check
-        // then comes after most of the wait for a slow client.
+        // Reserve an item's minimum share of the flow control window before receiving the item. Receiving checks that
+        // the token is still valid, and that check should come after most of the wait for a slow client.
         let mut share = reserve(&window, WINDOW_BYTES / WINDOW_ITEMS).await.map_err(named)?;
         let Some(item) = items.recv().await else { break };
         let json = json::print(&resolved.shown(&item.map_err(named)?)?);

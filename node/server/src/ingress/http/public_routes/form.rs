@@ -1,5 +1,5 @@
-//! Accepts the form that an identity provider makes a browser post, as Apple does. Its fields are treated as the query
-//! of a `GET`.
+//! Accepts the form that a browser posts after signing in with an identity provider such as Apple. Its fields are
+//! treated as the query of a `GET`.
 
 use crate::ingress::TOO_SLOW;
 use axum::body::{Body, to_bytes};

@@ -75,7 +75,7 @@ fn redirect(location: &str) -> Result<Response, Error> {
 }
 
 fn no_such_range(size: u64) -> Result<Response, Error> {
-    let mut response = reply::error(&NO_SUCH_RANGE.refuse(format!("Range: there are {size} bytes")).at("v1"));
+    let mut response = reply::error(&NO_SUCH_RANGE.refuse(format!("Range: the content has {size} bytes")).at("v1"));
     response.headers_mut().insert(header::CONTENT_RANGE, value(&format!("bytes */{size}"))?);
     Ok(response)
 }

@@ -145,7 +145,8 @@ impl PublicRouter {
         PublicRouter { guests, router: Router::new().fallback(answer).with_state((routes.clone(), ingress)), routes }
     }
 
-    /// Returns the steps that precede [`PublicRouter::divert`], unless the cluster has no domains.
+    /// Returns the handler for ACME challenges and HTTPS redirects, which runs before [`PublicRouter::divert`]. It is
+    /// `None` if the cluster has no domains.
     pub fn https(&self) -> Option<&Https> {
         self.routes.https()
     }

@@ -66,7 +66,7 @@ async fn non_utf8_oversized_and_deeply_nested_bodies_are_rejected() {
 }
 
 #[tokio::test]
-async fn an_unknown_name_gets_the_nearest_as_a_suggestion() {
+async fn the_error_for_an_unknown_service_or_endpoint_suggests_the_nearest_name() {
     let rows = [
         ("/v1/dmo/Credit", r#"No such API: there is no service "dmo"; did you mean "demo"?"#, "no_such_service"),
         ("/v1/something/Credit", r#"No such API: there is no service "something""#, "no_such_service"),

@@ -62,7 +62,7 @@ fn each_way(name: &str, value: &str) -> [Request<Body>; 3] {
 }
 
 #[tokio::test]
-async fn a_request_with_a_new_field_uses_the_extension_once_its_format_is_active() {
+async fn a_request_with_a_new_field_uses_the_newer_endpoint_version_once_its_format_is_active() {
     for (gift, active, endpoint, fee) in [
         ("false", Format::V3, "Order", Value::Null),
         ("false", Format::V4, "Order", Value::Null),
@@ -83,7 +83,7 @@ async fn a_request_with_a_new_field_uses_the_extension_once_its_format_is_active
 }
 
 #[tokio::test]
-async fn an_extension_has_no_route_and_shares_the_released_scope() {
+async fn a_newer_version_of_an_endpoint_has_no_path_or_scope_of_its_own() {
     let ingress = shop(Fake::echo(), Format::V4);
     assert_eq!(send(&ingress, post("/v1/shop/OrderV2", "{}")).await.code, 404);
     assert!(crate::ingress::scopes::check("shop:OrderV2", &ingress.catalogue).is_err());
@@ -137,7 +137,7 @@ async fn mcp_tool_calls_follow_the_unknown_field_policy() {
 }
 
 #[tokio::test]
-async fn the_newest_mcp_revision_needs_its_metadata_and_may_encode_the_name() {
+async fn the_newest_mcp_revision_requires_metadata_and_accepts_a_base64_tool_name() {
     let ingress = shop(Fake::echo(), Format::V4);
     let version = json!({"io.modelcontextprotocol/protocolVersion": "2026-07-28"});
     let whole = wire::coerce::merge(version.clone(), json!({"io.modelcontextprotocol/clientCapabilities": {}}));

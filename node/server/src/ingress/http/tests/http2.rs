@@ -56,7 +56,7 @@ async fn calls_streams_and_errors_work_over_http2() {
 }
 
 #[tokio::test]
-async fn many_streams_at_once_on_one_connection() {
+async fn one_connection_serves_a_thousand_concurrent_calls() {
     let server = ingress(Fake::echo(), |_| {});
     let (client, _held) = connect(&server).await;
     let asked = (0..1000).map(|_| exchange(&client, "/v1/demo/Credit", r#"{"amount":7}"#));
@@ -65,7 +65,7 @@ async fn many_streams_at_once_on_one_connection() {
 }
 
 #[tokio::test]
-async fn a_web_socket_is_an_extended_connect() {
+async fn a_web_socket_can_be_opened_with_an_extended_connect_request() {
     let fake = Fake::new(|_| Reaction::Items(vec![json!({"n": 1})], Some(Ok(()))));
     let server = ingress(fake.clone(), |_| {});
     let (mut client, _held) = connect(&server).await;

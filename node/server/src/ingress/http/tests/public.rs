@@ -29,7 +29,7 @@ fn names(answer: &Value) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn browsers_get_the_page_and_programs_the_version() {
+async fn the_root_path_returns_the_console_to_browsers_and_the_version_to_other_clients() {
     let server = with(&services::all());
     let reply = page(&server, "127.0.0.1:9").await;
     assert_eq!((reply.code, reply.header("content-type")), (200, "text/html; charset=utf-8"));

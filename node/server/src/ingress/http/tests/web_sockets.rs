@@ -369,7 +369,7 @@ async fn a_bad_handshake_is_an_ordinary_error() {
         let (pipe, _held) = pipe(&server, 64 << 10);
         let mut request = "ws://localhost:8080/v1/demo/Credit".into_client_request().unwrap();
         request.headers_mut().insert(http_name(name), value.parse().unwrap());
-        // This tests the node's check of the headers, not the client's.
+        // The client sends the invalid header unchecked, so the error must come from the node.
         match client_async(request, pipe).await {
             Err(tungstenite::Error::Http(response)) => {
                 assert_eq!(response.status(), 400, "{name}");

@@ -39,7 +39,8 @@ use wire::{Error, Format, error::reasons};
 const TIME: Duration = Duration::from_secs(31);
 const ID_BYTES_MAX: usize = 63;
 
-/// Headers that describe one connection, or a body that has since been decoded or is framed again.
+/// Headers that are not forwarded. They apply to only one connection, or describe an encoding or framing of the body
+/// that changes on the way.
 const HOP_BY_HOP: &[&str] = &[
     "connection",
     "content-length",
@@ -230,9 +231,9 @@ fn passed_headers(parts: &Parts, origin: Origin) -> Vec<Header> {
     passed.map(|(name, value)| Header::new(name.as_str(), String::from_utf8_lossy(value.as_bytes()))).collect()
 }
 
-/// Derives the invocation's id from `Idempotency-Key`. Visitors share one account, so the id also covers the request
-/// and its credentials, and a visitor who guesses another's key gets none of that visitor's stored replies. If the body
-/// is streamed, the id covers only its start, so no response to such a request is stored.
+/// Derives the invocation's id from `Idempotency-Key`. Visitors share one account, so the request and its credentials
+/// are hashed into the id too. A visitor who guesses another's key therefore gets none of that visitor's stored
+/// replies. Of a streamed body only the start is hashed, so no response to such a request is stored.
 fn request_id(parts: &Parts, request: &HttpRequest) -> Result<String, Error> {
     let RequestId::Caller(key) = headers::request_id(&parts.headers)? else { return Ok(String::new()) };
     let is_credential =

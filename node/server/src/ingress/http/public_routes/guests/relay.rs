@@ -76,7 +76,7 @@ fn body(received: mpsc::Receiver<Option<Vec<u8>>>) -> Body {
 
 struct Relay {
     items: Items,
-    /// Asks [`Signals::feed`] for a piece.
+    /// Asks [`Signals::feed`] to send the guest the next piece of the request body.
     wanted: mpsc::Sender<()>,
     signals: Signals,
     /// Makes a stopping node wait for the guest to finish, as it waits for any request in flight.
