@@ -46,12 +46,13 @@ fn release(tx: &mut Tx, ReleaseRequest { server, stages, .. }: ReleaseRequest) -
     Ok(Done {})
 }
 
-/// If its node dies, another node runs the job from the start and finds the completed steps in the journal.
+/// If the node that runs this job dies, another node runs it from the start and skips the steps that the job's journal
+/// records as completed.
 async fn roll(job: Job, RollRequest { server, stages }: RollRequest) -> Result<()> {
     for stage in stages {
         job.run(&stage, async { job.fetch(Fetch::post(format!("{server}/deploy/{stage}"), "")).await.map(drop) })
             .await?;
-        // This is harmless to repeat, so it need not be a step.
+        // The health check is harmless to repeat, so it need not be recorded as a step with `job.run`.
         job.fetch(Fetch::get(format!("{server}/health/{stage}"))).await?;
     }
     Ok(())

@@ -10,7 +10,8 @@ use wire::ids::{GroupId, Index, ReplicaId, Term};
 pub enum Settled {
     /// The entry is on a quorum's disks and applied to this node's rows.
     Applied,
-    /// The entry has no effect and never will: it was rejected, overwritten in the log or fenced off (P1).
+    /// The entry has no effect and never will: it was rejected, was overwritten in the log, or had an outdated fencing
+    /// token (P1).
     NotRun,
     /// Leadership was lost before the outcome was known. The entry may still be applied.
     Unknown,
@@ -20,7 +21,7 @@ pub enum Settled {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotLeading;
 
-/// Consecutive entries from the memory of a replica.
+/// Consecutive log entries, read from a replica's memory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogSlice {
     pub replica: ReplicaId,

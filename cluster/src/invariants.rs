@@ -20,8 +20,8 @@ pub fn indexes_in_order(flushed: Index, applied: Index, commit: Index, last: Ind
     Err(format!("out of order: flushed {flushed}, applied {applied}, committed {commit}, last {last}"))
 }
 
-/// Checks that a writer's clock never decreases between entries (P13). The meta group is exempt, because it does not
-/// use that clock.
+/// Checks that the timestamps in one writer's log entries never decrease (P13). The meta group is exempt, because it
+/// does not use those timestamps.
 pub fn clock_never_falls(group: GroupId, writer: &str, before_ns: i64, now_ns: i64) -> Result<(), String> {
     if group == GroupId::META || before_ns <= now_ns {
         return Ok(());
@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_index_is_bounded_by_the_next() {
+    fn flushed_applied_committed_and_last_indexes_must_be_in_order() {
         let holds = |[a, b, c, d]: [u64; 4]| indexes_in_order(Index(a), Index(b), Index(c), Index(d)).is_ok();
         assert!(holds([0, 0, 0, 0]) && holds([1, 2, 3, 4]));
         assert!(!holds([2, 1, 3, 4]) && !holds([1, 3, 2, 4]) && !holds([1, 2, 4, 3]));

@@ -48,7 +48,8 @@ pub enum SkewStatus {
     Fine,
     /// The clock is this many milliseconds ahead of the median, or behind it if the value is negative.
     Off(i64),
-    /// Half of the nodes differ by this many milliseconds, and it is unknown which half is right.
+    /// The clocks of half of the nodes differ from the others by this many milliseconds, and it is unknown which half
+    /// is right.
     Unclear(i64),
 }
 
@@ -93,10 +94,11 @@ impl Skew {
 
     /// Compares our clock with those of `others`.
     ///
-    /// A node that has just started needs a peer's agreement first. A running node adjusts only gradually to a jump of
-    /// the system clock. But a node that starts a day ahead would expire request ids and fire timers at once, and a
-    /// node that starts a day behind would write expiry times that have already passed for the others. If `alone` is
-    /// set, the node is a group's only voter, and then waits for no peer but still uses the samples that it has.
+    /// A node that has just started may not serve requests until a peer's clock agrees with its own. A running node
+    /// adjusts only gradually to a jump of the system clock. But a node that starts a day ahead would expire request
+    /// ids and fire timers at once, and a node that starts a day behind would write expiry times that have already
+    /// passed for the others. If `alone` is set, the node is a group's only voter, and then waits for no peer but still
+    /// uses the samples that it has.
     pub fn status(&mut self, others: &[NodeId], alone: bool, now: Duration) -> SkewStatus {
         let heard = others.iter().filter(|peer| self.best(**peer, now).is_some()).count();
         let is_new = !self.agreed;
@@ -163,7 +165,7 @@ impl SkewStatus {
         match self {
             SkewStatus::Unknown | SkewStatus::Fine => None,
             SkewStatus::Off(0) => {
-                Some("this node's clock was off its peers' median, and none of them is reachable now".into())
+                Some("this node's clock was far from its peers' median, and no peer is reachable to recheck it".into())
             }
             SkewStatus::Off(ms) => {
                 Some(format!("this node's clock is {} its peers' median: set it (chrony, ntpd)", describe(ms)))
@@ -215,9 +217,9 @@ mod tests {
         assert_eq!(standing(&[490, 490]), SkewStatus::Fine);
         assert!(matches!(standing(&[-10_000, -10_000]), SkewStatus::Off(9_990..=10_000)));
         assert!(matches!(standing(&[10_000, 10_003]), SkewStatus::Off(-10_003..=-9_990)));
-        assert_eq!(standing(&[0, 10_000]), SkewStatus::Fine, "another one is");
+        assert_eq!(standing(&[0, 10_000]), SkewStatus::Fine, "a peer's clock is off, not ours");
         assert_eq!(standing(&[0, 0, 9_000, -9_000]), SkewStatus::Fine);
-        assert!(matches!(standing(&[700, 800, 0, 900]), SkewStatus::Off(_)), "and 700 is the median of five");
+        assert!(matches!(standing(&[700, 800, 0, 900]), SkewStatus::Off(_)), "the median of the five clocks is 700");
     }
 
     #[test]
@@ -255,10 +257,10 @@ mod tests {
         };
         assert!(matches!(hear(&mut skew, &[-600, -600], 1), SkewStatus::Off(_)));
         assert!(matches!(hear(&mut skew, &[-400, -400], 2), SkewStatus::Off(_)), "not yet");
-        assert!(matches!(hear(&mut skew, &[-400], 3), SkewStatus::Off(_)), "one left: it is still the same clock");
-        assert!(matches!(hear(&mut skew, &[], 4), SkewStatus::Off(0)), "and with nobody there");
+        assert!(matches!(hear(&mut skew, &[-400], 3), SkewStatus::Off(_)), "still off with only one peer");
+        assert!(matches!(hear(&mut skew, &[], 4), SkewStatus::Off(0)), "still off with no peer");
         assert_eq!(hear(&mut skew, &[-100, -100], 5), SkewStatus::Fine);
-        assert_eq!(hear(&mut skew, &[-400, -400], 6), SkewStatus::Fine, "and stays so");
+        assert_eq!(hear(&mut skew, &[-400, -400], 6), SkewStatus::Fine, "the normal limit applies again");
     }
 
     #[test]
@@ -300,8 +302,8 @@ mod tests {
         }
     }
 
-    /// Found by storm seed 1885574682116214. A node that started a day behind stored replies with expiry times that had
-    /// already passed for its peers, so completed requests were not recognised.
+    /// Found by seed 1885574682116214 of the `storm` simulation. A node whose clock was a day behind at startup stored
+    /// replies with expiry times that had already passed for its peers, so completed requests were not recognised.
     #[test]
     fn p13_a_large_offset_from_the_only_peer_blocks_a_starting_node_but_not_a_running_one() {
         let (peer, now) = (NodeId(2), Duration::ZERO);

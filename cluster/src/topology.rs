@@ -133,7 +133,7 @@ mod tests {
             assert_eq!(topology.of(group).count(), 2);
         }
         assert_eq!(topology.of(GroupId(1)).count(), 1);
-        assert_eq!(topology.node_of(GroupId(1), ReplicaId(3)), None, "of another group");
+        assert_eq!(topology.node_of(GroupId(1), ReplicaId(3)), None, "the replica belongs to another group");
         assert_eq!(topology.of(GroupId(9)).count(), 0);
     }
 }

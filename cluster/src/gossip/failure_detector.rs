@@ -19,7 +19,7 @@ use wire::ids::{Incarnation, NodeId};
 pub struct InstanceId {
     pub node: NodeId,
     pub incarnation: Incarnation,
-    /// The address at which it gossips.
+    /// The process's gossip address.
     pub address: SocketAddr,
 }
 
@@ -64,7 +64,7 @@ struct Instance {
 pub struct FailureDetector {
     me: InstanceId,
     tuning: Tuning,
-    /// How long this node has been running. A late poll adds only one tick.
+    /// How long this node has been running, not counting pauses. A late poll advances it by only one tick.
     awake: Duration,
     instances: BTreeMap<InstanceId, Instance>,
     longest_silence: Duration,
@@ -146,8 +146,8 @@ impl FailureDetector {
         }
     }
 
-    /// Drops dead instances after the retention time. Those that were replaced or never alive are dropped as soon as
-    /// chitchat drops them.
+    /// Drops dead instances after the retention time. An instance that was replaced by a newer one, or was never seen
+    /// alive, is dropped as soon as chitchat drops it.
     fn forget(&mut self) {
         let latest = self.latest();
         let (awake, forget) = (self.awake, self.tuning.forget);

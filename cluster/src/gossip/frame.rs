@@ -42,8 +42,8 @@ pub const PAYLOAD_BYTES_MAX: usize = DATAGRAM - HEADER_BYTES - TAG;
 pub enum Kind {
     /// A chitchat message.
     Gossip = 0,
-    /// Asks the receiver to resend a datagram with the token of the node that sends this hello. The hello carries that
-    /// datagram's sequence number.
+    /// Tells the receiver the sender's token, and asks it to resend a datagram that lacked this token. The hello
+    /// carries that datagram's sequence number.
     Hello = 1,
     /// The sender is shutting down.
     Bye = 2,

@@ -10,7 +10,8 @@ use super::member::{Liveness, MemberStatus};
 use std::collections::BTreeMap;
 use wire::ids::{GroupId, Incarnation, NodeId};
 
-/// The key in chitchat's state. It is missing until the node has led a group, and nodes of format 3 never set it.
+/// The key under which a node publishes the groups that it leads. It is missing from chitchat's state until the node
+/// has led a group, and nodes of format 3 never set it.
 pub(super) const LEADS: &str = "leads";
 /// Enough digits for the meta group and 1,024 others.
 pub(super) const DIGITS_MAX: usize = 257;
@@ -35,8 +36,8 @@ fn decode(text: &str) -> impl Iterator<Item = GroupId> {
     (0..).zip(bits).filter_map(|(group, is_set)| is_set.then_some(GroupId(group)))
 }
 
-/// Returns the leader of each group that a live node claims. Just after a transfer two nodes may claim one group, and
-/// either is then a usable hint.
+/// Returns the leader of each group, according to what the live nodes have published. Just after a transfer two nodes
+/// may claim to lead one group, and either is then a usable hint.
 pub(super) fn of(claims: &Claims, seen: &[MemberStatus]) -> BTreeMap<GroupId, NodeId> {
     let alive = seen.iter().filter(|seen| seen.health == Liveness::Alive).map(|seen| &seen.member);
     let claimed = alive.filter_map(|member| Some((member.node, claims.get(&(member.node, member.incarnation))?)));

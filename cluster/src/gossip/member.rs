@@ -11,7 +11,7 @@ use wire::ids::{Incarnation, NodeId};
 pub struct Member {
     pub node: NodeId,
     pub incarnation: Incarnation,
-    /// host:port where nodes and Rust clients reach it.
+    /// The host:port at which other nodes and Rust clients reach this node.
     pub listen: String,
     /// host:port of its HTTP listener.
     pub http: String,
@@ -33,7 +33,7 @@ pub enum Liveness {
 pub struct MemberStatus {
     pub member: Member,
     pub health: Liveness,
-    /// How long it has had this liveness, not counting time in which this process was paused.
+    /// How long the member has been alive or dead, not counting time in which this process was paused.
     pub since: Duration,
     /// The topology version that it last announced.
     pub topology_version: u64,

@@ -12,7 +12,7 @@ use wire::ids::NodeId;
 pub trait Membership: Send + Sync {
     /// Returns this node and all nodes seen alive since it started, in order of id.
     fn seen(&self) -> Vec<MemberStatus>;
-    /// Watches the same list for changes. Each `since` is as of the time of the change.
+    /// Watches the list of [`Membership::seen`] for changes. Each `since` is measured at the time of the change.
     fn watch(&self) -> watch::Receiver<Vec<MemberStatus>>;
     /// Announces this node's topology version to the other nodes.
     fn set_topology_version(&self, version: u64);
@@ -146,7 +146,7 @@ mod tests {
         scripted.dead(NodeId(2));
         assert_eq!((scripted.seen()[1].health, scripted.seen()[1].since), (Liveness::Dead, Duration::ZERO));
         scripted.alive(member(2, 2));
-        assert_eq!(scripted.seen()[1].health, Liveness::Dead, "an older life came back");
+        assert_eq!(scripted.seen()[1].health, Liveness::Dead, "an older incarnation must be ignored");
         scripted.alive(member(2, 4));
         assert_eq!(scripted.seen()[1].health, Liveness::Alive);
         scripted.forget(NodeId(2));

@@ -84,11 +84,11 @@ pub struct Options {
 /// The intervals and timeouts of gossip.
 #[derive(Clone, Copy, Debug)]
 struct Tuning {
-    /// How often chitchat gossips with three live nodes.
+    /// The interval between gossip rounds. In each round chitchat contacts three live nodes.
     round: Duration,
     /// How often the failure detector polls chitchat.
     tick: Duration,
-    /// A poll after a longer gap than this is late.
+    /// A poll of the failure detector counts as late if more than this has passed since the previous poll.
     late: Duration,
     /// A node that is silent for longer than this is declared dead.
     suspect: Duration,
@@ -114,22 +114,22 @@ const TUNING: Tuning = Tuning {
 /// Why gossip failed to start.
 #[derive(Debug, thiserror::Error)]
 pub enum GossipError {
-    #[error("gossip's `{field}` has {length} bytes, at most {most} fit")]
+    #[error("the gossip field `{field}` has {length} bytes; the limit is {most}")]
     TooLong { field: &'static str, length: usize, most: usize },
-    #[error("gossip's `{field}` has control characters")]
+    #[error("the gossip field `{field}` has control characters")]
     Control { field: &'static str },
-    #[error("gossip's `{field}` is missing")]
+    #[error("the gossip field `{field}` is missing")]
     Missing { field: &'static str },
-    #[error("gossip's `{field}` is not a number")]
+    #[error("the gossip field `{field}` is not a number")]
     Number { field: &'static str },
-    #[error("UDP {bind} is in use, perhaps by another Commons node: stop that one, or listen elsewhere with --listen")]
+    #[error("UDP {bind} is in use, perhaps by another Commons node: stop that process, or change --listen")]
     AddressInUse { bind: SocketAddr },
     #[error("UDP {bind} cannot be used ({error}): listen elsewhere with --listen")]
     Bind { bind: SocketAddr, error: io::Error },
     #[error("could not resolve the advertised gossip address `{advertise}` ({error})")]
     Advertise { advertise: String, error: io::Error },
     #[error(
-        "bound to {bind}, which is every address of this machine: use --advertise to name the one that other nodes should send to"
+        "gossip listens on the wildcard address {bind}: use --advertise to name the address for other nodes"
     )]
     AdvertiseMissing { bind: SocketAddr },
     #[error("could not start the gossip thread ({0})")]
@@ -187,21 +187,22 @@ impl Gossip {
     }
 
     /// Returns this node and all nodes seen alive since it started, in order of id. Dead nodes stay for 15 minutes.
-    /// Each node is represented by its latest incarnation, and among duplicates by a live one. A node that is only
-    /// known through others is not included.
+    /// Each node is represented by its latest incarnation. If several processes share that incarnation, a live one is
+    /// preferred. A node that is only known through others is not included.
     pub fn seen(&self) -> Vec<MemberStatus> {
         let view = self.view.borrow();
         let age = view.at.elapsed();
         view.seen.iter().cloned().map(|seen| MemberStatus { since: seen.since + age, ..seen }).collect()
     }
 
-    /// Watches the same list for changes, with each `since` as of the change. The channel closes when gossip ends.
+    /// Watches the list of [`Gossip::seen`] for changes. Each `since` is measured at the time of the change. The
+    /// channel closes when gossip ends.
     pub fn watch(&self) -> watch::Receiver<Vec<MemberStatus>> {
         self.seen.clone()
     }
 
-    /// Returns another running process with this node's id, which means a copied data directory. One of the two must
-    /// stop.
+    /// Returns another running process that has this node's id, if there is one. That happens when a data directory was
+    /// copied, and one of the two processes must then stop.
     pub fn duplicate(&self) -> Option<DuplicateNode> {
         self.view.borrow().duplicate.clone()
     }
@@ -217,7 +218,8 @@ impl Gossip {
         self.announced.send_modify(|announced| announced.leads = leads);
     }
 
-    /// Returns the leader of each group that a live node says it leads. This is a hint, which lags by a few rounds.
+    /// Returns the leader of each group, according to what the live nodes have announced. This is a hint, which lags by
+    /// a few gossip rounds.
     pub fn leaders(&self) -> BTreeMap<GroupId, NodeId> {
         let view = self.view.borrow();
         leaders::of(&view.claims, &view.seen)

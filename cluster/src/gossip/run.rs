@@ -244,7 +244,8 @@ impl GossipLoop {
         self.view.send_replace(View { at: Instant::now(), seen, claims, duplicate });
     }
 
-    /// Contacts the nodes that chitchat does not: seeds, dead nodes, and live nodes that it does not count as live yet.
+    /// Contacts the nodes that chitchat does not contact by itself: seeds, dead nodes, and live nodes that chitchat
+    /// does not count as live yet.
     fn contact_others(&mut self) -> Result<(), String> {
         let mut contacts = self.contacts.borrow_and_update().clone();
         contacts.extend(self.detector.addresses(Liveness::Dead));

@@ -68,7 +68,7 @@ pub async fn keep_resolving(
                 tracing::warn!(
                     seed = name,
                     error = why,
-                    "could not resolve a seed address; will retry, and repeats are only counted"
+                    "could not resolve a seed address; will retry without logging this again"
                 );
             }
         }
@@ -99,7 +99,8 @@ pub struct ContactRotation {
 }
 
 impl ContactRotation {
-    /// Chooses this round's contacts: a few while no other node is alive, and otherwise one absent node per second.
+    /// Chooses the addresses to contact in this round: a few while no other node is alive, and otherwise one per
+    /// second. Addresses of live nodes are skipped.
     pub fn round(
         &mut self,
         contacts: &BTreeSet<SocketAddr>,
@@ -155,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connected_node_contacts_only_absent_addresses_once_a_second() {
+    fn a_connected_node_contacts_one_address_a_second_and_skips_live_nodes() {
         let contacts: BTreeSet<_> = (1..=3).map(address).collect();
         let mut turns = ContactRotation::default();
         let greeted: Vec<_> = (0..20).flat_map(|_| turns.round(&contacts, &[address(1)], 5)).collect();
@@ -164,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_round_without_contacts_is_empty() {
+    fn no_address_is_contacted_if_none_is_known() {
         assert!(ContactRotation::default().round(&BTreeSet::new(), &[], 5).is_empty());
     }
 }

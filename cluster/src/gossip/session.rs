@@ -75,7 +75,7 @@ pub struct Session {
     sent: VecDeque<SentMessage>,
 }
 
-/// The processes that send as the latest known incarnation of a node.
+/// The senders of the latest known incarnation of a node. There are several only if its data directory was copied.
 #[derive(Default)]
 struct PeerSessions {
     incarnation: Incarnation,
@@ -117,7 +117,7 @@ impl Session {
         Ok(sealed)
     }
 
-    /// Returns a bye datagram for every peer whose token is known.
+    /// Returns a shutdown notice ([`Kind::Bye`]) for every peer whose token is known.
     pub fn byes(&mut self) -> Vec<(SocketAddr, Vec<u8>)> {
         let peers: Vec<_> = self.tokens.iter().map(|(to, token)| (*to, *token)).collect();
         peers.into_iter().filter_map(|(to, token)| Some((to, self.seal(Kind::Bye, token, &[]).ok()?))).collect()

@@ -42,7 +42,7 @@ impl EncryptedSocket {
         }))
     }
 
-    /// Sends a bye to every known peer, without waiting.
+    /// Announces this node's shutdown to every known peer, without waiting.
     pub fn bye(&self) {
         let byes = self.session().byes();
         byes.into_iter().for_each(|(to, bye)| self.send_now(to, &bye));
@@ -54,7 +54,7 @@ impl EncryptedSocket {
     }
 
     fn session(&self) -> MutexGuard<'_, Session> {
-        self.session.lock().expect("sealing and opening do not panic")
+        self.session.lock().expect("no thread panics while it holds the session lock")
     }
 
     /// Maps an address to this socket's address family.
@@ -80,7 +80,7 @@ impl EncryptedSocket {
             Err(error) => {
                 self.stats.count().send_errors += 1;
                 if self.stats.first(format!("sending: {}", error.kind()), to.ip()) {
-                    tracing::warn!(%to, %error, "could not send gossip; will retry, and repeats are only counted");
+                    tracing::warn!(%to, %error, "could not send gossip; will retry without logging this again");
                 }
             }
         }
@@ -141,7 +141,7 @@ impl EncryptedSocket {
             Err(error) => {
                 self.stats.count().receive_errors += 1;
                 if self.stats.first(format!("receiving: {}", error.kind()), self.local_address.ip()) {
-                    tracing::warn!(%error, "could not receive gossip; will retry, and repeats are only counted");
+                    tracing::warn!(%error, "could not receive gossip; will retry without logging this again");
                 }
                 *errors = errors.saturating_add(1);
                 if *errors > ERRORS_BEFORE_PAUSE {

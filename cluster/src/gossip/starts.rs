@@ -25,7 +25,7 @@ const FIRST: &str = "commons starts 1";
 
 /// The number of recent starts that are kept in the file.
 const STARTS_MAX: usize = 8;
-/// A run that ends sooner than this after gossip began counts as a crash.
+/// If the node restarts within this time after it began to gossip, the run counts as a crash.
 const SHORT: Duration = Duration::from_secs(10);
 /// This many consecutive short runs cause no delay, so that manual restarts are not slowed down.
 const FREE: u32 = 2;

@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn the_window_agrees_with_a_set() {
+    fn the_window_accepts_the_same_numbers_as_a_set_based_model() {
         let mut chance = SmallRng::seed_from_u64(1);
         let (mut window, mut model, mut highest) = (Window::default(), BTreeSet::new(), 0u64);
         for _ in 0..100_000 {

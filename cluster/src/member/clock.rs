@@ -14,9 +14,9 @@ use wire::ids::NodeId;
 
 /// How often the peers' clocks are read.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// How often they are read until the first peer has answered.
+/// How often the peers' clocks are read until the first peer has answered.
 const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(25);
-/// How often they are read while this node has no lease.
+/// How often the peers' clocks are read while this node has no lease. The same requests renew the lease.
 const NO_LEASE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A clock reading whose response takes longer than this is too imprecise to use.
 const WITHIN: Duration = Duration::from_millis(900);
@@ -51,7 +51,8 @@ impl Member {
         self.inner.clock.lock().standing
     }
 
-    /// Returns the time in nanoseconds, extrapolated from the wall clock at the time the peers first agreed with it.
+    /// Returns the current time in nanoseconds: the first wall clock reading that the peers agreed with, plus the
+    /// monotonic time that has passed since.
     pub fn clock_agreed(&self) -> Option<i64> {
         let started_ms = self.inner.clock.lock().started_ms?;
         Some(started_ms * 1_000_000 + self.inner.started.elapsed().as_nanos() as i64)

@@ -1,5 +1,5 @@
-//! Reports which groups this node can still use (P22). It is in contact with another node if something arrived from
-//! that node `within` the given time.
+//! Reports which groups this node can still use (P22). This node is in contact with another node if it has received
+//! something from that node during the last `within`.
 
 use super::Member;
 use crate::contact::{Contact, CutOff};

@@ -38,7 +38,7 @@ pub(super) async fn run(inner: Arc<MemberState>) {
 fn log_replaced(before: &Meta, after: &Meta) {
     for (node, absence) in &after.absent {
         if *absence == Absence::Replaced && before.absent.get(node) != Some(absence) {
-            tracing::warn!(%node, "this node has been down for too long; its replicas are rebuilt on other nodes");
+            tracing::warn!(%node, "a node has been down for too long; its replicas will be rebuilt on other nodes");
         }
     }
 }

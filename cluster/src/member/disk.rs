@@ -16,7 +16,8 @@ impl Member {
 }
 
 impl MemberState {
-    /// Updates the set of full nodes on every tick, from the local disk and the meta leader's last directives.
+    /// Updates the set of nodes with full disks, from the local disk and the meta leader's last response. It runs on
+    /// every tick.
     pub(super) fn update_disk_pressure(&self, meta: &Meta) {
         let mut full = self.lock_full_nodes().clone();
         match self.disk.level() >= DiskLevel::Full {

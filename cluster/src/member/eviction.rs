@@ -96,7 +96,7 @@ impl MemberState {
         self.lease.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Extends the lease and passes its end to consensus. Returns whether it is held.
+    /// Extends this node's lease and tells consensus when it expires. Returns whether the node holds the lease now.
     pub(super) fn renew_lease(&self) -> bool {
         let (meta, now, mut lease) = (self.current_meta(), self.started.elapsed(), self.lock_lease());
         let until = lease.renew(&meta, self.me(), now);
@@ -105,7 +105,8 @@ impl MemberState {
         lease.is_held(now)
     }
 
-    /// Surveys all nodes, and returns the newest meta that any has. Each node records the eviction of `evict` first.
+    /// Asks every node to describe its replicas. Returns the newest meta that any node has, and the answers. Each node
+    /// first records the eviction of the nodes in `evict`.
     async fn survey_all(&self, evict: &BTreeSet<NodeId>) -> (Arc<Meta>, Vec<Survey>) {
         let request = MetaRequest::Survey { evict: evict.clone() };
         let (mut asked, mut surveys) = (evict.clone(), Vec::new());
@@ -144,8 +145,8 @@ impl MemberState {
         self.network.heard(node).map_or(since_promise, |silent| silent.min(since_promise))
     }
 
-    /// Stores the eviction of `nodes` durably. The lease lock is held throughout, so that their leases cannot be
-    /// renewed between the check of their silence and the write.
+    /// Stores the eviction of `nodes` durably. The lease lock is held throughout, so that these nodes cannot renew
+    /// their leases after they were found to be silent and before the eviction is written.
     fn record_eviction(&self, nodes: &BTreeSet<NodeId>) -> Result<(), String> {
         let mut lease = self.lock_lease();
         if nodes.is_subset(lease.evicted()) {

@@ -48,7 +48,7 @@ impl MemberState {
                 Ok(MetaResponse::Elsewhere(Some((hint, _)))) if hint != node => {
                     next.retain(|other| *other != hint);
                     next.insert(0, hint);
-                    why = format!("{node} does not lead meta and says {hint} might");
+                    why = format!("{node} is not the meta leader, and says that {hint} may be");
                 }
                 Ok(MetaResponse::Elsewhere(_)) => why = format!("{node} does not currently know the meta leader"),
                 Ok(answer) => return Ok(answer),

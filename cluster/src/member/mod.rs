@@ -100,10 +100,10 @@ struct MemberState {
     meta: watch::Sender<Arc<Meta>>,
     /// Held while meta is saved, so that an older version cannot overwrite a newer one.
     adopting: Mutex<()>,
-    /// The origin of the monotonic clock, which consensus shares.
+    /// The instant from which monotonic time is measured. Consensus uses the same instant.
     started: Instant,
     lease: Mutex<NodeLease>,
-    /// For each rebuilt group, the first replica, if this process created it.
+    /// The replicas that this process has created to rebuild groups that lost their quorum.
     rebuilt: Mutex<BTreeSet<ReplicaId>>,
     replace_after: OnceLock<Box<dyn Fn() -> Duration + Send + Sync>>,
     controller: Mutex<PlacementController>,
@@ -128,7 +128,7 @@ impl Member {
         network.set_active_format(parts.meta.active);
         let (meta, _) = watch::channel(parts.meta.clone());
         let (registered, _) =
-            watch::channel(Err(RegistrationBlocker::For("the first answer from the meta leader".into())));
+            watch::channel(Err(RegistrationBlocker::For("the meta leader has not answered yet".into())));
         let inner = MemberState {
             handles: running.handles.clone(),
             slots: running.slots.clone(),
@@ -165,7 +165,7 @@ impl Member {
         self.inner.registered.subscribe()
     }
 
-    /// Returns this node's leadership exclusions, which the caller may set or clear.
+    /// Returns the reasons why this node should lead no group at present. The caller may set or clear them.
     pub fn yields(&self) -> Exclusions {
         self.inner.exclusions.clone()
     }
@@ -190,7 +190,7 @@ impl MemberState {
         self.handles.get(&GroupId::META).is_some_and(|handle| handle.leading().is_some())
     }
 
-    /// Whether nodes may send their reports to this node.
+    /// Whether this node accepts the other nodes' reports, which it does once it is elected meta leader.
     fn accepts_reports(&self) -> bool {
         self.meta_replica().is_some_and(|(handle, store)| meta::accepts_reports(handle, &store))
     }
@@ -228,7 +228,7 @@ fn now_ns() -> i64 {
     i64::try_from(since.as_nanos()).unwrap_or(i64::MAX)
 }
 
-/// Returns a random epoch for a single update of meta.
+/// Returns a random epoch, which identifies a single update of meta in its fencing token.
 fn epoch() -> u64 {
     rand::random()
 }

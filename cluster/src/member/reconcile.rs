@@ -75,7 +75,8 @@ async fn follow(inner: Arc<MemberState>) {
 }
 
 impl MemberState {
-    /// Adopts a newer version of meta. It is saved first, because replicas are created according to it.
+    /// Adopts `meta` if it is newer than the current version. It is saved to disk first, because this node creates
+    /// replicas according to it.
     pub(super) fn adopt_meta(&self, meta: &Meta) {
         let held = self.adopting.lock().unwrap_or_else(PoisonError::into_inner);
         if meta.version() > self.current_meta().version() {
@@ -252,7 +253,7 @@ async fn register(inner: Arc<MemberState>) {
                 inner.search().await;
                 Err(RegistrationBlocker::For(why))
             }
-            Ok(other) => Err(RegistrationBlocker::For(format!("a valid answer; the last one was {other:?}"))),
+            Ok(other) => Err(RegistrationBlocker::For(format!("the meta leader's answer was unexpected: {other:?}"))),
         };
         let (done, refused) = (state.is_ok(), matches!(state, Err(RegistrationBlocker::Refused(_))));
         let _before = inner.registered.send_replace(state);

@@ -44,7 +44,8 @@ impl MemberState {
                 // The request fails only if the node is stopping.
                 let _ = (self.send_request)(runtime::LoopRequest::Open { seed, store });
             }
-            // Either an earlier pass created it and the ready loop has not opened it yet, or it was destroyed for good.
+            // The replica id is already used. Either an earlier pass created the replica and the ready loop has not
+            // opened it yet, or the replica was destroyed for good.
             Ok(Err(Error::Used(_))) => {}
             Ok(Err(error)) => tracing::error!(%group, %replica, %error, "could not create a replica"),
             Err(panic) => tracing::error!(%group, %replica, %panic, "could not create a replica"),

@@ -41,7 +41,9 @@ pub(super) async fn follow(inner: Arc<MemberState>) {
             let current = keyring.current().key_id();
             tracing::error!(
                 %current,
-                "no other node holds this node's secret: the cluster changed it while this node was down. Stop it, give it the secret of a node that works (`commons secret show` there, piped into `commons secret set --data DIR` here), and start it"
+                "no other node holds this node's secret: the cluster changed it while this node was down. Stop this \
+                 node, give it the secret of a healthy node (`commons secret show` there, piped into \
+                 `commons secret set --data DIR` here), and start it"
             );
         }
         was_locked_out = locked_out;

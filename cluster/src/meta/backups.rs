@@ -26,7 +26,8 @@ pub struct LastBackup {
 pub struct BackupHealth {
     /// The cluster from which this one was restored or recovered.
     pub origin: Option<Origin>,
-    /// The id of the cluster secret that the operator is assumed to have saved. It is empty before the first backup.
+    /// The id of the cluster secret of which the operator is assumed to keep a copy. It is empty before the first
+    /// backup.
     pub saved_secret: String,
     /// The id of the secret that the last backup needs, if that is not the saved one.
     pub unsaved_secret: Option<String>,

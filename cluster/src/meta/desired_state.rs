@@ -36,11 +36,12 @@ fn check_can_drain(meta: &Meta, node: NodeId, state: DesiredState, force: bool) 
     let stay = meta.nodes.iter().filter(|row| row.node != node && meta.takes_replicas(row.node)).count();
     let (verb, replication) = (verb(state), meta.topology.replication);
     if stay == 0 {
-        return Err(format!("{node} cannot be {verb}: no other node would take what it holds. Start one more first"));
+        return Err(format!("{node} cannot be {verb}: no other node can take its replicas. Add a node first"));
     }
     if stay < usize::from(replication) && !force {
         return Err(format!(
-            "{node} cannot be {verb}: {stay} nodes would be left for {replication} replicas of each group. Start one more first, or pass --force to continue with {stay} replicas"
+            "{node} cannot be {verb}: {stay} nodes would be left for {replication} replicas of each group. Add a \
+             node first, or pass --force to continue with {stay} replicas"
         ));
     }
     Ok(())
@@ -102,7 +103,7 @@ mod tests {
         };
         assert!(stages(&meta).iter().all(|stage| *stage == ReplicaStage::Leaving), "{meta:?}");
         retire(&mut meta);
-        assert!(meta.node(N(2)).is_some(), "drained is not removed");
+        assert!(meta.node(N(2)).is_some(), "a drained node stays in the cluster");
         set(&mut meta, N(2), None, false).unwrap();
         assert!(meta.duties.is_empty());
     }

@@ -50,7 +50,8 @@ impl fmt::Debug for DataKey {
 /// The old secret must not be retired until the key has been re-encrypted.
 pub fn rewrap(meta: &mut Meta, keyring: &Keyring) -> Result<bool, TrustError> {
     let in_use = match &meta.rotation {
-        // Keep the old secret in this phase. Some nodes know only that one so far, even if the leader has the new one.
+        // Keep the key encrypted under the old secret in this phase, even if the leader has the new one. Some nodes
+        // know only the old secret so far.
         Some(rotation) if rotation.phase == Phase::Accept => rotation.from,
         Some(rotation) => rotation.to,
         None => keyring.current().key_id(),
@@ -97,7 +98,7 @@ mod tests {
         assert!(wrapped_under(&meta, &keyring.current()));
         let wrapped = meta.clone();
         assert!(rewrap(&mut meta, &keyring).unwrap());
-        assert_eq!(meta, wrapped, "once is enough");
+        assert_eq!(meta, wrapped, "a second rewrap changes nothing");
         assert_eq!(meta.data_key.open(&keyring).unwrap(), KEY);
         let other = Keyring::new(Secret::random()).unwrap();
         assert!(matches!(meta.data_key.open(&other), Err(TrustError::OtherSecret(_))));
@@ -112,7 +113,7 @@ mod tests {
         // This node has switched to the new secret before the others.
         let ahead = Keyring::new(new.clone()).unwrap().with_accepted(vec![old.clone()]).unwrap();
         assert!(rewrap(&mut meta, &ahead).unwrap());
-        assert!(wrapped_under(&meta, &old), "others know only the old one");
+        assert!(wrapped_under(&meta, &old), "the other nodes know only the old secret");
         advance(&mut meta.rotation, &BTreeSet::new(), 1);
         assert_eq!(meta.rotation.as_ref().unwrap().phase, Phase::Use);
         // A leader that does not use the new secret yet cannot rewrap the key.

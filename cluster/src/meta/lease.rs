@@ -93,9 +93,9 @@ mod tests {
     fn a_worker_number_is_not_reassigned_while_it_may_be_in_use() {
         let rows = BTreeMap::from([(0, row(1, 1, 100)), (1, row(2, 7, 100)), (3, row(3, 1, 50))]);
         let choose = |node, life, now_s: i64| choose(&rows, NodeId(node), Incarnation(life), now_s * SECOND).unwrap();
-        assert_eq!(choose(1, 1, 99), 0, "renewed while it holds");
-        assert_eq!(choose(1, 2, 99), 2, "the node's next life takes another");
-        assert_eq!(choose(1, 1, 100), 2, "over is over: somebody may think it free");
+        assert_eq!(choose(1, 1, 99), 0, "an unexpired lease is renewed");
+        assert_eq!(choose(1, 2, 99), 2, "the node's next incarnation gets another number");
+        assert_eq!(choose(1, 1, 100), 2, "an expired lease is not renewed, because its number may look free");
     }
 
     /// Found by seed 433 of the cluster simulation, in which the meta leader had started with a clock that was a day
@@ -107,8 +107,8 @@ mod tests {
         assert_eq!(choose(&rows, NodeId(9), Incarnation(1), day), Some(2), "never leased");
         rows.extend((2..WORKERS).map(|number| (number, row(3, 1, 50 + i64::from(number)))));
         let choose = |now_s: i64| choose(&rows, NodeId(9), Incarnation(1), now_s * SECOND);
-        assert_eq!(choose(86_400), Some(2), "over for the longest time");
-        assert_eq!((choose(61), choose(62)), (None, Some(2)), "a lease and the skew have to pass");
+        assert_eq!(choose(86_400), Some(2), "the lease that expired longest ago is chosen");
+        assert_eq!((choose(61), choose(62)), (None, Some(2)), "a number is reused only SKEW after its lease ends");
     }
 
     #[test]

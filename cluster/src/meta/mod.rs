@@ -35,7 +35,7 @@ use wire::codec;
 use wire::ids::{GroupId, Incarnation, NodeId};
 use wire::{Format, Formats};
 
-/// The name of the writer in meta's log, and the tag of its rows.
+/// The writer name that meta's log entries carry, and the tag that starts the keys of its rows.
 const WRITER: &str = "meta";
 const ROW: u8 = 1;
 
@@ -187,20 +187,20 @@ impl Meta {
 /// Why meta could not be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum MetaError {
-    #[error("the meta group has no leader here")]
+    #[error("this node does not lead the meta group, or cannot reach its leader")]
     NotLeading,
-    #[error("the write to the registry failed: {0:?}")]
+    #[error("could not write the cluster metadata: {0:?}")]
     Settled(Settled),
-    #[error("reading the registry: {0}")]
+    #[error("could not read the cluster metadata: {0}")]
     Rows(#[from] storage::replica::Error),
     /// The change is not allowed, and nothing was written.
     #[error("{0}")]
     Refused(String),
-    #[error("could not decode a registry row: {0}")]
+    #[error("could not decode a row of the cluster metadata: {0}")]
     Codec(#[from] codec::CodecError),
-    #[error("the registry has no {0}")]
+    #[error("the cluster metadata has no {0}")]
     Missing(&'static str),
-    #[error("the registry's `{row}` is of version {version}, which this program does not know: start a newer one")]
+    #[error("the metadata row `{row}` has version {version}, which this program cannot read: use a newer release")]
     Newer { row: String, version: u8 },
 }
 

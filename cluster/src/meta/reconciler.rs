@@ -19,8 +19,8 @@ pub enum MembershipAction {
 }
 
 /// Whether meta has dropped the replica, so that it may be deleted. A removed replica keeps voting until then
-/// (Raft §4). A cached meta that is older than the replica does not list it either, but that case is recognised because the
-/// replica's id is not allocated yet.
+/// (Raft §4). A cached meta from before the replica was placed does not list it either. That does not count as dropped,
+/// and is recognised because such a meta has not allocated the replica's id yet.
 pub fn has_dropped(meta: &Meta, group: GroupId, replica: ReplicaId) -> bool {
     replica < meta.topology.next_replica && !meta.topology.of(group).any(|placed| placed.replica == replica)
 }
@@ -41,8 +41,7 @@ pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -
     if let Some(gone) = view.conf.learners.iter().find(|replica| !is_placed(replica)) {
         return Some(MembershipAction::Change(Change::Remove(*gone)));
     }
-    // Remove inactive voters first, because the remaining voters may need a leaving voter that is still active for
-    // their quorum.
+    // Remove inactive voters first, because the group may need an active leaving voter to reach a quorum.
     let leavers = view.conf.voters.iter().copied().filter(|replica| !is_placed(replica) && *replica != view.replica);
     let leaver = leavers.min_by_key(|replica| is_active(view, *replica));
     if let Some(ready) = view.conf.learners.iter().copied().find(|replica| is_caught_up(view, *replica)) {
@@ -166,7 +165,7 @@ mod tests {
         let rows = placed(&[2, 3], &[1]);
         assert_eq!(next(&view(1, &[1, 2, 3], &[], &[3]), &rows, None), Some(MembershipAction::HandOver(ReplicaId(3))));
         assert_eq!(next(&view(3, &[1, 2, 3], &[], &[2]), &rows, None), change(Change::Remove(ReplicaId(1))));
-        assert_eq!(next(&view(1, &[1], &[], &[]), &placed(&[], &[1]), None), None, "nobody else is there");
+        assert_eq!(next(&view(1, &[1], &[], &[]), &placed(&[], &[1]), None), None, "no other replica can lead");
     }
 
     /// Found by seed 752 of the cluster simulation. One of three replicas was lost, the group had to shrink to one, and
@@ -180,9 +179,9 @@ mod tests {
         let mut two = view(2, &[1, 2], &[], &[1]);
         assert_eq!(next(&two, &rows, None), change(Change::Remove(ReplicaId(1))));
         two.conf.voters.push(ReplicaId(3));
-        assert_eq!(next(&two, &rows, None), change(Change::Remove(ReplicaId(3))), "who was never heard of is silent");
+        assert_eq!(next(&two, &rows, None), change(Change::Remove(ReplicaId(3))), "an unknown peer counts as inactive");
         three.peers[0].active = false;
-        assert_eq!(next(&three, &rows, None), None, "nobody goes while the rest has no quorum");
+        assert_eq!(next(&three, &rows, None), None, "no voter is removed while the others have no active quorum");
     }
 
     #[test]
@@ -200,17 +199,17 @@ mod tests {
     fn an_old_meta_does_not_report_a_newer_replica_as_dropped() {
         let mut meta = founded(2);
         let coming = meta.topology.next_replica;
-        assert!(!has_dropped(&meta, GroupId(1), coming), "it was placed after this");
+        assert!(!has_dropped(&meta, GroupId(1), coming), "this meta is older than the replica");
         assert_eq!(meta.topology.place(GroupId(1), NodeId(2)), coming);
         assert!(!has_dropped(&meta, GroupId(1), coming), "it is listed");
         meta.topology.placed.retain(|placed| placed.replica != coming);
-        assert!(has_dropped(&meta, GroupId(1), coming), "given out, and not there any more");
+        assert!(has_dropped(&meta, GroupId(1), coming), "the id is allocated and no longer listed");
     }
 
     #[test]
     fn no_action_is_taken_on_a_follower_or_without_a_placement() {
         let follower = GroupView { role: Role::Follower, ..view(1, &[1], &[], &[]) };
         assert_eq!(next(&follower, &placed(&[1, 2], &[]), None), None);
-        assert_eq!(next(&view(1, &[1, 2], &[], &[2]), &[], None), None, "a topology without the group is no topology");
+        assert_eq!(next(&view(1, &[1, 2], &[], &[2]), &[], None), None, "an empty placement must cause no change");
     }
 }

@@ -43,10 +43,11 @@ pub enum MetaRequest {
     Overview,
     /// Return the wall time. Any node answers this.
     Clock,
-    /// Record the eviction of these nodes, if any, and describe the local replicas. Any node answers this. Format 4.
+    /// Record the eviction of these nodes, if any, and describe the local replicas. Any node answers this. Format 4
+    /// introduced it.
     Survey { evict: BTreeSet<NodeId> },
     /// Apply an eviction that all survivors have recorded, and that was planned on `meta`. It goes to the meta leader,
-    /// or to the node that rebuilds the meta group. The response is meta. Format 4.
+    /// or to the node that rebuilds the meta group. The response is meta. Format 4 introduced it.
     Evict { eviction: Eviction, meta: Box<Meta> },
 }
 
@@ -108,7 +109,7 @@ pub struct Report {
     pub node: NodeId,
     /// The version of meta that the node has.
     pub version: u64,
-    /// The node's leadership exclusions.
+    /// The reasons why the node should lead no group at present.
     pub yields: Vec<Exclusion>,
     pub groups: Vec<GroupReport>,
     /// Snapshots that are coming in.

@@ -58,8 +58,8 @@ fn difference(before: &Rows, after: Rows) -> Vec<Op> {
     ops
 }
 
-/// A writer that has opened a view (see [`crate::entry`]). If another writer opens a view before this one writes, the
-/// write is ignored. So a writer never overwrites a change that it has not read.
+/// A writer that holds a fencing token (see [`crate::entry`]). If another writer takes a new token before this one
+/// writes, the write is ignored. So a writer never overwrites a change that it has not read.
 pub(super) struct FencedWriter<'a> {
     group: &'a dyn Group,
     term: Term,

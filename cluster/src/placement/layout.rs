@@ -35,7 +35,7 @@ pub struct Layout {
     holds: Vec<BTreeSet<usize>>,
 }
 
-/// Where a chain of moves begins.
+/// The start of a chain of replica moves, in which each move makes room for the previous one.
 #[derive(Clone, Copy)]
 enum Start {
     /// A group that lacks a replica.
@@ -169,7 +169,8 @@ impl Layout {
         }
     }
 
-    /// Moves replicas from nodes above their quota to `to`, choosing the groups that rank it highest.
+    /// Moves replicas to the node `to` from nodes that are above their quota. It picks the groups with the highest
+    /// preference for `to`.
     fn pull(&mut self, to: usize, rank: Rank) {
         if !self.has_capacity(to) {
             return;

@@ -84,7 +84,7 @@ fn split(whole: Share, parts: &[Part]) -> Vec<Share> {
             return shares.into_iter().flatten().collect();
         }
         // Capping the parts that exceed their maximum raises the others, and raising those below their minimum lowers
-        // the others. Only the side with the larger total violation is fixed in this round.
+        // the others. So each round clamps only one of these two sets: the one that is further out of bounds in total.
         let mut settled = 0;
         for n in open {
             let Part { least, most, .. } = parts[n];

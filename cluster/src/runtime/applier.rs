@@ -118,7 +118,8 @@ impl Applier {
                     return Err(Fatal::NotStaged(group));
                 }
                 replica_applier.store.flip(&staged)?;
-                // The fencing marks are ordinary rows, so the snapshot has replaced them and the cached ones are stale.
+                // The writers' fencing state is stored in ordinary rows, which the snapshot has replaced, so the cached
+                // state is stale.
                 replica_applier.fences = Fences::default();
                 if let Some(slot) = self.slots.get(&group) {
                     slot.changed(None);
@@ -200,7 +201,7 @@ impl ReplicaApplier {
             EntryPayload::Entry(bytes) => {
                 let entry = Entry::decode(bytes)?;
                 match self.fences.admit(group, &self.store, &entry)? {
-                    // The fencing mark is updated in the same batch as the writes of the entry that it admits.
+                    // The writer's fencing state (`mark`) is updated in the same batch as the entry's own writes.
                     Some(mark) => {
                         if let Some(changed) = changed {
                             changed.extend(entry.ops.iter().map(touched));

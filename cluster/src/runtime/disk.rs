@@ -168,7 +168,7 @@ mod tests {
             room.learn(full(&others), &meta, |node| up.contains(&node.0));
             assert!(room.refuses(GROUP) && room.accepts_entries(GROUP), "full {others:?}, up {up:?}");
             room.found(DiskLevel::Spent, 1);
-            assert!(!room.accepts_entries(GROUP), "nothing is kept for anything any more");
+            assert!(!room.accepts_entries(GROUP), "the reserve for deletes is used up");
         }
     }
 

@@ -1,9 +1,9 @@
-//! Runs turns of the ready loop. The thread that has an input runs the turn itself, under a lock, because waking
-//! another thread costs more than a turn.
+//! Runs the ready loop, one *turn* (iteration) at a time. The thread that has an input runs the turn itself, under a
+//! lock, because waking another thread costs more than a turn.
 //!
-//! The log thread runs a turn after an fsync, the applier after a round, and the network thread after a frame. Async
-//! tasks never run turns: they put their requests in the inbox and wake a thread. A turn never waits for I/O, so a hung
-//! disk cannot delay a tick.
+//! The log thread runs a turn after an fsync, the applier after it has applied a batch of entries, and the network
+//! thread after it has received a frame. Async tasks never run turns: they put their requests in the inbox and wake a
+//! thread. A turn never waits for I/O, so a hung disk cannot delay a tick.
 
 use super::notify::Notify;
 use super::outbox::Outbox;
@@ -16,7 +16,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use wire::ids::GroupId;
 
-/// The most requests in one turn. A longer turn would delay all of them.
+/// The most requests in one turn (iteration) of the ready loop. A longer turn would delay all of them.
 const REQUESTS_PER_TURN_MAX: usize = 4096;
 /// A turn stops taking requests at this total size, because its requests become one log batch, which must fit in a log
 /// segment.
@@ -41,7 +41,7 @@ struct LoopState {
     wakes: Duration,
 }
 
-/// Which thread runs a turn.
+/// Which thread runs an iteration of the ready loop.
 #[derive(Clone, Copy, PartialEq)]
 enum TurnedBy {
     Own,
@@ -70,7 +70,8 @@ impl LoopDriver {
         LoopDriver { sender, state, started, on_fatal }
     }
 
-    /// Queues `inputs` and runs a turn on the calling thread. It must not be called from inside a turn.
+    /// Queues `inputs` and runs one turn (iteration) of the ready loop on the calling thread. It must not be called
+    /// from inside a turn.
     pub fn run_turn(&self, inputs: impl IntoIterator<Item = Input>) {
         // Sending fails only if the node is stopping.
         inputs.into_iter().for_each(|input| drop(self.sender.inbox.send(LoopRequest::Input(input))));
@@ -79,7 +80,8 @@ impl LoopDriver {
         }
     }
 
-    /// Runs the ticks, and the turns that no other thread runs, until the loop is stopped.
+    /// The body of the loop's own thread. It runs the periodic turns, and handles the requests that no other thread has
+    /// picked up, until the loop is stopped.
     pub(super) fn run(&self) {
         while let Some(next_turn) = self.turn(TurnedBy::Own) {
             self.sender.notify.wait(next_turn.saturating_sub(self.started.elapsed()));
@@ -96,7 +98,8 @@ impl LoopDriver {
         self.sender.apply_notify.wake();
     }
 
-    /// Runs a turn and returns when the next is due, or `None` if the loop has stopped.
+    /// Runs one iteration of the ready loop. Returns the time at which the next is due, or `None` if the loop has
+    /// stopped.
     fn turn(&self, by: TurnedBy) -> Option<Duration> {
         let mut held = self.state.lock().ok()?;
         let state = held.as_mut()?;
@@ -206,10 +209,11 @@ impl RequestSender {
         )
     }
 
-    /// Queues a request without blocking, also from inside a turn. Returns the request if the node is stopping.
+    /// Queues a request without blocking. The ready loop itself may call this. Returns the request if the node is
+    /// stopping.
     pub(super) fn submit(&self, request: LoopRequest) -> Option<LoopRequest> {
-        // A proposal has to wait for the next fsync anyway, so all proposals that arrive during the current fsync are
-        // handled in one turn.
+        // A proposal has to wait for the next fsync anyway, so it wakes the log thread. All proposals that arrive
+        // during the current fsync are then handled in one iteration of the ready loop.
         let notify = if matches!(request, LoopRequest::Propose { .. }) { &self.log_notify } else { &self.notify };
         let refused = self.inbox.send(request).err();
         notify.wake();
@@ -225,7 +229,7 @@ mod tests {
     /// The thread must be woken early when, for example, a commit has to be announced to the followers before the next
     /// tick.
     #[test]
-    fn the_loop_thread_is_woken_once_if_a_turn_is_due_before_its_next_wake_up() {
+    fn the_loop_thread_is_woken_once_if_an_iteration_is_due_before_its_next_wake_up() {
         let (sender, inbox) = RequestSender::new();
         let (log_jobs, apply_jobs, flushes) = (unbounded().0, unbounded().0, unbounded().0);
         let queues = JobQueues {

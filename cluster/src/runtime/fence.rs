@@ -15,7 +15,7 @@ use wire::ids::GroupId;
 /// The tag of the marks' rows. The rows of the SDK and of the shards have other tags.
 const MARK: u8 = 0;
 
-/// The last entry of a writer that was applied.
+/// The epoch and sequence number of the last entry that was applied for a writer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Mark {
     pub epoch: u64,
@@ -31,8 +31,8 @@ pub(super) struct Fences {
 }
 
 impl Fences {
-    /// Returns the write that advances the writer's mark, if the entry opens a view or is the next entry of the open
-    /// view. `None` means that the entry is fenced off.
+    /// Checks an entry's fencing token. The entry is admitted if it opens a new epoch (n = 0) or is the next entry of
+    /// the current epoch. Returns the write that advances the writer's mark, or `None` if the entry must be ignored.
     pub(super) fn admit(&mut self, group: GroupId, store: &ReplicaStore, entry: &Entry) -> Result<Option<Op>, Error> {
         let fence = &entry.fence;
         if !self.marks.contains_key(&fence.writer)
@@ -84,7 +84,7 @@ fn decode(writer: &str, mut bytes: Bytes) -> Result<Mark, Error> {
     Ok(Mark { epoch: bytes.get_u64(), n: bytes.get_u64(), now_ns: bytes.get_i64() })
 }
 
-/// Returns the write of a writer's mark.
+/// Returns the operation that stores a writer's fencing mark.
 pub fn put(writer: &str, mark: Mark) -> Op {
     Op::Put { key: key(writer), value: encode(mark) }
 }

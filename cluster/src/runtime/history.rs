@@ -5,14 +5,14 @@ use super::fence::{self, Mark, mark};
 use storage::replica::{Error, ReplicaStore};
 use storage::state::Op;
 
-/// The name of the writer whose fencing mark holds the number, as its epoch. The SDK reads this row.
+/// The history number is stored as the epoch in the fencing mark of this writer. The SDK reads that row.
 const WRITER: &str = "~history";
 
 /// How far the history number rises if it is already ahead of the clock. No counter issues this many values in
 /// practice.
 const STEP: u64 = 1 << 40;
 
-/// Returns the write that begins a new history in a copy of a group.
+/// Returns the write that raises the history number in a copy of a group.
 ///
 /// The number is the time in microseconds, and not a count. A count would be equal in two restores of one backup, and
 /// would be lost with a group that is rebuilt empty.
@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_number_rises_and_differs_between_restores_even_if_the_clock_is_behind() {
+    fn the_history_number_rises_and_differs_between_restores_even_if_the_clock_is_behind() {
         assert_eq!((next(0, 7_000), next(7, 9_000)), (7, 9));
         assert!(next(9, 5_000) > 9 + STEP && next(9, 6_000) > next(9, 5_000));
     }

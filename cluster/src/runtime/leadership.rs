@@ -8,7 +8,7 @@ use wire::ids::{GroupId, ReplicaId, Term};
 /// Leadership of one group, as this node sees it.
 #[derive(Debug, Default)]
 pub struct Leadership {
-    /// `term << 1 | sole`; 0 = this node does not lead.
+    /// `term << 1 | sole`, where `sole` is 1 if this node is the only voter. It is 0 if this node does not lead.
     here: AtomicU64,
     /// The replica that leads; 0 = not known.
     leader: AtomicU64,

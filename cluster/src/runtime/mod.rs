@@ -1,6 +1,6 @@
 //! The runtime drives the consensus core of one node. It has three parts that exchange messages:
 //!
-//! - [`ReadyLoop`] runs turns of the core.
+//! - [`ReadyLoop`] runs the core, one iteration (*turn*) at a time.
 //! - [`LogWriter`] makes the log batches durable.
 //! - [`Applier`] applies committed entries to the rows.
 //!

@@ -46,15 +46,15 @@ pub enum Origin {
 /// Why the runtime could not be opened. The caller adds the remedy for damaged or lost data.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    #[error("reading the state: {0}")]
+    #[error("could not read the stored state: {0}")]
     State(#[from] replica::Error),
     #[error("could not decode the stored membership of {0} ({1}): start the version that wrote this data directory")]
     Members(ReplicaId, wire::codec::CodecError),
     #[error("{0}: this node's log and state contradict each other")]
     Damage(#[from] Damage),
-    #[error("the log has replicas and the state has none: the state directory was lost")]
+    #[error("this node has Raft logs but no stored state for any replica: the state directory was lost")]
     StateLost,
-    #[error("{0} is in the state and not in the log: the log directory was lost or replaced")]
+    #[error("{0} has stored state but no Raft log: the log directory was lost or replaced")]
     LogLost(ReplicaId),
 }
 
@@ -136,8 +136,8 @@ pub(super) fn open_stores(
 ) -> Result<Stores, OpenError> {
     let mut stores = Stores::new();
     for (id, state) in replica::replicas(&**engine)? {
-        // Skip the unfinished copy (draft) that a rebuild creates. At first a draft has no membership. Later it is
-        // recognised by having a higher id than the replica that it copies.
+        // Skip the unfinished copy of a replica that an interrupted rebuild leaves behind. At first the copy has no
+        // membership. Later it is recognised by having a higher id than the replica that it copies.
         if state.conf_state.is_empty() {
             continue;
         }

@@ -1,4 +1,4 @@
-//! Batches the Raft messages of one turn into one frame per node, however many groups there are.
+//! Batches the Raft messages of one iteration of the ready loop into one frame per node, however many groups there are.
 //!
 //! A frame is a sequence of messages. Each is preceded by its group (8 bytes), its target replica (8) and its length
 //! (4), all little-endian.
@@ -21,13 +21,13 @@ pub struct PeerSender {
     pub ship: super::SendSnapshot,
 }
 
-/// Set once the node can reach others.
+/// Holds the [`PeerSender`] once the network has started.
 pub type PeerSenderCell = Arc<OnceLock<PeerSender>>;
 
 /// A new frame is started at this size, because the transport's limit is 9 MiB and many groups may catch up at once.
 const FRAME_BYTES: usize = 2 << 20;
 
-/// The messages of one turn.
+/// The outgoing messages of one iteration of the ready loop.
 #[derive(Default)]
 pub(super) struct Outbox {
     open: BTreeMap<NodeId, BytesMut>,
@@ -83,7 +83,7 @@ mod tests {
     use std::sync::Mutex;
 
     #[test]
-    fn a_turn_of_many_megabytes_is_split_into_frames_within_the_size_limit() {
+    fn many_megabytes_of_messages_are_split_into_frames_within_the_size_limit() {
         let sent: Arc<Mutex<Vec<Bytes>>> = Arc::default();
         let peers = PeerSender {
             node_of: Arc::new(|_, _| Some(NodeId(2))),

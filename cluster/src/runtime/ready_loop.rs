@@ -1,5 +1,5 @@
-//! The ready loop. Each turn converts requests into inputs, runs the consensus core once, and converts its effects into
-//! jobs for the other threads.
+//! The ready loop. Each iteration, or *turn*, converts requests into inputs, runs the consensus core once, and converts
+//! its effects into jobs for the other threads.
 
 use super::applier::ApplyJob;
 use super::disk::DiskPressure;
@@ -123,11 +123,11 @@ pub struct ReadyLoop {
     disk: DiskPressure,
     /// When leadership transfers were last attempted, and how many attempts there have been in a row.
     transfers: (Duration, u64),
-    /// When the last turn was.
+    /// When the last iteration of the loop ran.
     turned: Duration,
 }
 
-/// A longer gap between two turns means that the process was stalled.
+/// If two iterations of the loop are further apart than this, the process was stalled.
 const STALL_THRESHOLD: Duration = Duration::from_secs(1);
 
 impl ReadyLoop {
@@ -152,7 +152,7 @@ impl ReadyLoop {
         &self.core
     }
 
-    /// Runs one turn. The caller must read `now` after it has collected `requests` (Raft §1.1).
+    /// Runs one turn (iteration) of the loop. The caller must read `now` after it has collected `requests` (Raft §1.1).
     pub fn turn(&mut self, requests: Vec<LoopRequest>, now: Duration) -> Vec<LoopJob> {
         let (mut jobs, mut view_requests) = (Vec::new(), Vec::new());
         // Ticks come every 50 ms even if the disk is slow, so a long gap between turns means that the whole process was
@@ -295,7 +295,7 @@ impl ReadyLoop {
         }
     }
 
-    /// Returns the shared set of leadership exclusions.
+    /// Returns the shared set of reasons why this node should lead no group.
     pub fn yields(&self) -> Exclusions {
         self.exclusions.clone()
     }
@@ -305,7 +305,8 @@ impl ReadyLoop {
         self.disk.clone()
     }
 
-    /// While the node has an exclusion, transfers its leaderships to peers that are keeping up.
+    /// While there is a reason why this node should lead no group, transfers its leaderships to peers that are keeping
+    /// up.
     fn transfer_leaderships(&mut self, now: Duration) -> Vec<Input> {
         // The interval is short because callers wait during a transfer. A repeat does not restart a transfer in
         // progress.
@@ -393,7 +394,7 @@ impl ReadyLoop {
 }
 
 /// Chooses the next leader among `able`, which lists each candidate with its matched index. It picks one that is
-/// keeping up, and varies the choice by group and by `turn`.
+/// keeping up. The choice varies by group and by `turn`, which the caller increases to try another candidate.
 fn transferee(group: GroupId, turn: u64, able: Vec<(ReplicaId, Index)>) -> Option<ReplicaId> {
     let most = able.iter().map(|(_, matched)| matched.0).max()?;
     let mut close: Vec<ReplicaId> = able

@@ -19,8 +19,8 @@ use storage::replica::{Applied, Error, ReplicaState, ReplicaStore, Round};
 use storage::state::Engine;
 use wire::ids::{GroupId, Index, Term};
 
-/// The name of the writer whose fencing mark records a group's latest rebuild. The mark's epoch is the rebuild's
-/// number, and its `n` is the rebuild's first log index.
+/// A group's latest rebuild is recorded in the fencing mark of this writer. The mark's epoch is the rebuild's number,
+/// and its `n` is the rebuild's first log index.
 const WRITER: &str = "~rebuild";
 
 /// The replica that a group is rebuilt from.

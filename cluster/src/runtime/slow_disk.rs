@@ -71,7 +71,7 @@ mod tests {
         }
         slow_disk_detector.begun(BatchId(6), ms(4000));
         slow_disk_detector.synced(BatchId(6), ms(4100));
-        assert!(!slow_disk_detector.is_slow(ms(4100)), "a fast one ends it");
+        assert!(!slow_disk_detector.is_slow(ms(4100)), "after one fast fsync the disk no longer counts as slow");
     }
 
     /// Found by seeds 2386 and 2688 of the cluster simulation, in which one slow write was followed by no further

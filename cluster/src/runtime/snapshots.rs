@@ -191,7 +191,7 @@ impl Snapshots {
                 Ok(())
             });
             if let Err(error) = held {
-                // The core asks again once its deadline has passed.
+                // The consensus core requests the snapshot again after a timeout.
                 tracing::error!(%group, %error, "could not build a snapshot");
             }
         };
@@ -333,7 +333,7 @@ mod tests {
         stream(&snapshots, built);
         assert_eq!(transfers.lock().unwrap().len(), 2);
         end(&transfers, 0, false);
-        assert!(told.try_recv().is_err(), "the receiver let it go for the newer one");
+        assert!(told.try_recv().is_err(), "the failure of the older transfer must not be reported");
         end(&transfers, 1, true);
         assert!(matches!(told.recv().unwrap(), Input::SnapshotSent { ok: true, .. }));
         stream(&snapshots, built);
@@ -353,7 +353,7 @@ mod tests {
         snapshots.carry_out(SnapshotJob::Release { snapshot: first });
         stream(&snapshots, second);
         let mut transfers = transfers.lock().unwrap();
-        assert_eq!(transfers.len(), 2, "it goes by the place that it was built for");
+        assert_eq!(transfers.len(), 2, "the second snapshot uses the transfer that it was built for");
         assert!(transfers[1].0.data.try_recv().is_ok());
     }
 }

@@ -46,7 +46,7 @@ fn a_read_is_answered_only_after_the_leadership_is_visible() {
         );
         asks.extend(parts.applier.apply(apply).expect("applied").into_iter().map(LoopRequest::Input));
         if let Some(seen) = *seen.lock().unwrap() {
-            assert_eq!(seen, (true, true), "answered, and leads by then");
+            assert_eq!(seen, (true, true), "the read must succeed with the leadership already visible");
             return;
         }
     }
@@ -55,7 +55,7 @@ fn a_read_is_answered_only_after_the_leadership_is_visible() {
 
 /// A member sees that the group has no local replica and asks to open a new one, while the core still has the old one.
 #[test]
-fn a_replica_opened_while_the_core_still_has_its_predecessor_starts_later() {
+fn opening_a_replica_waits_until_the_groups_old_replica_is_destroyed() {
     let (mut parts, group, next) = (founded(), GroupId(1), ReplicaId(9));
     let old = parts.stores[&group].clone();
     let destroyed = parts.applier.apply(vec![ApplyJob::Destroy { group, replica: old.replica() }]).expect("destroyed");

@@ -43,7 +43,7 @@ pub struct Running {
     pub receiver: SnapshotReceiver,
     /// Sends a request to the ready loop.
     pub ask: SendRequest,
-    /// This node's leadership exclusions.
+    /// The reasons why this node should lead no group at present.
     pub yields: Exclusions,
     /// The disk state, which the disk monitor updates.
     pub room: DiskPressure,
@@ -53,7 +53,7 @@ pub struct Running {
     pub on_fsync: OnFsync,
     /// Accepts the Raft messages of other nodes.
     pub driver: Arc<LoopDriver>,
-    /// The origin of the core's clock.
+    /// The instant from which the consensus core measures time.
     pub started: Instant,
     threads: Vec<JoinHandle<()>>,
 }

@@ -4,7 +4,7 @@ use super::Fatal;
 use crate::consensus::{BatchId, Sync};
 use storage::log::{Log, LogBatch};
 
-/// One turn's batch.
+/// The log writes of one iteration of the ready loop.
 pub struct LogJob {
     pub id: BatchId,
     pub batch: LogBatch,

@@ -109,7 +109,7 @@ fn slot(class: ConnectionClass) -> Option<usize> {
     match class {
         ConnectionClass::Raft => Some(0),
         ConnectionClass::Calls => Some(1),
-        // Any number of these may be open at a time.
+        // Any number of connections of these classes may be open at a time.
         ConnectionClass::OneShot | ConnectionClass::Snapshot => None,
     }
 }
@@ -302,6 +302,6 @@ mod tests {
             raft.ended().await
         });
         assert_eq!(why, "the cluster's secrets were replaced");
-        assert!(!guard(ConnectionClass::Calls).is_stale(), "made under the new one");
+        assert!(!guard(ConnectionClass::Calls).is_stale(), "this connection was opened under the new secret");
     }
 }

@@ -29,7 +29,7 @@ pub const BODY_BYTES_MAX: usize = FRAME_BYTES_MAX - HEADER_BYTES;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {
-    /// The first frame of each side, which identifies it.
+    /// The first frame that each side sends, in which it identifies itself.
     Hello = 1,
     /// The other side's hello is accepted.
     Welcome = 2,
@@ -37,7 +37,7 @@ pub enum Kind {
     Refused = 3,
     /// Shows that the sender is alive.
     KeepAlive = 4,
-    /// The Raft messages of one turn for one node.
+    /// The Raft messages that one iteration of the ready loop produced for the receiving node.
     Raft = 5,
     Call = 6,
     Answer = 7,
@@ -105,7 +105,7 @@ impl Frame {
 
     /// Appends the frame to `out`, length first. Its body is at most [`BODY_BYTES_MAX`].
     pub fn encode(&self, out: &mut BytesMut) {
-        assert!(self.body.len() <= BODY_BYTES_MAX, "whoever makes a frame looks at its length");
+        assert!(self.body.len() <= BODY_BYTES_MAX, "the caller must check the length of a frame's body");
         out.reserve(4 + HEADER_BYTES + self.body.len());
         out.put_u32_le((HEADER_BYTES + self.body.len()) as u32);
         out.put_u8(LAYOUT);
@@ -134,7 +134,7 @@ impl Frame {
             return Err(FrameError::TooShort(length));
         }
         if input.len() < 4 + length {
-            // At most double the buffer, because the claimed length is untrusted.
+            // Grow the buffer to at most twice its size, because the length in the frame is not trusted.
             input.reserve((4 + length - input.len()).min(input.len()));
             return Ok(None);
         }
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn the_layout_is_frozen() {
+    fn the_byte_layout_of_a_frame_never_changes() {
         let mut out = BytesMut::new();
         frame().encode(&mut out);
         let head = [19, 0, 0, 0, 2, 6, 3, 42, 0, 0, 0, 0, 0, 0, 0, 220, 5, 0, 0];
@@ -179,7 +179,7 @@ mod tests {
         assert_eq!(bytes(|b| b[4] = 1), FrameError::Layout(1));
         assert_eq!(bytes(|b| b[5] = 200), FrameError::Kind(200));
         let another = |b: &mut BytesMut| (b[0], b[4]) = (1, 3);
-        assert_eq!(bytes(another), FrameError::Layout(3), "a shorter frame of another layout is named by it");
+        assert_eq!(bytes(another), FrameError::Layout(3), "the layout is checked before the minimum length");
     }
 
     #[test]

@@ -197,7 +197,7 @@ mod tests {
             let said = hello.frame().body;
             assert_eq!(Hello::read(said.clone()), Some(hello));
             let newer = [&said[..], b"and more"].concat();
-            assert_eq!(Hello::read(newer.into()), Some(hello), "a newer program says more");
+            assert_eq!(Hello::read(newer.into()), Some(hello), "extra bytes from a newer release are ignored");
         }
     }
 

@@ -43,7 +43,7 @@ pub(super) async fn ask_over(
     deadline: Instant,
 ) -> Result<Bytes, CallError> {
     if body.len() > BODY_BYTES_MAX {
-        return Err(CallError::NotSent(format!("{} bytes; at most {BODY_BYTES_MAX} fit into a frame", body.len())));
+        return Err(CallError::NotSent(format!("the call has {} bytes; the limit is {BODY_BYTES_MAX}", body.len())));
     }
     let mut link = match timeout_at(deadline.into(), dial::to_address(dial, address, &me)).await {
         Ok(Ok(link)) => link,

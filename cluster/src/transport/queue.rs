@@ -134,7 +134,7 @@ mod tests {
         let queue = Queue::new(100);
         assert_eq!([60, 30, 20].map(|bytes| queue.push(frame(bytes))), [Ok(()), Ok(()), Err(Dropped::Full)]);
         assert_eq!(queue.take().iter().map(Bytes::len).collect::<Vec<_>>(), [60, 30]);
-        assert_eq!(queue.push(frame(20)), Err(Dropped::Full), "taken is not yet written");
+        assert_eq!(queue.push(frame(20)), Err(Dropped::Full), "frames count until they are written");
         queue.written(90);
         assert_eq!(queue.push(frame(200)), Ok(()), "an empty queue takes any frame");
         assert_eq!(queue.push(frame(BODY_BYTES_MAX + 1)), Err(Dropped::TooLong));
@@ -149,25 +149,25 @@ mod tests {
         queue.opened(Arc::downgrade(&link));
         assert!(queue.write_now(&frame(2)) && !queue.write_now(&frame(AT_ONCE_BYTES_MAX + 1)));
         assert_eq!(far.receive().now_or_never().unwrap().unwrap().body, frame(2));
-        assert_eq!(queue.filled().now_or_never(), None, "the lane's thread sleeps on");
+        assert_eq!(queue.filled().now_or_never(), None, "a direct write must not wake the connection's task");
 
         queue.push(frame(3)).unwrap();
         queue.filled().now_or_never().unwrap();
-        assert!(!queue.write_now(&frame(4)), "one waits");
+        assert!(!queue.write_now(&frame(4)), "an earlier frame is queued");
         queue.take();
-        assert!(!queue.write_now(&frame(4)), "it is taken, and not on the link yet");
+        assert!(!queue.write_now(&frame(4)), "an earlier frame was taken but is not written yet");
         queue.written(3);
 
         assert!(queue.write_now(&frame(300)));
-        assert!(queue.filled().now_or_never().is_some(), "the rest is for the lane's thread");
-        assert!(!queue.write_now(&frame(5)), "behind it the queue's bound holds");
+        assert!(queue.filled().now_or_never().is_some(), "the connection's task must write the rest");
+        assert!(!queue.write_now(&frame(5)), "after a partial write, frames must be queued");
     }
 
     #[test]
     fn nothing_is_queued_while_the_peer_is_unreachable() {
         let queue = Queue::new(100);
         queue.push(frame(1)).unwrap();
-        assert_eq!(queue.filled().now_or_never(), None, "nobody could write it yet");
+        assert_eq!(queue.filled().now_or_never(), None, "the connection is not open yet");
         queue.opened(Weak::new());
         assert!(queue.filled().now_or_never().is_some());
         assert_eq!(queue.closed(), 1);

@@ -37,7 +37,7 @@ pub enum Rejection {
     Version { theirs: Formats, ours: Formats },
     #[error("{OTHER_SECRET}: {0}")]
     Trust(String),
-    #[error("it belongs to cluster {theirs}, this node to {ours}")]
+    #[error("it belongs to cluster {theirs}, but this node belongs to {ours}")]
     OtherCluster { theirs: ClusterId, ours: ClusterId },
     #[error("it belongs to no cluster yet, and may only ask to join")]
     NotJoined,
@@ -78,7 +78,7 @@ const LABELS: [&str; 12] = [
     "stranger",
     "own_address",
 ];
-/// The label of a rejection from a newer release that this one does not know.
+/// The label for a rejection whose reason was added in a newer release, and is unknown to this one.
 const UNKNOWN: &str = "unknown";
 
 impl Rejection {

@@ -46,7 +46,8 @@ pub struct Limits {
     /// A snapshot transfer fails after about this much silence. Keep-alives are sent at one third of this interval.
     pub snapshot_silence: Duration,
     pub snapshot_bytes_per_second: u64,
-    /// The rate limit of snapshots. It applies only while every group led by this node is fully replicated.
+    /// The rate limit for snapshots that only rebalance replicas. It applies while every group led by this node is
+    /// fully replicated.
     pub move_bytes_per_second: u64,
 }
 

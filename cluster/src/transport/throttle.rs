@@ -12,9 +12,9 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
-/// The share of the time that snapshots may use when there is no pressure.
+/// The share of the time that snapshots may use while the pressure (the amount of log retained for receivers) is 0.
 const SHARE: f64 = 1.0 / 3.0;
-/// From this pressure on, which is half of the log's retention limit, snapshots are not throttled.
+/// The pressure at and above which snapshots are not throttled. The retained log is then at half of its limit.
 const ALL_OF_IT: u8 = 4;
 /// The most unused time that is carried over. Timers fire slightly late, and those delays must not add up.
 const CREDIT: Duration = Duration::from_millis(20);
@@ -88,11 +88,11 @@ mod tests {
             assert!(next >= 2 * took * MS && next <= 2 * took * MS + MS, "{next:?} after {took} ms");
         }
         let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
-        assert_eq!(throttle.rest(1, Duration::from_secs(3600), start) - start, REST_MAX, "no path stops it for ever");
+        assert_eq!(throttle.rest(1, Duration::from_secs(3600), start) - start, REST_MAX, "the pause is capped");
     }
 
     #[test]
-    fn a_rebalancing_move_is_slow_until_log_pressure_rises() {
+    fn a_rebalancing_move_is_slow_until_the_retained_log_grows() {
         for (pressure, rest_ms) in [(1, 790), (2, 5), (4, 0)] {
             let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
             throttle.set_pressure(pressure, true);
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn senders_share_one_rate_and_idle_time_earns_little_credit() {
+    fn senders_share_one_rate_limit_and_little_idle_time_is_carried_over() {
         let (throttle, start) = (Throttle::new(1000, 100), Instant::now());
         let ms = |ms| start + ms * MS;
         assert_eq!(
@@ -109,11 +109,11 @@ mod tests {
             [ms(100), ms(200)]
         );
         assert_eq!(throttle.rest(100, Duration::ZERO, ms(5000)), ms(5080));
-        assert_eq!(throttle.rest(100, 40 * MS, ms(9000)), ms(9060), "what it took counts as waited");
+        assert_eq!(throttle.rest(100, 40 * MS, ms(9000)), ms(9060), "the sending time is deducted from the pause");
     }
 
     #[test]
-    fn the_rate_rises_with_pressure_until_it_is_unlimited() {
+    fn the_rate_limit_rises_with_the_retained_log_until_it_is_lifted() {
         let rest = |pressure| {
             let (throttle, start) = (Throttle::new(1000, 100), Instant::now());
             throttle.set_pressure(pressure, false);

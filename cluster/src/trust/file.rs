@@ -43,7 +43,7 @@ pub enum FileError {
     Write { path: PathBuf, error: io::Error },
     #[error("{}, line {line}: {error}", path.display())]
     Line { path: PathBuf, line: usize, error: SecretError },
-    #[error("{} holds no secret: put it back (`commons secret show` on another node prints it)", .0.display())]
+    #[error("{} holds no secret: copy in the output of `commons secret show` on another node", .0.display())]
     Empty(PathBuf),
     #[error("{} holds more than {LINES_MAX} secrets, or more than {BYTES_MAX} bytes: is it the right file?", .0.display())]
     TooMuch(PathBuf),
@@ -196,7 +196,7 @@ mod tests {
         let both = Secrets::new(new, vec![old]);
         save(&path, &both).unwrap();
         assert_eq!(load(&path).unwrap(), both);
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 1, "a draft was left behind");
+        assert_eq!(fs::read_dir(&folder).unwrap().count(), 1, "a temporary file was left behind");
         fs::remove_dir_all(&folder).unwrap();
     }
 

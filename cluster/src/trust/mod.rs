@@ -32,16 +32,17 @@ pub mod alpn {
 /// Why keys or certificates could not be made or used.
 #[derive(Debug, thiserror::Error)]
 pub enum TrustError {
-    #[error("making a certificate: {0}")]
+    #[error("could not create a certificate: {0}")]
     Certificate(rcgen::Error),
-    #[error("setting up TLS: {0}")]
+    #[error("could not set up TLS: {0}")]
     Tls(#[from] rustls::Error),
-    #[error("setting up TLS: {0}")]
+    #[error("could not set up TLS: {0}")]
     Verifier(#[from] rustls::server::VerifierBuilderError),
     #[error("the data is too short to have been encrypted with the cluster's secret")]
     NotSealed,
     #[error(
-        "the data is encrypted under the secret {0}, which this node does not hold: give the node the cluster's secret (`commons secret show` on a node that works)"
+        "the data is encrypted under the secret {0}, which this node does not hold: give the node the cluster's \
+         secret (`commons secret show` on a healthy node)"
     )]
     OtherSecret(KeyId),
     #[error("the data is encrypted under the secret {0}, but cannot be decrypted: it was altered or damaged")]

@@ -61,7 +61,8 @@ pub enum Phase {
 /// This node cannot follow the rotation, because it was down throughout or was given another secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "this node holds the secret {holds}, but its cluster now uses {uses}: stop the node, give it the cluster's secret (`commons secret show` on a node that works, piped into `commons secret set --data DIR` here), and start it"
+    "this node holds the secret {holds}, but its cluster now uses {uses}: stop the node, give it the cluster's \
+     secret (`commons secret show` on a healthy node, piped into `commons secret set --data DIR` here), and start it"
 )]
 pub struct Missed {
     pub holds: KeyId,
@@ -84,13 +85,13 @@ pub fn begin(row: &mut Option<Rotation>, begin: Begin, keyring: &Keyring, now_s:
         }
         Some(current_rotation) if current_rotation.phase != Phase::Closed => {
             let (from, to) = (current_rotation.from, current_rotation.to);
-            return Err(format!("the cluster is still changing its secret from {from} to {to}: one change at a time"));
+            return Err(format!("the cluster is still changing its secret from {from} to {to}: try again later"));
         }
         _ => {}
     }
     let current = keyring.current().key_id();
     if begin.from != current {
-        return Err(format!("the cluster's secret is {current}, and this is a change from {}", begin.from));
+        return Err(format!("the request replaces the secret {}, but the cluster's secret is {current}", begin.from));
     }
     let secret = opened(keyring.unwrap(&begin.sealed)).map_err(|why| why.to_string())?;
     if secret.key_id() != begin.to || begin.to == begin.from {

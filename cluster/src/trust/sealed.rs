@@ -18,7 +18,7 @@ pub(super) fn wrap(secret: &Secret, plain: &[u8]) -> Vec<u8> {
     let mut sealed = plain.to_vec();
     let key = key(secret);
     key.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(id), &mut sealed)
-        .expect("a key is shorter than what AES-GCM can seal");
+        .expect("a key is within AES-GCM's size limit");
     [id.as_slice(), &nonce, &sealed].concat()
 }
 

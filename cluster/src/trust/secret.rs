@@ -26,7 +26,7 @@ pub enum SecretError {
     #[error("a cluster secret begins with cms_, and this value does not (a token, cmn_…, is not a cluster secret)")]
     Prefix,
     #[error(
-        "a cluster secret has 72 digits after cms_, and this one has {0}: part of it is missing, or there is too much"
+        "a cluster secret has 72 digits after cms_, and this one has {0}: it is incomplete or has extra characters"
     )]
     Length(usize),
     #[error("character {0} of the secret is not a hexadecimal digit (0-9, a-f)")]
@@ -107,7 +107,7 @@ impl Secret {
         derived
             .expand(&label, hkdf::HKDF_SHA256)
             .and_then(|bytes| bytes.fill(&mut key))
-            .expect("32 bytes of HKDF-SHA256");
+            .expect("32 bytes are within HKDF's output limit");
         key
     }
 }
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn derived_keys_are_frozen() {
+    fn derived_keys_never_change_between_releases() {
         // A release that changes these values cannot talk to the previous one, or decrypt what that one encrypted.
         let secret = Secret([7; 32]);
         assert_eq!(secret.key_id().to_string(), "3dc6db06");

@@ -126,7 +126,7 @@ async fn nodes_with_the_old_and_the_new_secret_connect_during_a_rotation() {
     let (kept, drops) = (ahead.clone(), ahead.watch());
     told.replace(old.clone(), vec![new.clone()]).unwrap();
     ahead.replace(new.clone(), vec![old.clone()]).unwrap();
-    assert!(!drops.has_changed().unwrap(), "no link is trusted any less");
+    assert!(!drops.has_changed().unwrap(), "no secret was dropped, so connections stay open");
     // After the rotation one node knows only the new secret, while a late one still uses the old one.
     let after = Keyring::new(new.clone()).unwrap();
     let everybody = [&untold, &told, &ahead, &after];
@@ -173,7 +173,7 @@ fn stored_keys_decrypt_only_under_accepted_secrets() {
         during.unwrap(&spoiled).unwrap_err();
         during.unwrap(&sealed[..at]).unwrap_err();
     }
-    assert_ne!(sealed, Keyring::new(old).unwrap().wrap(b"data key"), "a nonce came twice");
+    assert_ne!(sealed, Keyring::new(old).unwrap().wrap(b"data key"), "a nonce was reused");
 }
 
 #[test]

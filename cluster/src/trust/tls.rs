@@ -95,8 +95,8 @@ fn serving(mut config: ServerConfig, protocol: &[u8]) -> ServerConfig {
 struct CertificateResolver(Vec<(DistinguishedName, Arc<CertifiedKey>)>);
 
 impl CertificateResolver {
-    /// Returns the first certificate that the peer trusts, or else the current one, which it will reject with a clear
-    /// error.
+    /// Returns the first certificate that the peer trusts. If there is none, it returns the current secret's
+    /// certificate, which the peer will reject with a clear error.
     fn choose(&self, trusts: impl Fn(&[u8]) -> bool) -> Option<Arc<CertifiedKey>> {
         let trusted = self.0.iter().find(|(authority, _)| trusts(authority.as_ref()));
         trusted.or(self.0.first()).map(|(_, own)| own.clone())

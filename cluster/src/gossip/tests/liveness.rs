@@ -73,7 +73,7 @@ fn a_silent_node_is_dead_and_two_heartbeats_revive_it() {
     assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)]);
     assert_eq!(detector.others()[0].since, Duration::ZERO);
     silence(&mut detector, &[peer], 21, 5);
-    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)], "one heartbeat may be old news");
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)], "a single heartbeat may be stale");
     silence(&mut detector, &[peer], 22, 1);
     assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)]);
 }
@@ -86,9 +86,9 @@ fn a_late_poll_declares_no_peer_dead() {
     // This process was suspended for a minute, just before it would have declared the peer dead.
     assert!(detector.poll(Duration::from_secs(60), [heard(peer, 20)]));
     silence(&mut detector, &[peer], 20, SUSPECT / 2);
-    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)], "half its time anew");
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)], "the peer gets half the timeout again");
     silence(&mut detector, &[peer], 20, 1);
-    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)], "but no more");
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)], "the peer gets no more than half the timeout");
 }
 
 #[test]
@@ -129,7 +129,7 @@ fn a_newer_incarnation_replaces_the_older_once_it_sends_heartbeats() {
 }
 
 #[test]
-fn among_duplicates_a_live_one_represents_the_node() {
+fn a_live_process_is_preferred_among_those_with_the_same_incarnation() {
     let (mut detector, first, second) = (update_liveness(), id(2, 1, 0), id(2, 1, 1));
     beat(&mut detector, &[first, second], 1, 20);
     assert_eq!(detector.others().len(), 1);
@@ -149,7 +149,7 @@ fn an_incarnation_that_announced_its_shutdown_stays_dead() {
     beat(&mut detector, &[old], 21, 1);
     assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)]);
     beat(&mut detector, &[old], 22, 20);
-    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)], "its heartbeats still come around");
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)], "late heartbeats must not revive it");
     beat(&mut detector, &[new], 1, 3);
     assert_eq!(verdicts(&detector), [(2, 2, Liveness::Alive)]);
 }
@@ -159,7 +159,7 @@ fn a_duplicate_of_this_node_is_reported_and_not_listed_as_a_peer() {
     let mut detector = update_liveness();
     let (earlier, copy, later) = (id(1, 4, 1), id(1, 5, 1), id(1, 6, 2));
     beat(&mut detector, &[earlier], 1, 5);
-    assert_eq!(detector.duplicate(), None, "our own former life");
+    assert_eq!(detector.duplicate(), None, "an earlier incarnation of this node is not a duplicate");
     beat(&mut detector, &[earlier, copy], 6, 5);
     assert_eq!(detector.duplicate().map(|duplicate| duplicate.address), Some(copy.address));
     beat(&mut detector, &[copy, later], 20, 5);

@@ -29,7 +29,7 @@ const PATIENT: Tuning = Tuning { suspect: Duration::from_secs(3600), ..QUICK };
 fn until(what: &str, mut is: impl FnMut() -> bool) {
     let deadline = Instant::now() + SOON;
     while !is() {
-        assert!(Instant::now() < deadline, "after {SOON:?} there was still no: {what}");
+        assert!(Instant::now() < deadline, "timed out after {SOON:?} waiting for: {what}");
         // tidy: sleep because other threads signal no event when their view changes; the loop has a deadline
         thread::sleep(Duration::from_millis(5));
     }
@@ -107,7 +107,7 @@ fn nodes_find_each_other_through_one_seed_and_share_their_state() {
 }
 
 #[test]
-fn the_leaders_are_those_that_live_nodes_claim() {
+fn group_leaders_are_learnt_from_the_announcements_of_live_nodes() {
     let one = start(options(1, 1, &[]), PATIENT);
     let two = start(options(2, 1, &[&one]), PATIENT);
     let leaders = || one.leaders().into_iter().map(|(group, node)| (group.0, node.0)).collect::<Vec<_>>();
@@ -160,12 +160,12 @@ fn unauthenticated_datagrams_are_counted_by_reason_and_never_answered() {
     until("each kind", || all(one.counters()));
     assert_eq!((one.counters().sent, one.counters().received), (0, 0));
     for stranger in [&wrong_secret, &wrong_cluster] {
-        until("its own count", || stranger.counters().sent > 0);
+        until("a datagram sent by the stranger", || stranger.counters().sent > 0);
         let counters = stranger.counters();
         assert_eq!((counters.received, counters.introduced, stranger.seen().len()), (0, 0, 1));
     }
     raw.set_nonblocking(true).unwrap();
-    assert!(raw.recv_from(&mut [0; 100]).is_err(), "an answer to noise");
+    assert!(raw.recv_from(&mut [0; 100]).is_err(), "a malformed datagram was answered");
 }
 
 #[test]
@@ -217,7 +217,7 @@ fn a_hundred_restarts_of_a_peer_leave_only_two_gossip_entries() {
     let one = start(options(1, 1, &[]), QUICK);
     for life in 1..=100 {
         let two = start(options(2, life, &[&one]), QUICK);
-        until("the next life", || verdicts(&one) == alive(&[(1, 1), (2, life)]));
+        until("the next incarnation", || verdicts(&one) == alive(&[(1, 1), (2, life)]));
         match life {
             100 => drop(two),
             _ if life % 2 == 0 => two.stop(),

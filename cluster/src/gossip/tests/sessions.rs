@@ -67,7 +67,7 @@ fn only_the_first_message_needs_a_hello() {
     let second = say(&mut a, 2, "two");
     assert_eq!(observe(&mut b, 1, &second), message("two"));
     let back = say(&mut b, 1, "back");
-    assert_eq!(observe(&mut a, 2, &back), message("back"), "what b learnt from a's proven words");
+    assert_eq!(observe(&mut a, 2, &back), message("back"), "b already knows a's token, so it needs no hello");
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn a_newer_incarnation_supersedes_the_older_ones_session() {
 }
 
 #[test]
-fn duplicates_of_an_incarnation_are_limited_and_none_is_evicted() {
+fn senders_with_the_same_incarnation_are_limited_and_none_is_evicted() {
     let mut b = life(2, 1);
     let taken: Vec<_> = (0..4).map(|n| meet(&mut copy(1, 1, n), &mut b)).collect();
     let mut fifth = copy(1, 1, 4);
@@ -144,7 +144,7 @@ fn duplicates_of_an_incarnation_are_limited_and_none_is_evicted() {
 }
 
 #[test]
-fn each_foreign_datagram_has_its_own_drop_reason_and_gets_no_answer() {
+fn datagrams_from_outside_the_cluster_are_dropped_with_a_specific_reason() {
     let mut b = life(2, 1);
     let me = |cluster, key| {
         let identity = Identity { cluster, node: NodeId(1), incarnation: Incarnation(1), token: 9 };

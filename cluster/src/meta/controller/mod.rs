@@ -77,7 +77,8 @@ pub fn register(meta: &mut Meta, row: NodeRow) -> Result<(), String> {
     Ok(())
 }
 
-/// Starts the removal of any node that is registered at the address of a new one, whose disk must have been replaced.
+/// Starts the removal of any node that is registered at the same address as the node `new`. A new node at an old
+/// address means that the machine's disk was replaced.
 fn replace_former_self(meta: &mut Meta, new: &NodeRow) {
     for former in meta.nodes.iter().filter(|row| !row.listen.is_empty() && row.listen == new.listen) {
         meta.duties.insert(former.node, DesiredState::Leave);
@@ -104,8 +105,8 @@ pub fn plan(meta: &mut Meta) -> Result<(), String> {
     apply_plan(meta, None)
 }
 
-/// Brings the topology in line with the placement plan. `empty` is a node that has lost its data, and so can take a new
-/// replica even while an old one is still leaving it.
+/// Brings the topology in line with the placement plan. `empty` is a node that has lost its data, so it can take a new
+/// replica of a group even while its old replica of that group is still being removed.
 fn apply_plan(meta: &mut Meta, empty: Option<NodeId>) -> Result<(), String> {
     let groups: Vec<GroupId> = meta.topology.all().collect();
     let wanted = place(&node_specs(meta), &groups, meta.topology.replication.into(), &active_placement(meta));
@@ -164,8 +165,8 @@ fn reconcile(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String> 
     plan(meta)
 }
 
-/// Drops the replicas that have left their groups and no longer count towards any lease. Their nodes may then delete
-/// them.
+/// Drops from the topology the replicas that have left their groups and no longer count towards the quorum for node
+/// leases (P29). Their nodes may then delete them.
 pub fn forget(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String> {
     let is_needed =
         |replica| !gone.contains(&replica) || meta.voters.as_ref().is_some_and(|voters| voters.contains(replica));
@@ -355,7 +356,8 @@ impl PlacementController {
         full.map(|report| report.node).collect()
     }
 
-    /// A node may lead if it reported recently, has no leadership exclusion, and is not being drained or removed.
+    /// A node may lead if it reported recently, gave no reason not to lead (such as a slow disk), and is not being
+    /// drained or removed.
     fn may_lead(&self, meta: &Meta, node: NodeId, now: Duration) -> bool {
         let able = |latest: &ReceivedReport| latest.is_fresh(now) && latest.report.yields.is_empty();
         self.reports.get(&node).is_some_and(able) && !meta.duties.contains_key(&node)

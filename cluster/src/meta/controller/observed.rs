@@ -17,7 +17,7 @@ pub struct Observed {
     pub absent: BTreeMap<NodeId, Absence>,
     /// The new stages of the replicas whose moves are cancelled.
     pub cancelled: BTreeMap<ReplicaId, ReplicaStage>,
-    /// The version of meta for which `cancelled` holds.
+    /// The version of meta from which `cancelled` was computed.
     version: u64,
     /// The leaving replicas that are safe to delete.
     gone: BTreeSet<ReplicaId>,
@@ -34,7 +34,8 @@ impl PlacementController {
         let reports: BTreeMap<NodeId, &Report> = self.fresh_reports(now).map(|report| (report.node, report)).collect();
         let replicas = reports.values().flat_map(|report| &report.groups);
         let mut leaders: Vec<&GroupReport> = replicas.filter(|replica| replica.leads.is_some()).collect();
-        // Of two leaders of one group, the one with the higher term stays in the map.
+        // If two replicas claim to lead one group, sorting makes the one with the higher term overwrite the other in
+        // `confs`.
         leaders.sort_by_key(|leader| leader.term);
         let confs: BTreeMap<GroupId, Conf> =
             leaders.into_iter().filter_map(|leader| Some((leader.group, leader.leads.clone()?))).collect();

@@ -11,7 +11,7 @@ fn a_new_meta_leader_has_enough_reports_once_all_nodes_report_or_time_out() {
         nodes.iter().for_each(|node| _ = controller.record_report(report(*node), &meta, at(ms)));
     };
     let mut controller = PlacementController::default();
-    assert!(!controller.has_enough_reports(&meta, at(60_000)), "it hears from nobody");
+    assert!(!controller.has_enough_reports(&meta, at(60_000)), "no node has reported yet");
     hear(&mut controller, &[1, 2], 100);
     assert!(!controller.has_enough_reports(&meta, at(100)));
     hear(&mut controller, &[3], 300);
@@ -49,7 +49,7 @@ fn a_format_is_activated_once_all_nodes_support_it_and_older_nodes_are_rejected(
     let (ahead, far) = (Formats { oldest: now, newest: next }, Formats { oldest: next, newest: next });
     for node in 1..=3 {
         reconcile(&mut meta, &BTreeSet::new()).unwrap();
-        assert_eq!(meta.active, now, "before {node} knows more");
+        assert_eq!(meta.active, now, "node {node} does not support the next format yet");
         register(&mut meta, restarted(node, 2, ahead)).unwrap();
     }
     // One node is downgraded to its previous release, which is still allowed.
@@ -92,7 +92,7 @@ fn a_node_that_lost_everything_gets_new_replicas_and_the_old_ones_leave() {
 }
 
 #[test]
-fn no_replica_is_placed_where_another_of_its_group_is_still_leaving() {
+fn a_node_gets_no_new_replica_of_a_group_while_its_old_one_is_still_leaving() {
     let mut meta = meta(2);
     let stage = |meta: &Meta, node: u64| -> Vec<ReplicaStage> {
         let on = |placed: &&Placement| placed.group == GroupId(1) && placed.node == NodeId(node);
@@ -104,7 +104,7 @@ fn no_replica_is_placed_where_another_of_its_group_is_still_leaving() {
     let old = meta.topology.of(GroupId(1)).find(|p| p.stage == ReplicaStage::Leaving).unwrap().replica;
     meta.topology.replication = 2;
     plan(&mut meta).unwrap();
-    assert_eq!(stage(&meta, leaver), [ReplicaStage::Leaving], "it waits for the old one");
+    assert_eq!(stage(&meta, leaver), [ReplicaStage::Leaving], "a new replica must wait until the old one is dropped");
     assert_eq!(stage(&meta, 3 - leaver), [ReplicaStage::Active]);
     forget(&mut meta, &BTreeSet::from([old])).unwrap();
     plan(&mut meta).unwrap();
@@ -146,17 +146,17 @@ fn a_removed_replica_is_dropped_only_once_a_quorum_has_flushed_its_removal() {
         );
         controller.gone(&meta)
     };
-    assert!(say(1, a, 9, Some(vec![a, b, old])).is_empty(), "it still votes");
-    assert!(say(1, a, 9, Some(vec![a, b, c])).is_empty(), "only the leader has it on disk");
+    assert!(say(1, a, 9, Some(vec![a, b, old])).is_empty(), "the old replica still votes");
+    assert!(say(1, a, 9, Some(vec![a, b, c])).is_empty(), "only the leader has flushed the removal");
     assert!(say(2, b, 8, None).is_empty());
     assert_eq!(say(2, b, 9, None), BTreeSet::from([old]));
     let before = meta.topology.placed.len();
     forget(&mut meta, &BTreeSet::from([old, a])).unwrap();
-    assert_eq!(meta.topology.placed.len(), before - 1, "only what is leaving is ever forgotten");
+    assert_eq!(meta.topology.placed.len(), before - 1, "only leaving replicas may be dropped");
 }
 
 #[test]
-fn dropping_a_removed_replica_waits_for_the_current_leaders_log() {
+fn a_removed_replica_is_dropped_only_once_the_current_leader_has_applied_its_log() {
     let mut meta = meta(3);
     lost(&mut meta, NodeId(3)).unwrap();
     let of = |stage| meta.topology.of(GroupId(1)).find(|placed| placed.stage == stage).unwrap().replica;
@@ -171,7 +171,7 @@ fn dropping_a_removed_replica_waits_for_the_current_leaders_log() {
     };
     let (mut cut, mut longer) = (PlacementController::default(), PlacementController::default());
     assert!(!is_gone(&mut cut, 3, 20, 9) && !is_gone(&mut longer, 3, 20, 9));
-    assert!(is_gone(&mut cut, 4, 10, 10), "entries up to 20 will never be");
-    assert!(!is_gone(&mut longer, 4, 30, 20), "what lies behind 20 may still take it in");
-    assert!(is_gone(&mut longer, 4, 40, 30), "what came since cannot");
+    assert!(is_gone(&mut cut, 4, 10, 10), "the new leader's log ends before index 20, and is fully applied");
+    assert!(!is_gone(&mut longer, 4, 30, 20), "an unapplied entry after index 20 may still add the replica");
+    assert!(is_gone(&mut longer, 4, 40, 30), "entries after index 30 cannot add the replica");
 }

@@ -18,7 +18,8 @@ use wire::ids::{GroupId, NodeId, ReplicaId};
 /// quorum or a single node.
 const SMALL_CLUSTER: usize = 3;
 
-/// Meta's record of the electorate. Without it, as before format 5, every placed replica counts.
+/// Meta's record of the electorate, the replicas that count towards a node's lease. If there is no record, as before
+/// format 5, every placed replica counts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Voters {
     pub current: BTreeSet<ReplicaId>,
@@ -45,8 +46,8 @@ impl Voters {
     }
 }
 
-/// Moves meta's electorate towards the memberships in `confs`, which the groups' leaders have reported. `running` has
-/// the nodes that reported recently, each with its version of meta.
+/// Updates the electorate (the replicas that count towards leases) so that it follows the memberships in `confs`, which
+/// the groups' leaders have reported. `running` has the nodes that reported recently, each with its version of meta.
 pub fn record_voters(meta: &mut Meta, confs: &BTreeMap<GroupId, Conf>, running: &BTreeMap<NodeId, u64>) {
     if meta.active < Format::V5 {
         return;
@@ -73,7 +74,8 @@ pub fn record_voters(meta: &mut Meta, confs: &BTreeMap<GroupId, Conf>, running: 
     meta.voters = Some(voters);
 }
 
-/// Returns the voters of all groups. A group without a leader, or in a joint configuration, keeps those in `current`.
+/// Returns the voters of all groups. For a group that has no leader or is in a joint configuration, the voters are
+/// taken from `current`.
 fn reported_voters(meta: &Meta, current: &BTreeSet<ReplicaId>, confs: &BTreeMap<GroupId, Conf>) -> BTreeSet<ReplicaId> {
     let votes = |placed: &&Placement| match confs.get(&placed.group).filter(|conf| conf.voters_outgoing.is_empty()) {
         Some(conf) => conf.votes(placed.replica),
@@ -82,8 +84,9 @@ fn reported_voters(meta: &Meta, current: &BTreeSet<ReplicaId>, confs: &BTreeMap<
     meta.topology.placed.iter().filter(votes).map(|placed| placed.replica).collect()
 }
 
-/// Whether `old` may be dropped once the nodes selected by `is_in` have saved `new`. Those nodes must keep their
-/// leases. The other nodes must be unable to renew theirs or, if `old` uses no leases, unable to run any group.
+/// Whether the electorate `old` may be dropped once the nodes selected by `is_in` have saved the electorate `new`.
+/// Those nodes must keep their leases. The other nodes must be unable to renew theirs or, if `old` uses no leases,
+/// unable to run any group.
 fn can_replace(
     meta: &Meta,
     old: &BTreeSet<ReplicaId>,
@@ -97,7 +100,7 @@ fn can_replace(
     }
 }
 
-/// The electorates that are in force: one, or two during a change.
+/// The electorates (sets of replicas that count towards leases) that are in force: one, or two during a change.
 pub(crate) struct Electorates(Vec<Electorate>);
 
 impl Electorates {

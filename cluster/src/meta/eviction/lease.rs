@@ -11,10 +11,12 @@ use wire::ids::NodeId;
 
 /// How long a peer's answer counts towards the lease, measured from when the request was sent.
 pub const LEASE: Duration = Duration::from_secs(10);
-/// A node can be evicted after this much silence. The excess over [`LEASE`] allows for clocks that run at other rates.
+/// A node can be evicted after it has been silent for this long. It is longer than [`LEASE`] because the nodes' clocks
+/// may run at different rates.
 pub const SILENCE: Duration = Duration::from_secs(12);
 
-/// The promises that a node has received and given. All times are readings of one monotonic clock.
+/// The promises not to evict that this node has received from other nodes and given to them. All times are readings of
+/// one monotonic clock.
 pub struct NodeLease {
     /// An earlier process of this node may have given promises up to this time.
     started: Duration,
@@ -23,7 +25,7 @@ pub struct NodeLease {
     /// For each node, the time at which this node last answered a request from it.
     given: BTreeMap<NodeId, Duration>,
     evicted: BTreeSet<NodeId>,
-    /// `None` while this node needs no lease.
+    /// When the lease expires, or `None` while this node needs no lease.
     until: Option<Duration>,
 }
 
@@ -33,7 +35,8 @@ impl NodeLease {
         NodeLease { started: now, received: BTreeMap::new(), given: BTreeMap::new(), evicted, until: Some(now) }
     }
 
-    /// Returns whether a request from `node` may be answered, and if so records the promise.
+    /// Returns whether a request from `node` may be answered. If so, it records the time, because an answer is a
+    /// promise not to evict that node for [`SILENCE`].
     pub fn admit(&mut self, node: NodeId, meta: &Meta, now: Duration) -> bool {
         let is_member = !self.evicted.contains(&node) && !meta.removed.contains(&node);
         if is_member {
@@ -72,17 +75,18 @@ impl NodeLease {
         self.until.is_none_or(|until| now < until)
     }
 
-    /// Returns the time since the last promise to `node`.
+    /// Returns the time since this node last answered `node`, or since this node started if it has not answered it yet.
     pub fn silence(&self, node: NodeId, now: Duration) -> Duration {
         now.saturating_sub(self.given.get(&node).copied().unwrap_or(self.started))
     }
 
-    /// The nodes that this node refuses for ever.
+    /// The evicted nodes, whose requests this node refuses permanently.
     pub fn evicted(&self) -> &BTreeSet<NodeId> {
         &self.evicted
     }
 
-    /// Refuses these nodes from now on. The caller has checked their silence, and has stored them durably.
+    /// Refuses these nodes from now on. The caller has checked that they have been silent for long enough, and has
+    /// stored their eviction durably.
     pub fn evict(&mut self, nodes: &BTreeSet<NodeId>) {
         self.evicted.extend(nodes);
     }

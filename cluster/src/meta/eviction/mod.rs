@@ -64,7 +64,7 @@ pub struct Rebuild {
     pub number: u64,
     /// The surviving replica, if there was one.
     pub from: Option<ReplicaId>,
-    /// The first replica of the rebuilt group. It is on the same node.
+    /// The first replica of the rebuilt group. It is on the same node as `from`.
     pub into: ReplicaId,
 }
 
@@ -75,8 +75,8 @@ impl Eviction {
         empty.map(|(group, _)| *group)
     }
 
-    /// Whether a second round of surveys allows this eviction: every survivor has recorded it, and nothing that it was
-    /// planned from has changed. Two equal rounds show that the groups to rebuild have really stopped.
+    /// Whether a second round of surveys confirms this eviction: every survivor has recorded it, and planning it again
+    /// gives the same result. Two equal rounds show that the groups to rebuild have really stopped.
     pub fn is_confirmed_by(&self, meta: &Meta, surveys: &[Survey]) -> bool {
         // Include the nodes that were removed earlier, because an eviction that only rebuilds groups names those nodes.
         let named = self.lost.union(&meta.removed).copied().collect();
@@ -117,7 +117,8 @@ impl Eviction {
     }
 }
 
-/// Returns the group's latest rebuild if its first replica belongs on `node`. Replicas below `floor` are lost.
+/// Returns the group's latest rebuild if meta places the rebuilt replica on `node`. The node has lost all replicas with
+/// ids below `floor`, so the result is `None` for those.
 pub fn rebuild_on(meta: &Meta, group: GroupId, node: NodeId, floor: ReplicaId) -> Option<Rebuild> {
     let rebuild = *meta.rebuilds.get(&group)?;
     (meta.topology.node_of(group, rebuild.into) == Some(node) && rebuild.into >= floor).then_some(rebuild)

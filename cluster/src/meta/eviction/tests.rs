@@ -12,7 +12,7 @@ fn nodes(ids: &[u64]) -> BTreeSet<NodeId> {
     ids.iter().copied().map(NodeId).collect()
 }
 
-/// A cluster in which meta and each further group are on the listed nodes.
+/// Returns the meta of a cluster of `size` nodes. `groups` lists the nodes of each group, starting with the meta group.
 fn cluster(size: u64, groups: &[&[u64]]) -> Meta {
     let mut meta = meta(size);
     meta.topology.placed.clear();
@@ -107,7 +107,7 @@ fn the_newest_log_is_chosen_even_if_it_is_a_learners() {
 }
 
 #[test]
-fn eviction_is_rejected_unless_all_down_nodes_are_named_and_cannot_keep_running() {
+fn eviction_is_rejected_if_the_wrong_nodes_are_named_or_they_could_continue_alone() {
     let refusal = |meta: &Meta, named: &[u64], up: &[u64]| plan(meta, &nodes(named), &surveys(meta, up)).unwrap_err();
     assert!(refusal(&five(), &[4], &[1, 2, 3]).ends_with("commons remove n4 n5 --force"));
     assert!(refusal(&five(), &[3, 4, 5], &[1, 2, 3]).starts_with("n3 is running"));
@@ -147,7 +147,8 @@ fn record(meta: &mut Meta, groups: &[&[u64]], running: &[u64]) {
     meta.topology.version += 1;
 }
 
-/// Three nodes whose voters are recorded, and a fourth that has been given a replica of both groups.
+/// Returns the meta of a two-group cluster whose voters are on three nodes. A fourth node has just been given a replica
+/// of each group.
 fn joined() -> Meta {
     let mut meta = cluster(4, &[&[1, 2, 3], &[1, 2, 3]]);
     record(&mut meta, &[], &[1, 2, 3]);
@@ -171,7 +172,7 @@ fn a_replica_counts_towards_leases_only_once_it_votes() {
 }
 
 #[test]
-fn nodes_of_format_4_and_newer_ones_count_the_same_replicas() {
+fn leases_count_every_replica_until_the_nodes_know_that_format_5_is_active() {
     let mut meta = Meta { active: Format::V4, ..cluster(4, &[&[1, 2, 3, 4], &[1, 2, 3, 4]]) };
     record(&mut meta, &[&[1, 2, 3], &[1, 2, 3]], &[1, 2, 3]);
     assert!(meta.voters.is_none() && !prevails(&meta, &[1, 2]));
@@ -227,7 +228,7 @@ fn a_node_is_cut_off_only_from_the_groups_that_it_cannot_use() {
     };
     let (group, node) = (Some(CutOff::Group), Some(CutOff::Node));
     assert_eq!(cut_off(&five(), &[2, 4, 5], true), [group, None, None], "only meta has lost its quorum");
-    assert_eq!(cut_off(&five(), &[2, 4, 5], false), [group, None, None], "the lease is about to come");
+    assert_eq!(cut_off(&five(), &[2, 4, 5], false), [group, None, None], "the node is about to get its lease");
     assert_eq!(cut_off(&five(), &[4, 5], true), [node, None, node]);
     assert_eq!(cut_off(&five(), &[4, 5], false), [node; 3]);
     assert_eq!(cut_off(&joined(), &[1, 2], true), [None; 2], "the learner does not count");

@@ -76,7 +76,7 @@ struct IncomingSnapshot {
     broken: bool,
     bytes: u64,
     bytes_total: u64,
-    /// The number of sweeps since it last made progress.
+    /// The number of calls of [`Receiver::sweep`] since the snapshot last made progress.
     idle_sweeps: u32,
 }
 
@@ -115,7 +115,7 @@ pub enum ReceiveError {
     Cut,
     #[error("a newer snapshot is arriving for the same group")]
     Overtaken,
-    #[error("the snapshot's {bytes} bytes do not fit: the disk has {free} bytes left; free some, or add a node")]
+    #[error("too little disk space ({free} bytes) for a snapshot of {bytes} bytes: free some space, or add a node")]
     NoDiskSpace { bytes: u64, free: u64 },
     #[error("the node is stopping")]
     Stopping,

@@ -153,7 +153,7 @@ fn a_second_stream_for_a_group_takes_over_and_keeps_the_received_chunks() {
         },
     );
     assert!(matches!(first, Err(ReceiveError::Overtaken)), "{first:?}");
-    assert_eq!((number, rig.staged_rows()), (5, 40), "the first wrote nothing any more");
+    assert_eq!((number, rig.staged_rows()), (5, 40), "the first stream must stop writing once it is replaced");
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn partial_snapshots_are_limited_in_number_and_expire() {
         rig.receiver.sweep();
     }
     let groups: Vec<u64> = rig.receiver.incoming().iter().map(|partial| partial.group.0).collect();
-    assert_eq!(groups, [2, 3], "the oldest went");
+    assert_eq!(groups, [2, 3], "the oldest partial snapshot is dropped");
     let quiet: Vec<u32> = rig.receiver.incoming().iter().map(|partial| partial.quiet_s).collect();
     assert_eq!(quiet, [2, 1]);
     (1..IDLE_SWEEPS_MAX).for_each(|_| rig.receiver.sweep());

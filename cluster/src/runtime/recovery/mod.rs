@@ -18,7 +18,7 @@ use storage::replica::{Applied, CHUNK_BYTES, ReplicaState, ReplicaStore, Round};
 use storage::state::{Engine, Memory, Op};
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// A round is written when its entries reach this size.
+/// Applied entries are written to the engine in batches of about this size.
 const ROUND_BYTES: usize = 4 << 20;
 
 /// The replica that the surviving node has of one group.
@@ -148,8 +148,8 @@ impl CopiedReplica {
         Ok(CopiedReplica { group, store, last: Start::default() })
     }
 
-    /// Applies encoded entries from a log archive. Fence marks are rows, so an entry that was fenced off in the
-    /// original group is fenced off again.
+    /// Applies encoded entries from a log archive. The fencing state is copied with the rows, so an entry that the
+    /// original group ignored because of its fencing token is ignored again.
     pub fn replay(&mut self, entries: Vec<Bytes>) -> Result<(), Fatal> {
         let Start { index, term } = self.last;
         let entry =

@@ -57,7 +57,7 @@ fn lost() -> (Arc<dyn Engine>, Recovered) {
         said(3, 1, 1, vec![put("a", "1"), put("b", "1")]),
         said(4, 1, 2, vec![put("a", "2")]),
         other(5, 2, EntryKind::Normal, ""),
-        // This entry is out of sequence, so it is fenced off, just as it would be with a quorum.
+        // This entry's sequence number is out of order, so recovery ignores it, just as a running group would.
         said(6, 2, 9, vec![put("b", "never")]),
         other(7, 2, EntryKind::ChangeV2, LEARNER),
         said(8, 2, 3, vec![put("c", "3")]),
@@ -85,7 +85,7 @@ fn recovery_applies_the_whole_log_except_fenced_entries_and_membership_changes()
     assert_eq!(survivor.memberships, [three, more]);
     let into: Arc<dyn Engine> = Arc::new(Memory::new());
     let heir = survivor.copy_to(&into, NEW).unwrap().close(vec![put("meta", "last")]).unwrap();
-    assert_eq!(survivor.store.hash().unwrap(), before, "what it is made of stays as it is");
+    assert_eq!(survivor.store.hash().unwrap(), before, "recovery must not change the surviving replica");
     let store = ReplicaStore::open(into.clone(), NEW).unwrap().unwrap();
     let row = |key: &str| store.view(|rows| Ok(rows.get(key.as_bytes())?)).unwrap();
     assert_eq!(["a", "b", "c", "meta"].map(row), ["2", "1", "3", "last"].map(|value| Some(b(value))));

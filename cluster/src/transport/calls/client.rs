@@ -19,7 +19,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
 use wire::codec;
 
-/// Calls are encoded only while fewer bytes than this are unsent. The rest stay queued while their deadlines run.
+/// Calls are encoded only while fewer bytes than this are unsent. Further calls stay queued, and may time out there.
 const UNSENT_BYTES_MAX: usize = 256 << 10;
 
 /// Dials the peer when a call needs to be sent, and keeps the connection open afterwards.

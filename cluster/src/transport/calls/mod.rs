@@ -26,7 +26,7 @@ pub struct Calls {
     bytes: Arc<Semaphore>,
 }
 
-/// A command to the connection's task. At most two are queued for each call permit.
+/// A command to the connection's task. Each call in flight queues at most two: the call and its cancellation.
 pub enum CallCommand {
     Call(Call),
     /// Cancel the call with this id, because its caller was dropped.
@@ -97,7 +97,7 @@ impl Calls {
 
     fn admit(&self, body: &Bytes) -> Result<CallPermits, CallError> {
         if body.len() > BODY_BYTES_MAX {
-            let why = format!("a call of {} bytes; at most {BODY_BYTES_MAX} fit into a frame", body.len());
+            let why = format!("the call has {} bytes; the limit is {BODY_BYTES_MAX}", body.len());
             return Err(CallError::NotSent(why));
         }
         let full = |what: &str| {

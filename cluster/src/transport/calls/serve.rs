@@ -176,7 +176,7 @@ fn frame_of(id: u64, answer: Result<Bytes, Error>) -> Frame {
     let answer = answer.and_then(|body| match body.len() {
         0..=BODY_BYTES_MAX => Ok(body),
         long => {
-            let error = reasons::TOO_LARGE.refuse(format!("an answer of {long} bytes; at most {BODY_BYTES_MAX} fit"));
+            let error = reasons::TOO_LARGE.refuse(format!("the reply has {long} bytes; the limit is {BODY_BYTES_MAX}"));
             Err(error.with_outcome(Outcome::Ran))
         }
     });

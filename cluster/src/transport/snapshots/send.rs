@@ -22,7 +22,7 @@ use wire::error::{Outcome, Reason};
 /// The receiver rejected the snapshot.
 pub const NOT_TAKEN: Reason = Reason::unavailable("snapshot_not_taken");
 
-/// The number of chunks in a round. The throttle measures and pauses once per round.
+/// Chunks are sent in rounds of this many. The throttle measures and pauses once per round.
 const ROUND: u64 = 4;
 
 /// Sends a snapshot and waits for the result.
@@ -191,7 +191,7 @@ impl SnapshotSender<'_> {
     fn put(&mut self, chunk: Option<Bytes>) -> Result<(), String> {
         match chunk {
             Some(chunk) if chunk.len() > BODY_BYTES_MAX => {
-                return Err(format!("a chunk of {} bytes; at most {BODY_BYTES_MAX} fit into a frame", chunk.len()));
+                return Err(format!("a snapshot chunk has {} bytes; the limit is {BODY_BYTES_MAX}", chunk.len()));
             }
             Some(chunk) => {
                 self.round.bytes += chunk.len();

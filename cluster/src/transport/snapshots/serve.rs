@@ -93,7 +93,7 @@ struct SnapshotReceiver<'a> {
     quiet: u32,
     /// `None` once the chunks have ended.
     chunks: Option<Sender<Bytes>>,
-    /// A chunk that the handler has not taken yet. Nothing is read meanwhile, which pushes back on the sender.
+    /// A chunk that the handler has not taken yet. Nothing is read meanwhile, which applies backpressure to the sender.
     stuck: Option<Bytes>,
 }
 
@@ -110,7 +110,7 @@ impl SnapshotReceiver<'_> {
                 _ = self.tick.tick() => {
                     ticks += 1;
                     if ticks > 2 * QUIET_TICKS_MAX {
-                        return Err("the sender was admitted but sent no snapshot header".into());
+                        return Err("the sender was told to start but sent no snapshot header".into());
                     }
                     self.on_tick()?;
                 }
@@ -137,7 +137,7 @@ impl SnapshotReceiver<'_> {
             .map_err(|_| "the sender did not ask to send a snapshot".to_string())?;
         let offer = offer.map_err(|broken| broken.to_string())?;
         if offer.kind != Kind::Offer {
-            return Err(format!("{:?} instead of a request to send a snapshot", offer.kind));
+            return Err(format!("expected a request to send a snapshot, got {:?}", offer.kind));
         }
         let queue = self.shared.incoming.clone();
         let mut turn = std::pin::pin!(queue.wait(offer.what == URGENT));
@@ -151,7 +151,7 @@ impl SnapshotReceiver<'_> {
                         self.quiet = 0;
                         while let Some(frame) = self.link.next().map_err(|why| why.to_string())? {
                             if frame.kind != Kind::KeepAlive {
-                                return Err(format!("got {:?} before the sender was admitted", frame.kind));
+                                return Err(format!("got {:?} before the sender was told to start", frame.kind));
                             }
                         }
                     }
@@ -204,7 +204,7 @@ impl SnapshotReceiver<'_> {
                 Ok(())
             }
             Kind::KeepAlive => Ok(()),
-            kind => Err(format!("{kind:?} among a snapshot's chunks")),
+            kind => Err(format!("expected a snapshot chunk, got {kind:?}")),
         }
     }
 

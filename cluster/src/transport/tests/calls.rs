@@ -39,7 +39,7 @@ async fn a_remote_error_arrives_unchanged() {
     assert_eq!(error, NO.because("never").at("test.call"));
     let error = refused(one.call(two.id, PANIC, "").await);
     assert!(error.is(&reasons::PANICKED) && error.outcome == Outcome::Unknown, "{error:?}");
-    assert_eq!(one.call(two.id, ECHO, "on").await.unwrap(), "on", "the connection is none the worse");
+    assert_eq!(one.call(two.id, ECHO, "on").await.unwrap(), "on", "the connection must still work");
 }
 
 #[tokio::test]

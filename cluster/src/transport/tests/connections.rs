@@ -188,7 +188,7 @@ async fn replacing_the_secrets_reconnects_without_losing_a_call() {
     testbed.1.send_modify(|changes| *changes += 1);
     let mut next = Box::pin(one.call(two.id, ECHO, "next"));
     assert!(futures::poll!(next.as_mut()).is_pending());
-    until("lane 1 is anew", || one.network.counters().opened == 2 && two.network.counters().opened == 2).await;
+    until("Raft reconnects", || one.network.counters().opened == 2 && two.network.counters().opened == 2).await;
     two.told.gate.add_permits(1);
     assert_eq!(held.await.unwrap(), "held");
     assert_eq!(next.await.unwrap(), "next");

@@ -114,8 +114,9 @@ impl Inbound for Recorder {
         }
     }
 
-    /// The chunk `end` is the last one, and the chunk `bad` is rejected. With the head `slow`, each chunk waits for the
-    /// gate. With the head `from N`, the receiver already has the chunks before N.
+    /// The test controls this handler through the snapshot's contents. The chunk `end` is the last one, and the chunk
+    /// `bad` is rejected. With the header `slow`, each chunk waits for a permit of the `gate` semaphore. With the
+    /// header `from N`, the receiver already has the chunks before N.
     async fn snapshot(
         &self,
         _: NodeId,
@@ -249,7 +250,7 @@ async fn until(what: &str, mut so: impl FnMut() -> bool) {
             look.tick().await;
         }
     };
-    timeout(PATIENCE, looking).await.unwrap_or_else(|_| panic!("never came about: {what}"));
+    timeout(PATIENCE, looking).await.unwrap_or_else(|_| panic!("timed out waiting until: {what}"));
 }
 
 fn anywhere() -> SocketAddr {

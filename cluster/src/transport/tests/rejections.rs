@@ -37,7 +37,7 @@ async fn a_node_of_another_cluster_is_rejected_and_both_sides_record_why() {
     let told = why(one.call(two.id, ECHO, "").await);
     assert!(told.contains("refused there") && told.contains(&theirs.to_string()), "{told}");
     let counted = |node: &Node| node.network.counters().refused.contains_key("other_cluster");
-    until("both count it", || counted(&one) && counted(&two)).await;
+    until("both nodes count the rejection", || counted(&one) && counted(&two)).await;
     assert_eq!(word_at(&one, &testbed.address(2)), Some("other_cluster"));
     let refused = two.network.rejections();
     let ours = Rejection::OtherCluster { theirs: cluster(), ours: theirs };
@@ -54,7 +54,7 @@ async fn an_address_of_this_node_or_the_wrong_node_is_rejected() {
     let told = why(one.network.call(NodeId(4), ECHO, Bytes::new(), soon()).await);
     assert!(told.contains("it is n2, not n4"), "{told}");
     until("told", || word_at(&two, "127.0.0.1") == Some("other_node")).await;
-    assert_eq!(one.call(two.id, ECHO, "fine").await.unwrap(), "fine", "and that node itself is none the worse");
+    assert_eq!(one.call(two.id, ECHO, "fine").await.unwrap(), "fine", "calls to n2 must still work");
 }
 
 #[tokio::test]
@@ -69,7 +69,7 @@ async fn an_older_incarnation_and_a_duplicate_node_are_rejected() {
     let twin = other(&testbed, me(2, 5)).await;
     let told = why(twin.call(one.id, ECHO, "").await);
     assert!(told.contains("two processes identify as n2"), "{told}");
-    assert_eq!(now.call(one.id, ECHO, "still").await.unwrap(), "still", "whom it was first stays connected");
+    assert_eq!(now.call(one.id, ECHO, "still").await.unwrap(), "still", "the first process stays connected");
 }
 
 #[tokio::test]
@@ -127,7 +127,7 @@ fn knowing(formats: &str, node: u64) -> Me {
 }
 
 #[tokio::test]
-async fn neighbouring_formats_connect_and_others_are_rejected_with_advice() {
+async fn nodes_that_share_a_format_connect_and_others_are_rejected_with_upgrade_advice() {
     let testbed = TestCluster::default();
     let one = other(&testbed, me(1, 1)).await;
     for (formats, node) in [("6-7", 2), ("8-9", 3)] {
@@ -143,7 +143,7 @@ async fn neighbouring_formats_connect_and_others_are_rejected_with_advice() {
         let told = why(far.call(one.id, ECHO, "").await);
         assert!(told.contains("refused there") && told.contains(helps) && told.contains(OTHER_FORMAT), "{told}");
         let counted = |node: &Node| node.network.counters().refused.contains_key("version");
-        until("both count it", || counted(&one) && counted(&far)).await;
+        until("both nodes count the rejection", || counted(&one) && counted(&far)).await;
         let (dial, address, joiner) = (plain(), testbed.address(1), Me { cluster: None, ..knowing(formats, 0) });
         let asked = ask_over(&dial, &address, joiner, ECHO, Bytes::new(), soon()).await;
         assert!(why(asked).contains(OTHER_FORMAT));

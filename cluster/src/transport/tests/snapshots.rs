@@ -20,8 +20,8 @@ fn data(head: &'static str, stream: mpsc::Receiver<Bytes>) -> SnapshotData {
     SnapshotData { head: head.into(), chunks: Box::new(|_| stream) }
 }
 
-/// Starts sending a snapshot that is not built yet. Returns the sender that supplies it, and a count of how often it
-/// was admitted.
+/// Starts sending a snapshot that is not built yet. Returns the channel through which the test supplies the snapshot, a
+/// count of how often the receiver said that it was ready, and the task that sends it.
 fn send_later(from: &Node, to: &Node) -> (oneshot::Sender<SnapshotData>, Arc<AtomicU64>, Sent) {
     let (give, data) = oneshot::channel();
     let rooms = Arc::new(AtomicU64::new(0));
@@ -146,7 +146,7 @@ async fn a_snapshot_is_not_built_before_the_receiver_admits_it() {
     feed(&first, "end").await;
     assert_eq!(sent(first_verdict).await, Ok(()));
     assert_eq!(to.event().await, Event::Taken("first".into(), vec!["x".into()]));
-    until("there is room", || rooms.load(SeqCst) == 1).await;
+    until("the receiver is ready", || rooms.load(SeqCst) == 1).await;
     let (chunks, stream) = mpsc::channel(1);
     give.send(data("later", stream)).ok().expect("wanted");
     feed(&chunks, "end").await;
@@ -160,9 +160,9 @@ async fn a_cancelled_snapshot_frees_its_slot() {
     let mut to = Node::start(&testbed, me(9, 1), Limits { snapshots: 1, ..Limits::default() }).await;
     let one = Node::start(&testbed, me(1, 1), Limits::default()).await;
     let (give, rooms, verdict) = send_later(&one, &to);
-    until("there is room", || rooms.load(SeqCst) == 1).await;
+    until("the receiver is ready", || rooms.load(SeqCst) == 1).await;
     let (chunks, next_verdict) = send(&one, &to, "next", false);
-    until("the next waits", || to.network.snapshots_waiting() == 1).await;
+    until("the next snapshot is queued", || to.network.snapshots_waiting() == 1).await;
     drop(give);
     assert!(matches!(sent(verdict).await, Err(CallError::NotSent(_))));
     feed(&chunks, "end").await;
