@@ -126,7 +126,7 @@ impl Manifest {
 
     /// The first line has the version and the hash of the rest, which is JSON.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let json = serde_json::to_string(self).expect("strings and numbers encode") + "\n";
+        let json = serde_json::to_string(self).expect("a manifest always serializes to JSON") + "\n";
         format!("{MAGIC} {VERSION} {}\n{json}", hash(json.as_bytes())).into_bytes()
     }
 

@@ -92,6 +92,6 @@ mod tests {
         let line = " 254       0 vda 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 1581852 174842";
         assert_eq!(flushes_in(line, (254, 0)), Some(1_581_852));
         assert_eq!(flushes_in(line, (254, 1)), None);
-        assert_eq!(flushes_in("254 0 vda 1 2 3", (254, 0)), None, "kernels before 5.5 do not count them");
+        assert_eq!(flushes_in("254 0 vda 1 2 3", (254, 0)), None, "kernels before 5.5 do not count flushes");
     }
 }

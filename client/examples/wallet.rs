@@ -14,7 +14,7 @@ async fn main() -> Result<(), Error> {
     println!("balance {}", credited.balance);
 
     let read = client.call(wallet::BalanceRequest::default()).await?;
-    assert!(read.balance >= 5, "somebody else spends from this wallet");
+    assert!(read.balance >= 5, "the balance should include the credit, unless another client spent it");
 
     // A refusal is matched by its reason, never by its text.
     let rent = wallet::DebitRequest { amount: i64::MAX, reference: "rent".into(), ..Default::default() };

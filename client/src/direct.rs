@@ -265,7 +265,7 @@ mod tests {
         let second = (0..).map(|n| n.to_string()).find(|key| owner(2, "local", "cache", key).0 == 2).unwrap();
         assert_eq!(topology.node(&target(&second), 0), None);
         let of = |service| Target { shared: false, service, key: None };
-        assert_eq!(topology.node(&of("cache"), 0), None, "all run it: any will do");
+        assert_eq!(topology.node(&of("cache"), 0), None, "no node is preferred if all nodes run the service");
         let reply = json!({
             "version": 4, "groups": 2, "node": 1, "account": "local", "leaders": [],
             "nodes": [{"id": 1, "listen": "a:1", "services": []}, {"id": 2, "listen": "b:2", "services": ["cache"]},

@@ -61,7 +61,7 @@ impl Session {
 impl State {
     fn begin(now: Instant) -> State {
         let mut random = [0; 16];
-        rand::rngs::OsRng.try_fill_bytes(&mut random).expect("the operating system has random bytes");
+        rand::rngs::OsRng.try_fill_bytes(&mut random).expect("the OS should provide random bytes");
         State { client: u128::from_le_bytes(random), next: 1, outstanding: BTreeSet::new(), used: now }
     }
 }

@@ -141,7 +141,7 @@ async fn a_typed_call_goes_to_the_leader_and_follows_it() {
     let client = Client::connect(one).await.unwrap();
     until(&client, [1, 2]).await;
     for _ in 0..20 {
-        assert_eq!([ask(&client, 1).await, ask(&client, 2).await], [1, 2], "it stays so");
+        assert_eq!([ask(&client, 1).await, ask(&client, 2).await], [1, 2], "calls should keep going to the leaders");
     }
     // The leadership moves, and the old leader rejects calls.
     cluster.set_leaders([2, 1], &nodes);
@@ -150,7 +150,7 @@ async fn a_typed_call_goes_to_the_leader_and_follows_it() {
         let client = client.clone();
         async move { ask(&client, 2).await }
     });
-    assert_eq!(moved.await.unwrap(), 1, "the same call, elsewhere");
+    assert_eq!(moved.await.unwrap(), 1, "the rejected call should be retried on node 1");
     cluster.refuse(&[]);
     until(&client, [2, 1]).await;
 }

@@ -91,15 +91,15 @@ struct Node {
 
 impl Node {
     fn start(node: u64, incarnation: u64, secret: &str, seeds: &str) -> Node {
-        let program = std::env::current_exe().expect("this program");
+        let program = std::env::current_exe().expect("the path of this program");
         let mut child = Command::new(program)
             .args(["node", &node.to_string(), &incarnation.to_string(), secret, seeds])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
-            .expect("a child");
-        let mut lines = BufReader::new(child.stdout.take().expect("its output")).lines().map_while(Result::ok);
-        let address = lines.next().expect("its address").replace("address ", "");
+            .expect("the child process should start");
+        let mut lines = BufReader::new(child.stdout.take().expect("stdout is piped")).lines().map_while(Result::ok);
+        let address = lines.next().expect("the child process should print its address").replace("address ", "");
         let seen = Arc::new(Mutex::new((String::new(), 0)));
         let (counters_sender, counters) = channel();
         let shared = seen.clone();
@@ -107,7 +107,7 @@ impl Node {
             for line in lines {
                 match line.split_once(' ') {
                     Some(("seen", now)) => {
-                        let mut seen = shared.lock().expect("whole");
+                        let mut seen = shared.lock().expect("the lock is not poisoned");
                         seen.1 += u64::from(now.contains('-'));
                         seen.0 = now.to_string();
                     }
@@ -116,22 +116,22 @@ impl Node {
                 }
             }
         });
-        let stdin = child.stdin.take().expect("its input");
+        let stdin = child.stdin.take().expect("stdin is piped");
         Node { child, stdin, address, seen, counters }
     }
 
     fn sees(&self, what: &str) -> bool {
-        self.seen.lock().expect("whole").0.split(' ').any(|seen| seen == what)
+        self.seen.lock().expect("the lock is not poisoned").0.split(' ').any(|seen| seen == what)
     }
 
     fn counters(&mut self) -> String {
-        writeln!(self.stdin).expect("it listens");
-        self.counters.recv().expect("it answers")
+        writeln!(self.stdin).expect("the child process should be reading its stdin");
+        self.counters.recv().expect("the child process should print its counters")
     }
 
     /// Returns the CPU time that the process has used so far, in milliseconds.
     fn processor(&self) -> u64 {
-        let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.child.id())).expect("it lives");
+        let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.child.id())).expect("the child is running");
         let fields: Vec<&str> = stat.rsplit(')').next().expect("fields").split_whitespace().collect();
         10 * (number(fields[11]) + number(fields[12]))
     }
@@ -147,7 +147,7 @@ impl Drop for Node {
 fn wait(nodes: &[Node], but: usize, what: &str) -> Duration {
     let begun = Instant::now();
     while nodes.iter().enumerate().any(|(at, node)| at != but && !node.sees(what)) {
-        assert!(begun.elapsed() < WITHIN, "nobody saw {what}");
+        assert!(begun.elapsed() < WITHIN, "not every node reported {what} in time");
         // tidy: sleep because the child processes' state has to be polled; the loop has a deadline
         thread::sleep(Duration::from_millis(1));
     }
@@ -186,7 +186,7 @@ fn measure(count: u64, kills: u64, time: Duration) {
         drop(nodes.remove(at));
         let begun = Instant::now();
         while nodes.iter().any(|other| !other.sees(&format!("-{node}.{was}"))) {
-            assert!(begun.elapsed() < WITHIN, "n{node} is not seen dead");
+            assert!(begun.elapsed() < WITHIN, "not every node reported n{node} as dead in time");
             // tidy: sleep because the child processes' state has to be polled; the loop has a deadline
             thread::sleep(Duration::from_millis(1));
         }
@@ -205,7 +205,7 @@ fn measure(count: u64, kills: u64, time: Duration) {
     print_times("from a restart until all nodes see it as alive", alive);
 
     counters(&mut nodes);
-    nodes.iter().for_each(|node| node.seen.lock().expect("whole").1 = 0);
+    nodes.iter().for_each(|node| node.seen.lock().expect("the lock is not poisoned").1 = 0);
     let burning = Arc::new(AtomicBool::new(true));
     let burners = 4 * thread::available_parallelism().map_or(2, |cores| cores.get());
     for _ in 0..burners {
@@ -215,7 +215,7 @@ fn measure(count: u64, kills: u64, time: Duration) {
     // tidy: sleep because the measurement lasts for a fixed time
     thread::sleep(time);
     burning.store(false, Ordering::Relaxed);
-    let deaths: u64 = nodes.iter().map(|node| node.seen.lock().expect("whole").1).sum();
+    let deaths: u64 = nodes.iter().map(|node| node.seen.lock().expect("the lock is not poisoned").1).sum();
     println!("{burners} busy threads for {} s: {deaths} false reports of a dead node", time.as_secs());
     counters(&mut nodes);
 }

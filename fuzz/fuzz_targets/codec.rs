@@ -24,9 +24,9 @@ fn enters(endpoint: &Endpoint, bytes: &[u8]) {
     let checked = endpoint.check(bytes);
     let key = (endpoint.key_of)(bytes);
     if checked.is_ok() {
-        key.expect("it is a request");
-        let shown = (endpoint.request_to_json)(bytes).expect("it is a request");
-        (endpoint.request_from_json)(shown).expect("and stays one");
+        key.expect("a request that passed the check should decode");
+        let shown = (endpoint.request_to_json)(bytes).expect("a request that passed the check should decode");
+        (endpoint.request_from_json)(shown).expect("a request should survive a round trip through JSON");
     }
 }
 

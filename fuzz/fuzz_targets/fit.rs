@@ -22,7 +22,7 @@ fuzz_target!(|bytes: &[u8]| {
     let Ok(strict) = fit.coerce(value, origin) else { return };
     let bytes = (endpoint.request_from_json)(strict.clone()).expect("a coerced value is a valid request");
     let again = fit.coerce(fit.render(strict), Origin::Json).expect("a rendered value can be coerced again");
-    assert_eq!((endpoint.request_from_json)(again).expect("again"), bytes);
+    assert_eq!((endpoint.request_from_json)(again).expect("a value that was coerced twice is a valid request"), bytes);
     if let Err(error) = endpoint.check(&bytes) {
         assert!((400..500).contains(&error.code), "{error}");
     }

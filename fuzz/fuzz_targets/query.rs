@@ -32,5 +32,5 @@ fuzz_target!(|text: &str| {
     let Ok(Value::Object(object)) = query::parse(text) else { return };
     let mut printed = String::new();
     print(&object, "", &mut printed);
-    assert_eq!(query::parse(&printed).expect("it was one"), Value::Object(object), "{printed}");
+    assert_eq!(query::parse(&printed).expect("a printed query should parse"), Value::Object(object), "{printed}");
 });

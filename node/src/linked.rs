@@ -74,7 +74,7 @@ mod tests {
         let later = services::all().into_iter().filter(|service| {
             service.endpoints().all(|endpoint| endpoint.internal || endpoint.since >= sdk::Format::V4)
         });
-        assert_eq!(services::all().len() - later.count(), 34, "every endpoint of a later service says `since`");
+        assert_eq!(services::all().len() - later.count(), 34, "every endpoint of a new service must set `since`");
         let all = super::join(services::all(), &[sdk::Service::new("email", "Mine")]);
         assert_eq!(
             all.iter().filter(|one| one.name() == "email").map(|one| one.summary()).collect::<Vec<_>>(),

@@ -22,7 +22,7 @@ impl Writer {
     }
 
     pub fn text(&mut self, text: &str) {
-        self.number(u32::try_from(text.len()).expect("a name is short"));
+        self.number(u32::try_from(text.len()).expect("a name's length fits in 32 bits"));
         self.0.extend_from_slice(text.as_bytes());
     }
 

@@ -59,7 +59,7 @@ pub fn write(packed: &Packed) -> Vec<u8> {
     packed.places.iter().for_each(|place| to.text(&place.name));
     write_keys(&mut to, packed);
     let mut zipped = ZlibEncoder::new(MAGIC.to_vec(), Compression::best());
-    zipped.write_all(&to.0).and_then(|()| zipped.finish()).expect("memory takes all")
+    zipped.write_all(&to.0).and_then(|()| zipped.finish()).expect("writing to a Vec cannot fail")
 }
 
 fn shifted(degrees: f64, beyond: i32) -> u32 {

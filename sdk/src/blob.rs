@@ -218,7 +218,7 @@ impl Tx<'_> {
         blob: &mut Blob,
         part: &[u8],
     ) -> Result<()> {
-        let n = u32::try_from(blob.bytes / PIECE_BYTES as u64).expect("a thousand terabytes");
+        let n = u32::try_from(blob.bytes / PIECE_BYTES as u64).expect("the number of pieces fits in 32 bits");
         self.put_at(
             &to.pieces,
             &Blobs::place(key, blob, n),

@@ -104,7 +104,7 @@ impl NodeContext {
 
     /// Returns a uniformly distributed number in `0..bound`. It uses rejection sampling to avoid modulo bias.
     pub fn below(&self, bound: u64) -> u64 {
-        assert!(bound > 0, "there is no number below 0");
+        assert!(bound > 0, "the bound must be greater than 0");
         // Only numbers below the largest multiple of `bound` that fits in 64 bits are used. A larger one is drawn
         // again.
         let fair = u64::MAX - (u64::MAX % bound + 1) % bound;

@@ -51,7 +51,7 @@ impl Sent<'_> {
     /// Runs `undo` once if the receiver refuses the message. `undo` is an `internal` command of this service and must
     /// not return an error. If it does, that is a bug, and the undo is parked as a dead letter.
     pub fn if_refused<U: Request<Kind = kind::Command>>(self, undo: U) -> Result<()> {
-        assert!(U::INTERNAL && U::SERVICE == self.service, "an undo is an internal command of the service that sends");
+        assert!(U::INTERNAL && U::SERVICE == self.service, "an undo must be an internal command of this service");
         assert!(!U::SHARED, "an undo must not run on a shared entity");
         let key = match undo.key() {
             Key::Entity(key) => key,

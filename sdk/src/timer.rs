@@ -59,8 +59,8 @@ impl Tx<'_> {
     /// If the command refuses, the timer is still removed. If it panics three times, the timer is parked for an
     /// operator.
     pub fn set_timer<R: Request<Kind = kind::Command>>(&mut self, name: &str, due: Time, request: R) -> Result<()> {
-        assert!(R::INTERNAL && R::SERVICE == self.service(), "a timer runs an internal command of its own service");
-        assert!(request.key() == Key::Entity(self.key().into()), "a timer runs a command of its own entity");
+        assert!(R::INTERNAL && R::SERVICE == self.service(), "a timer must run an internal command of its service");
+        assert!(request.key() == Key::Entity(self.key().into()), "a timer must run a command of its own entity");
         let body = serde_json::to_vec(&request).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
         self.set_raw_timer(name, due, R::ENDPOINT, body)
     }
@@ -80,7 +80,7 @@ impl Tx<'_> {
     }
 
     pub(crate) fn set_raw_timer(&mut self, name: &str, due: Time, endpoint: &str, body: Vec<u8>) -> Result<()> {
-        assert!(!self.scope().is_shared(), "an entity that all accounts share has no timers: whose would they run as?");
+        assert!(!self.scope().is_shared(), "a shared entity cannot have timers: they would have no account to run as");
         let row = self.timer_key(name);
         self.forget_timer(&row)?;
         let due_ns = crate::tx::due_ns(Some(due));

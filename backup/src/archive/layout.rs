@@ -146,7 +146,7 @@ pub(crate) fn pack(entry: &[u8], packed: &mut Vec<u8>) {
 /// Returns the contents of an archive file. `packed` holds the entries of all runs in `index`.
 pub(crate) fn encode(index: &Index, packed: &[u8], keys: &Keys) -> Result<Bytes, String> {
     let mut plain = Vec::new();
-    pack(&serde_json::to_vec(index).expect("strings and numbers encode"), &mut plain);
+    pack(&serde_json::to_vec(index).expect("an index always serializes to JSON"), &mut plain);
     plain.extend_from_slice(packed);
     let compressed = zstd::bulk::compress(&plain, COMPRESSION_LEVEL).map_err(|error| error.to_string())?;
     let encrypted = keys.encrypt(Content::Log, compressed);

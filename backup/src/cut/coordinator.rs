@@ -72,7 +72,7 @@ impl Agent {
         let (LogPosition { entries, rebuilds }, count) = (summary(&positions), self.parts.groups.len());
         let indexes = positions.iter().map(|at| at.index).collect();
         let header = Header { cut: cut.into(), cluster, taken_ns, groups: count, indexes, token, data_key };
-        let encrypted = Keys::of(secret).encrypt(Content::Header, serde_json::to_vec(&header).expect("it encodes"));
+        let encrypted = Keys::of(secret).encrypt(Content::Header, serde_json::to_vec(&header).expect("serializable"));
         let Header { cut, cluster, .. } = header;
         Ok(BackupCut {
             cut,

@@ -128,7 +128,7 @@ async fn pruning_keeps_the_log_from_the_oldest_backup_on() {
     let store = archive();
     store.put("log/notes.txt", "not ours".into()).await.unwrap();
     let options = Options { keep: 1.try_into().unwrap(), cluster: None, incomplete: false, now_ns: NOW };
-    assert_eq!(prune(&store, &options).await.unwrap().removed, ["a"], "a backup for a gap does not count");
+    assert_eq!(prune(&store, &options).await.unwrap().removed, ["a"], "`keep` should not count c-gap");
     assert_eq!(ranges(&store).await, [(155, 200), (505, 550)]);
     assert!(!store.files().contains_key(&part(100, 150, 0, true)));
     add_backup(&store, "d", 546);

@@ -21,7 +21,7 @@ impl Perf {
         let (input, output) = child.stdin.as_mut().zip(child.stdout.as_mut()).context("no pipes to perf")?;
         if input.write_all(b"\n").and_then(|()| output.read_exact(&mut [0])).is_err() {
             said(child.wait_with_output()?)?;
-            bail!("perf ended at once");
+            bail!("perf exited right after it started");
         }
         Ok(Perf { child, file })
     }
@@ -53,7 +53,7 @@ impl Probes {
     /// Adds probes to libc's allocator. The node uses the same libc as this program.
     pub fn malloc() -> Result<Probes> {
         let maps = std::fs::read_to_string("/proc/self/maps")?;
-        let libc = maps.split_whitespace().find(|word| word.contains("/libc.so")).context("no shared libc")?;
+        let libc = maps.split_whitespace().find(|word| word.contains("/libc.so")).context("libc.so is not loaded")?;
         Probes::add("libc", Path::new(libc), &["malloc", "calloc", "realloc"])
     }
 

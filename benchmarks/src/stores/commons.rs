@@ -103,7 +103,7 @@ impl Commons {
                 "leaders: {leads:?}"
             );
             let moves = client.call_json("_", "Moves", &json!({})).await?;
-            ensure!(moves["moves"] == json!([]), "still moving: {moves}");
+            ensure!(moves["moves"] == json!([]), "replicas are still being moved: {moves}");
             // This call reads from every group, so it checks that all of them are available.
             Ok(client.call_json("wallet", "List", &json!({})).await.map(drop)?)
         })

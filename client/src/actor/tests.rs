@@ -65,7 +65,7 @@ impl Handle<Step> for Tally {
         cx.rows().put(format!("c{then}"), self.count)?;
         match then.as_str() {
             "refuse" => return Err(Failure::refusal("no", "never").status(409)),
-            "panic" => panic!("on purpose"),
+            "panic" => panic!("the test asked for this panic"),
             "nan" => self.count = f64::NAN,
             "wide" => cx.emit("wide", u128::MAX),
             "delete" => cx.rows().delete("a"),

@@ -205,6 +205,6 @@ fn protocol_error(why: frame::FrameError) -> io::Error {
 
 /// Builds a frame that grants credit for `items` more items.
 fn credit_frame(stream: u64, items: u32) -> Frame {
-    let payload = codec::encode(&Credit { items }).expect("a number encodes");
+    let payload = codec::encode(&Credit { items }).expect("encoding a number cannot fail");
     Frame::new(Kind::Credit, stream, payload)
 }

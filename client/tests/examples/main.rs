@@ -20,8 +20,8 @@ impl Recorder {
 
     /// Records the request and returns an error, which ends the example because there is no node to reply.
     fn keep<R: Request, T>(&self, request: &R) -> Result<T, ()> {
-        let sent = serde_json::to_value(request).expect("a request is plain data");
-        self.0.lock().expect("one thread").push((R::SERVICE, wire::Endpoint::of::<R>().public_name(), sent));
+        let sent = serde_json::to_value(request).expect("a request always serializes to JSON");
+        self.0.lock().expect("not poisoned").push((R::SERVICE, wire::Endpoint::of::<R>().public_name(), sent));
         Err(())
     }
 }
@@ -58,7 +58,7 @@ macro_rules! example {
                 let recorder = Recorder(Mutex::default());
                 assert_eq!(recorded(&recorder).await, Err(()));
                 let request = serde_json::from_str($request).expect("the example is JSON");
-                assert_eq!(*recorder.0.lock().expect("one thread"), [($service, $endpoint, request)]);
+                assert_eq!(*recorder.0.lock().expect("not poisoned"), [($service, $endpoint, request)]);
             }
         }
     };

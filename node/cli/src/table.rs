@@ -108,7 +108,7 @@ pub fn wrapped(rows: Vec<Vec<String>>) -> String {
 pub fn broken(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = vec![String::new()];
     for word in text.split_whitespace() {
-        let line = lines.last_mut().expect("one line at least");
+        let line = lines.last_mut().expect("there is always at least one line");
         if line.is_empty() {
             line.push_str(word);
         } else if line.width() + 1 + word.width() <= width {
@@ -157,6 +157,6 @@ mod tests {
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines[0], format!("  --id    string  {}", "word ".repeat(12).trim_end()));
         assert_eq!(lines[1], format!("{:18}{}", "", "word ".repeat(8).trim_end()));
-        assert_eq!(lines[2].len(), 18 + 90, "a word is never cut");
+        assert_eq!(lines[2].len(), 18 + 90, "a long word should not be split");
     }
 }

@@ -126,7 +126,7 @@ mod tests {
         drop(first);
         let again = take("c").expect("a permit is free again");
         drop((second, other, again));
-        assert!(lock(&permits.queues).is_empty(), "a host is remembered that nobody calls");
+        assert!(lock(&permits.queues).is_empty(), "the queue of an idle host should be removed");
     }
 
     #[test]

@@ -79,7 +79,7 @@ impl Ids {
         if let Some(id) = self.known.get(&name) {
             return *id;
         }
-        let id = u32::try_from(self.names.len()).expect("a few thousand");
+        let id = u32::try_from(self.names.len()).expect("the number of names fits in 32 bits");
         self.known.insert(name.clone(), id);
         self.names.push(name);
         id

@@ -18,7 +18,7 @@ pub fn keys(cities: &[&Value]) -> Result<Vec<(String, bool, u32)>> {
         let own = fold(city["name"].as_str().context("name")?);
         let people = city["population"].as_u64().unwrap_or_default();
         for other in city["alternatenames"].as_array().context("alternatenames")? {
-            let other = other.as_str().context("alternatenames are texts")?;
+            let other = other.as_str().context("alternatenames must be strings")?;
             let folded = fold(other);
             if is_worth(other, people) && folded != own && !folded.is_empty() && folded.len() <= NAME_BYTES_MAX {
                 keys.insert((folded, true, id));

@@ -23,7 +23,7 @@ fn every_country_is_found_by_its_name_and_its_code() {
     let texts =
         countries.iter().flat_map(|area| [(area.place.name, area.place), (area.place.country_code, area.place)]);
     let wrong: Vec<&str> = texts.filter(|(text, place)| find(text) != Some(*place)).map(|(text, _)| text).collect();
-    assert_eq!(wrong, ["LA"], "only Los Angeles is preferred to a country");
+    assert_eq!(wrong, ["LA"], "only LA should resolve to a city (Los Angeles) instead of its country");
 }
 
 #[test]

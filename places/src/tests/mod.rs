@@ -98,7 +98,7 @@ fn nearest_agrees_with_a_search_of_all_places() {
     let mut random = SmallRng::seed_from_u64(7);
     for _ in 0..100 {
         let (lat, lng) = (random.random_range(-60.0..75.0), random.random_range(-180.0..180.0));
-        let all = atlas.nearest(lat, lng, 20_038.0).expect("there is one on the same earth");
+        let all = atlas.nearest(lat, lng, 20_038.0).expect("a search of the whole globe should find a place");
         let near = atlas.nearest(lat, lng, 300.0);
         assert_eq!(near, Some(all).filter(|(_, km)| *km <= 300.0), "{lat},{lng}");
     }
@@ -147,7 +147,7 @@ fn a_damaged_file_is_refused() {
     let small = small();
     assert_eq!(Atlas::read(&small).unwrap().named("Böln").next().unwrap().timezone, "Europe/Berlin");
     for end in 0..small.len() {
-        assert!(Atlas::read(&small[..end]).is_err(), "cut at {end}");
+        assert!(Atlas::read(&small[..end]).is_err(), "a file truncated to {end} bytes should be refused");
     }
     for at in 0..small.len() {
         let mut bent = small.clone();

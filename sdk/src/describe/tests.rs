@@ -145,7 +145,7 @@ fn public_endpoints_are_fully_described_and_internal_ones_are_omitted() {
         assert!(kinds.contains(&want), "{want:?} is not in {kinds:?}");
     }
     let tree = put.fields.iter().find(|field| field.name == "tree").unwrap();
-    assert_eq!((tree.fields[1].kind.as_str(), tree.fields[1].fields.len()), ("list of Tree", 0), "told once");
+    assert_eq!((tree.fields[1].kind.as_str(), tree.fields[1].fields.len()), ("list of Tree", 0), "Tree expands once");
 }
 
 #[test]
@@ -225,7 +225,7 @@ fn shell_examples_omit_fields_with_default_values() {
         little.curl,
         "curl localhost:8080/v1/odd/Put -H 'Content-Type: application/json' \\\n  -d '{\"id\":\"a\"}'"
     );
-    assert_eq!(little.request["count"], 0, "the example itself is whole");
+    assert_eq!(little.request["count"], 0, "the JSON request should keep fields with default values");
 }
 
 #[test]
@@ -247,7 +247,7 @@ fn openapi_schemas_match_the_json_that_callers_see() {
     let document = openapi(&services(), "1");
     let schema = |name: &str| document["components"]["schemas"][name].clone();
     let request = schema("odd.PutRequest");
-    assert_eq!(request["required"], json!(["id", "small"]), "an empty one breaks their limits");
+    assert_eq!(request["required"], json!(["id", "small"]), "fields that may not be empty are required");
     let field = |name: &str| request["properties"][name].clone();
     assert_eq!(field("count")["type"], json!(["string", "integer"]));
     assert_eq!(field("later")["type"], json!(["string", "integer", "null"]));
@@ -260,7 +260,7 @@ fn openapi_schemas_match_the_json_that_callers_see() {
     assert_eq!(schema("odd.Color")["description"], "\n- `red`: like blood\n- `deep_blue`: like the sky");
     assert_eq!(schema("odd.Part")["properties"]["n"]["type"], "string");
     assert_eq!(schema("odd.PartInput")["properties"]["n"]["type"], json!(["string", "integer"]));
-    assert_eq!(schema("odd.PutResponse")["required"], json!(["part", "maybe"]), "zero values are sent");
+    assert_eq!(schema("odd.PutResponse")["required"], json!(["part", "maybe"]), "replies include zero values");
 }
 
 #[test]
@@ -268,7 +268,7 @@ fn openapi_paths_describe_requests_and_responses() {
     let document = openapi(&services(), "1");
     assert_eq!(document["paths"].as_object().unwrap().keys().collect::<Vec<_>>(), ["/v1/odd/Put", "/v1/odd/Get"]);
     let (put, get) = (&document["paths"]["/v1/odd/Put"], &document["paths"]["/v1/odd/Get"]["get"]);
-    assert!(put["get"].is_null(), "GET changes nothing");
+    assert!(put["get"].is_null(), "a command should not be offered as GET");
     let codes =
         |operation: &Value| operation["responses"].as_object().unwrap().keys().cloned().collect::<Vec<_>>().join(" ");
     assert_eq!(codes(&put["post"]), "200 400 401 403 408 409 413 415 422 429 431 500 501 503 504");
@@ -290,7 +290,7 @@ fn every_openapi_reference_resolves() {
         match part {
             Value::Object(fields) => fields.iter().for_each(|(name, part)| match (name.as_str(), part.as_str()) {
                 ("$ref", Some(path)) => {
-                    assert!(root.pointer(path.strip_prefix('#').unwrap()).is_some(), "{path} leads nowhere");
+                    assert!(root.pointer(path.strip_prefix('#').unwrap()).is_some(), "{path} does not resolve");
                 }
                 _ => walk(root, part),
             }),

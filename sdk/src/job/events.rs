@@ -181,7 +181,7 @@ fn apply_event(tx: &mut Tx, event: JobRequest) -> Result<JobResponse> {
         JobEvent::Ended => {
             failed(tx, &event.name, &mut row, event.code, event.error)?;
         }
-        JobEvent::Dispatch => unreachable!("answered above"),
+        JobEvent::Dispatch => unreachable!("Dispatch is handled before this match"),
     }
     if event.word != JobEvent::Renew {
         row.write(tx, &event.name)?;

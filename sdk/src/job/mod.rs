@@ -66,7 +66,7 @@ impl<'a> Tx<'a> {
         request: R,
         retry: Retry,
     ) -> Result<Started<'t, 'a>> {
-        assert!(R::INTERNAL && R::SERVICE == self.service(), "a job is an internal handler of its own service");
+        assert!(R::INTERNAL && R::SERVICE == self.service(), "a job must be an internal handler of its own service");
         let body = serde_json::to_vec(&request).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
         let row = Row::new(self.new_id(), Stored::new(R::ENDPOINT, body), retry.waits_ms);
         row.write(self, name)?;

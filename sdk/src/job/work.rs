@@ -283,10 +283,10 @@ mod tests {
             Ok(0)
         }
         fn stamp(&self, _: &'static str, _: Duration, _: u64) -> Result<Stamp> {
-            panic!("nobody asks")
+            panic!("the test's job does not call this method")
         }
         fn fetch(&self, _: Fetch, _: Url) -> BoxFuture<'static, Result<Fetched>> {
-            panic!("nobody asks")
+            panic!("the test's job does not call this method")
         }
     }
 
@@ -308,7 +308,7 @@ mod tests {
         let run: Arc<JobFn> = Arc::new(|_, _| Box::pin(futures::future::pending()));
         // The attempt must stop without waiting for replies to its events, so a single poll has to finish it.
         let ended = work(cx, "demo", WorkRequest::default(), &[(endpoint, run)]).now_or_never();
-        let error = ended.expect("it still works").unwrap_err();
+        let error = ended.expect("the attempt should have stopped").unwrap_err();
         assert!(error.is(&OVER), "{error}");
         assert!(node.now() < Time::default().plus(events::LEASE), "{:?}", node.now());
     }

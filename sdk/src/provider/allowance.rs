@@ -32,7 +32,7 @@ impl Allowance {
 
     /// Declares an allowance for each period of this length, such as a minute or an hour.
     pub const fn per(period: Duration, service: &'static str, limit: &'static Setting) -> Allowance {
-        assert!(period.as_secs() > 0, "a period lasts at least a second");
+        assert!(period.as_secs() > 0, "the period must be at least one second");
         Allowance { service, limit, period }
     }
 

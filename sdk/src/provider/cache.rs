@@ -93,7 +93,7 @@ impl Cache {
     pub async fn share(&self, key: CacheKey, load: impl Future<Output = Result<Arc<Cached>>>) -> Result<Arc<Cached>> {
         let flight = lock(&self.flights).entry(key).or_default().clone();
         let waiter = Waiter { cache: self, key, flight: Some(flight) };
-        waiter.flight.as_ref().expect("set until the waiter is dropped").get_or_init(|| load).await.clone()
+        waiter.flight.as_ref().expect("`flight` is set until the waiter is dropped").get_or_init(|| load).await.clone()
     }
 }
 

@@ -359,7 +359,7 @@ pub fn successor(prefix: &[u8]) -> Vec<u8> {
             return end;
         }
     }
-    unreachable!("a key begins with its tag, which is below ff")
+    unreachable!("a key begins with a tag byte, which is below 0xff")
 }
 
 /// Starts a key with its tag, and reserves enough capacity for most keys.

@@ -70,7 +70,7 @@ impl Sandbox {
     /// Returns the held messages, including undos.
     pub fn waiting(&self) -> Vec<Message> {
         let waiting = self.lock();
-        waiting.outbox.waiting.iter().map(|it| Message::of(&it.outgoing.letter).expect("it was sent")).collect()
+        waiting.outbox.waiting.iter().map(|it| Message::of(&it.outgoing.letter).expect("a valid message")).collect()
     }
 
     /// Delivers the held message at index `place` of [`Sandbox::waiting`]. If an earlier one has the same sender and
@@ -79,8 +79,8 @@ impl Sandbox {
         let mut inner = self.lock();
         let end = |it: &InFlight| (it.account.clone(), it.from.clone(), it.outgoing.letter.entity.clone());
         let lane = end(inner.outbox.waiting.get(place).expect("there is no such message"));
-        let first = inner.outbox.waiting.iter().position(|it| end(it) == lane).expect("itself at least");
-        let message = inner.outbox.waiting.remove(first).expect("just found");
+        let first = inner.outbox.waiting.iter().position(|it| end(it) == lane).expect("the message matches itself");
+        let message = inner.outbox.waiting.remove(first).expect("the index was just found");
         inner.arrive(message).map(drop)
     }
 

@@ -17,7 +17,7 @@ impl Sandbox {
         while (whole.content.0.len() as u64) < whole.size {
             let (at, etag) = (whole.content.0.len() as i64, whole.etag.clone());
             let piece = self.public_request(url, |request| (request.at, request.etag) = (at, etag))?;
-            assert!(piece.at == at as u64 && !piece.content.0.is_empty(), "{url} does not go on at byte {at}");
+            assert!(piece.at == at as u64 && !piece.content.0.is_empty(), "{url} returned no content at byte {at}");
             whole.content.0.extend(piece.content.0);
         }
         Ok(whole)

@@ -34,7 +34,7 @@ fn add(_: &NodeContext, req: AddRequest) -> Result<Number> {
 #[track_caller]
 fn fails(build: impl FnOnce(), words: &str) {
     let panic = catch_unwind(AssertUnwindSafe(build)).unwrap_err();
-    let text = panic.downcast_ref::<String>().expect("a panic with words");
+    let text = panic.downcast_ref::<String>().expect("the panic should carry a message");
     assert!(text.contains(words), "{text}");
 }
 

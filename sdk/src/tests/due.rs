@@ -105,7 +105,7 @@ fn step(rows: &mut Memory, model: &mut Model, now: &mut i64, random: &mut SmallR
         _ => {
             let limit = random.random_range(1..4);
             let ops = expiry::sweep(rows, "demo", *now, limit).unwrap();
-            assert!(ops.len() <= 2 * limit, "bounded work");
+            assert!(ops.len() <= 2 * limit, "a sweep should make at most two writes for each row of its limit");
             rows.apply(ops);
             model.sweep(*now, limit);
         }
@@ -124,7 +124,7 @@ fn the_expiry_index_matches_the_rows_and_expired_rows_are_invisible() {
         now += 100;
         rows.apply(expiry::sweep(&rows, "demo", now, usize::MAX).unwrap());
         let for_good = model.0.values().filter(|(_, due)| *due == 0).count();
-        assert_eq!(rows.len(), for_good, "seed {seed}: left behind");
+        assert_eq!(rows.len(), for_good, "seed {seed}: only rows that never expire should remain");
     }
 }
 

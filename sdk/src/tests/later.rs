@@ -73,7 +73,7 @@ fn service() -> Service {
         })
         .query(|view, _: SeenRequest| Ok(SeenResponse { seen: view.get_or_default(&SEEN)? }))
         .command(|tx, FireRequest { entity, says }: FireRequest| {
-            let due = tx.fired().expect("a timer ran it").0 / 1_000_000;
+            let due = tx.fired().expect("only a timer runs this command").0 / 1_000_000;
             if says == "again" {
                 tx.set_timer(
                     "again",
@@ -128,7 +128,7 @@ fn a_timer_fires_exactly_once_when_it_is_due() {
     sandbox.advance(Duration::from_millis(1));
     sandbox.advance(Duration::from_secs(100));
     assert_eq!(seen(&sandbox, "a"), ["x 1000"]);
-    assert_eq!(sandbox.row_count(), 1, "only what was seen is left");
+    assert_eq!(sandbox.row_count(), 1, "a fired timer should leave no row, so only SEEN remains");
 }
 
 #[test]
@@ -141,7 +141,7 @@ fn timers_fire_in_time_order_and_setting_a_name_again_replaces_its_timer() {
     sandbox.call(CancelRequest { entity: "a".into(), name: "z".into() }).unwrap();
     sandbox.advance(Duration::from_secs(10));
     assert_eq!(seen(&sandbox, "a"), ["new 300", "y 500"]);
-    assert_eq!(sandbox.row_count(), 1, "a refused one is gone as well");
+    assert_eq!(sandbox.row_count(), 1, "a timer whose command was refused should be removed too");
 }
 
 #[test]
@@ -183,14 +183,14 @@ fn a_job_resumes_after_its_node_dies_at_any_step_and_no_call_applies_twice() {
             done_after.get_or_insert(calls);
         }
         sandbox.advance(Duration::from_secs(11));
-        assert_eq!(seen(&sandbox, "a"), ["hello", "1"], "dead after {calls} calls");
+        assert_eq!(seen(&sandbox, "a"), ["hello", "1"], "the node died after {calls} calls");
         let effects = EFFECTS.load(Ordering::Relaxed) - before;
         // The count can exceed 1, because the effect is repeated if the node dies before recording it, and other tests
         // run concurrently.
-        assert!(effects >= 1, "dead after {calls} calls");
+        assert!(effects >= 1, "the node died after {calls} calls");
         assert_eq!(sandbox.row_count(), 1);
     }
-    assert!(done_after.is_some_and(|calls| calls > 4), "it died in the midst of things: {done_after:?}");
+    assert!(done_after.is_some_and(|calls| calls > 4), "the job should need more than 4 calls: {done_after:?}");
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn an_interrupted_run_once_effect_is_not_repeated() {
             other => panic!("{other:?}"),
         }
     }
-    assert_eq!(unknown, 1, "between that it begins and its end lies one call");
+    assert_eq!(unknown, 1, "exactly one crash point should leave the effect's outcome unknown");
 }
 
 #[test]
@@ -227,5 +227,5 @@ fn a_failing_job_is_retried_and_then_runs_its_failure_command() {
     assert_eq!(state(), Some(JobState::Failed("try 3".into())));
     assert_eq!(seen(&sandbox, "a"), ["lost: try 3"]);
     start(&sandbox, "refuses");
-    assert_eq!(seen(&sandbox, "a"), ["lost: try 3", "lost: never"], "a refusal is final");
+    assert_eq!(seen(&sandbox, "a"), ["lost: try 3", "lost: never"], "a refused job should not be retried");
 }

@@ -89,7 +89,9 @@ impl World {
     /// Builds a page as a runtime does, by reading a part from every group and merging the parts.
     fn page(&self, request: &ListRequest) -> crate::Result<ListResponse> {
         let service = service();
-        let Some((_, Run::Gather { part, order, wanted, page, .. })) = service.run("List") else { panic!("a gather") };
+        let Some((_, Run::Gather { part, order, wanted, page, .. })) = service.run("List") else {
+            panic!("expected List to be a gather endpoint")
+        };
         let body = encode(request)?;
         let wanted = wanted(&body)?;
         let mut parts = vec![];
@@ -187,7 +189,7 @@ fn unchanged_entities_are_listed_once_while_others_are_added_and_deleted() {
         for (entity, value) in before.iter().filter(|(entity, _)| !touched.contains(entity)) {
             assert_eq!(seen.contains(entity), value.is_some() || entity == IMPLICIT, "seed {seed}: {entity}");
         }
-        assert!(seen.iter().any(|entity| entity == IMPLICIT), "seed {seed}: it is there with a row or without");
+        assert!(seen.iter().any(|entity| entity == IMPLICIT), "seed {seed}: IMPLICIT should always be listed");
     }
 }
 

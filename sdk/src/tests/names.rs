@@ -101,7 +101,7 @@ fn the_first_claimant_gets_the_name_and_the_second_is_denied() {
     assert_eq!((heard(&people, "1"), heard(&people, "2")), (vec!["granted ann".into()], vec!["denied ann".into()]));
     assert_eq!((holder(&people, "ann").as_deref(), claimed(&people, "2", "ann")), (Some("1"), None));
     give_up(&people, "2", "ann");
-    assert_eq!(holder(&people, "ann").as_deref(), Some("1"), "nobody gives up what is another's");
+    assert_eq!(holder(&people, "ann").as_deref(), Some("1"), "only the holder can release a name");
     give_up(&people, "1", "ann");
     assert_eq!((holder(&people, "ann"), claimed(&people, "1", "ann")), (None, None));
     call(&people, "2", "ann").unwrap();
@@ -153,14 +153,14 @@ fn a_reservation_is_checked_with_its_claimant_only_if_it_is_overdue_and_unconfir
     people.deliver(0).unwrap();
     people.advance(names::OVERDUE_AFTER - Duration::from_nanos(1));
     check(&people, "ann");
-    assert_eq!(people.waiting().len(), 1, "not yet");
+    assert_eq!(people.waiting().len(), 1, "the reservation is not overdue yet, so no check should be sent");
     people.advance(Duration::from_nanos(1));
-    assert_eq!(people.waiting().len(), 2, "its timer asks");
+    assert_eq!(people.waiting().len(), 2, "an overdue reservation should be checked with its claimant");
     people.release_messages().unwrap();
     people.advance(LATE);
     people.hold_messages();
     check(&people, "ann");
-    assert!(people.waiting().is_empty(), "it is confirmed");
+    assert!(people.waiting().is_empty(), "a confirmed reservation should not be checked again");
 }
 
 /// If the `Granted` and `Release` messages both become dead letters, the name stays reserved until the check for
@@ -207,7 +207,7 @@ fn exactly_one_claimant_wins_in_any_order_of_delivery() {
             for name in ["ann", "bob"] {
                 let granted = |id: &&str| claimed(&people, id, name) == Some(Claimed::Granted);
                 let winners: Vec<_> = ["1", "2", "3"].into_iter().filter(granted).collect();
-                assert!(winners.len() <= 1, "seed {seed}: {winners:?} are all {name}");
+                assert!(winners.len() <= 1, "seed {seed}: {name} was granted to all of {winners:?}");
             }
         }
         people.release_messages().unwrap();
@@ -222,5 +222,5 @@ fn exactly_one_claimant_wins_in_any_order_of_delivery() {
         denied += told.iter().filter(|word| word.starts_with("denied")).count();
         assert!(people.parked().is_empty(), "seed {seed}");
     }
-    assert!(won > 100 && denied > 100, "{won} won, {denied} were denied: too tame");
+    assert!(won > 100 && denied > 100, "too few cases were covered: {won} claims won, {denied} were denied");
 }

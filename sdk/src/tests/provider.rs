@@ -102,7 +102,7 @@ fn a_short_retry_after_delays_the_retry_and_a_long_one_is_returned_to_the_caller
     answer(&sandbox, 429, "", "Thu, 01 Jan 1970 00:02:06 GMT");
     assert_eq!(send(&sandbox, cached()).unwrap_err().retry_after_ms, 60_000);
     assert!(send(&sandbox, cached()).unwrap_err().is(&PROVIDER_LIMITED));
-    assert_eq!(sandbox.fetches().len(), 4, "the provider is left alone for as long as it asked");
+    assert_eq!(sandbox.fetches().len(), 4, "the provider should not be called before its Retry-After time");
 }
 
 #[test]

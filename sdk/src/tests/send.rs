@@ -109,7 +109,7 @@ fn held_messages_can_be_reordered_except_between_the_same_two_entities() {
     sandbox.deliver(2).unwrap();
     assert_eq!((holds(&sandbox, "b"), holds(&sandbox, "c")), (0, 1));
     sandbox.deliver(1).unwrap();
-    assert_eq!(holds(&sandbox, "b"), 2, "what was sent to b first arrives first");
+    assert_eq!(holds(&sandbox, "b"), 2, "messages to b should arrive in the order they were sent");
     // When a held message is refused, its undo is held too.
     sandbox.call(PutRequest { name: "b".into(), coins: 8 }).unwrap();
     assert!(pass_on(&sandbox, 1).is_err());
@@ -118,6 +118,6 @@ fn held_messages_can_be_reordered_except_between_the_same_two_entities() {
     let waiting = sandbox.waiting();
     assert_eq!((waiting.len(), waiting[0].endpoint.as_str(), holds(&sandbox, "a")), (1, "coins.back", 3));
     sandbox.release_messages().unwrap();
-    assert_eq!((holds(&sandbox, "a"), sandbox.parked().len()), (4, 1), "a dropped one is parked");
-    assert_eq!(pass_on(&sandbox, 0).unwrap(), Held { coins: 4 }, "at once again");
+    assert_eq!((holds(&sandbox, "a"), sandbox.parked().len()), (4, 1), "a refused message without an undo is parked");
+    assert_eq!(pass_on(&sandbox, 0).unwrap(), Held { coins: 4 }, "messages should no longer be held");
 }

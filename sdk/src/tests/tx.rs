@@ -37,7 +37,7 @@ fn write(tx: &mut Tx, req: WriteRequest) -> Result<Done> {
     tx.delete_at(&MANY, &7)?;
     match req.then.as_str() {
         "refuse" => Err(NO.because("not today")),
-        "panic" => panic!("a mistake of the author"),
+        "panic" => panic!("a simulated bug in the service"),
         "touch" => tx.put(&FOREIGN, &1).map(|()| Done {}),
         "wipe" => {
             tx.delete_all().unwrap();
@@ -157,7 +157,7 @@ fn random_numbers_come_from_the_seed_alone() {
 #[test]
 fn an_undecodable_request_is_rejected_before_the_function_runs() {
     let service = Service::new("demo", "").row(&ONE).table(&MANY).command(write);
-    let Some((endpoint, Run::Command(run))) = service.run(WriteRequest::ENDPOINT) else { panic!("a command") };
+    let Some((endpoint, Run::Command(run))) = service.run(WriteRequest::ENDPOINT) else { panic!("expected a command") };
     let rows = Memory::default();
     let mut tx = Tx::new(Scope { ..scope(TABLES, 0) }, &rows, [0; 32]);
     let error = run(&mut tx, &[1, 2]).unwrap_err();

@@ -241,8 +241,8 @@ mod tests {
     fn two_export_passes_match_only_if_nothing_changed_except_that_rows_expired() {
         let last = || reading(&[("a", 0, 1)]);
         assert!(last().confirms(&reading(&[("a", 0, 1), ("b", 9, 1)])));
-        assert!(!last().confirms(&reading(&[("a", 0, 2)])), "changed");
-        assert!(!last().confirms(&reading(&[("a", 0, 1), ("b", 11, 1)])), "deleted before its time");
+        assert!(!last().confirms(&reading(&[("a", 0, 2)])), "a row changed");
+        assert!(!last().confirms(&reading(&[("a", 0, 1), ("b", 11, 1)])), "an unexpired row was deleted");
         assert!(!last().confirms(&reading(&[("a", 0, 1), ("~timers", 9, 1)])), "a timer fired");
         assert!(!Reading { under_way: true, ..last() }.confirms(&last()));
     }

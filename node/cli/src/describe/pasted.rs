@@ -12,16 +12,16 @@ use wire::coerce::{Coercer, Origin};
 /// Returns the arguments into which a real shell splits `line`.
 fn words(line: &str) -> Vec<String> {
     let script = format!("show() {{ printf '%s\\0' \"$@\"; }}\nshow {line}");
-    let ran = std::process::Command::new("sh").args(["-c", &script]).output().expect("there is a shell");
+    let ran = std::process::Command::new("sh").args(["-c", &script]).output().expect("sh should start");
     assert!(ran.status.success(), "{line}: {}", String::from_utf8_lossy(&ran.stderr));
-    let text = String::from_utf8(ran.stdout).expect("words are text");
+    let text = String::from_utf8(ran.stdout).expect("the shell's output should be UTF-8");
     text.split_terminator('\0').map(str::to_string).collect()
 }
 
 /// Converts a JSON request to the bytes that the service would receive.
 fn read(endpoint: &Endpoint, request: Value) -> Vec<u8> {
-    let strict = Coercer::of(&(endpoint.request)()).coerce(request, Origin::Json).expect("it fits");
-    (endpoint.request_from_json)(strict).expect("it is a request")
+    let strict = Coercer::of(&(endpoint.request)()).coerce(request, Origin::Json).expect("matches the schema");
+    (endpoint.request_from_json)(strict).expect("the example should be a valid request")
 }
 
 fn check_command(endpoint: &Endpoint, example: &DescribedExample) {
@@ -47,9 +47,9 @@ fn check_curl(endpoint: &Endpoint, example: &DescribedExample) {
 fn check(services: &[Service]) -> usize {
     let mut count = 0;
     for described in describe(services) {
-        let service = services.iter().find(|service| service.name() == described.name).expect("it was described");
+        let service = services.iter().find(|service| service.name() == described.name).expect("the service exists");
         for operation in &described.endpoints {
-            let versions = service.versions(&operation.name).expect("it was described");
+            let versions = service.versions(&operation.name).expect("the endpoint exists");
             let endpoint = versions.newest();
             for example in &operation.examples {
                 check_command(endpoint, example);

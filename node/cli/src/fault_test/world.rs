@@ -304,7 +304,7 @@ impl World {
         }
         if lock(&self.shards).take_alarm(address, time) {
             self.on_shard(address, |shard, rows, now, seed| {
-                shard.fire(rows, now, None, seed).expect("rows in memory can be read")
+                shard.fire(rows, now, None, seed).expect("reading in-memory rows cannot fail")
             });
         }
     }

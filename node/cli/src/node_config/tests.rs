@@ -18,7 +18,7 @@ fn parse(flags: &str, variables: &[(&str, &str)], file: &str) -> Result<(Start, 
     let (command, words) = complete(crate::help::command(), words, &variables)?;
     let matches = command.try_get_matches_from(words).map_err(|error| error.to_string())?;
     let Cli { command: command::Command::Start(start), target, .. } = Cli::from_arg_matches(&matches).unwrap() else {
-        panic!("another command was parsed")
+        panic!("expected the `start` command")
     };
     let warning = check(&start, &target)?;
     Ok((*start, warning))
@@ -52,7 +52,7 @@ fn every_documented_flag_has_an_environment_variable_and_a_config_file_key() {
     for flag in flags.filter(|flag| !flag.is_hide_set() && name(flag) != FILE_FLAG) {
         let (variable, key) = (variable_name(flag), name(flag));
         let taken = ["NODE", "TOKEN", "TOKEN_FILE", "CA", "CONFIG", "FLAGS", "FORMATS", "BIN", "COMPLETE"];
-        assert!(!taken.contains(&variable.trim_start_matches("COMMONS_")), "{variable} has another meaning");
+        assert!(!taken.contains(&variable.trim_start_matches("COMMONS_")), "{variable} is already in use");
         let sources = [
             (variable.clone(), Variables::from([(variable.into(), "?".into())]), None),
             (key.to_string(), Variables::new(), Some(format!("{key} = '?'"))),

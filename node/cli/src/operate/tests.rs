@@ -82,7 +82,7 @@ fn parked_messages_can_be_listed_retried_and_dropped() {
                 }
             }
         };
-        let again = timeout(TIMEOUT, again).await.expect("it is refused again");
+        let again = timeout(TIMEOUT, again).await.expect("the retried message should be parked again");
         assert!(again.iter().all(|message| message.id != first.id), "{again:?}");
 
         let w2 = again.iter().find(|message| message.entity == "w2").unwrap().id.clone();
@@ -99,7 +99,7 @@ fn parked_messages_can_be_listed_retried_and_dropped() {
                 look.tick().await;
             }
         };
-        timeout(TIMEOUT, credited).await.expect("it arrives");
+        timeout(TIMEOUT, credited).await.expect("the retried message should credit w1");
         assert_eq!(client.call(BalanceRequest { id: "w2".into() }).await.unwrap().balance, 0);
         assert!(lying(&client).await.is_empty());
     });

@@ -48,7 +48,7 @@ fn the_project_file_covers_every_configuration_endpoint() {
         };
         placeless.extend((is_set_up && !covered.contains(&id.as_str())).then_some(id));
     }
-    assert!(placeless.is_empty(), "add a kind to `project::kinds`, or list these here as data: {placeless:?}");
+    assert!(placeless.is_empty(), "add these endpoints to `project::kinds`, or to DATA in this file: {placeless:?}");
     for kind in ALL {
         assert!(NOT_SET_UP.iter().any(|(service, _)| *service == kind.service()), "list the service of {}", kind.id);
         for (service, name) in kind.endpoints.iter().filter_map(|endpoint| endpoint.split_once('.')) {

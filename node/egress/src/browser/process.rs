@@ -91,7 +91,7 @@ impl Process {
             .env("TMPDIR", folder.path());
         command.current_dir(folder.path()).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(output).process_group(0);
         let mut child = command.spawn()?;
-        let (input, output) = child.stdin.take().zip(child.stdout.take()).expect("both are pipes");
+        let (input, output) = child.stdin.take().zip(child.stdout.take()).expect("stdin and stdout are piped");
         Ok((Process(Some((child, folder))), input, output))
     }
 

@@ -42,7 +42,7 @@ impl Names for Book {
         let mut book = self.0.lock().unwrap();
         let answer = match (host, book.get_mut(&host.to_string())) {
             (Host::Address(address), _) => Ok(vec![SocketAddr::new(*address, port)]),
-            (_, Some(answers)) if answers.len() > 1 => Ok(answers.pop_front().expect("two or more")),
+            (_, Some(answers)) if answers.len() > 1 => Ok(answers.pop_front().expect("the queue is not empty")),
             (_, Some(answers)) => Ok(answers[0].clone()),
             (_, None) => Err(io::Error::other("no such name")),
         };

@@ -88,7 +88,7 @@ impl Server {
     async fn sees(&self, wanted: impl FnMut(&Seen) -> bool) {
         let mut seen = self.seen.subscribe();
         let waited = tokio::time::timeout(Duration::from_secs(60), seen.wait_for(wanted)).await;
-        assert!(waited.is_ok(), "a client neither asks nor leaves");
+        assert!(waited.is_ok(), "timed out waiting for a client to send a request or disconnect");
     }
 }
 

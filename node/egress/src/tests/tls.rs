@@ -31,10 +31,10 @@ pub async fn server(
     let certificate = params.signed_by(&key, issuer).expect("a certificate");
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_protocol_versions(&[version])
-        .expect("ring speaks it")
+        .expect("ring supports this TLS version")
         .with_no_client_auth()
         .with_single_cert(vec![certificate.der().clone()], PrivateKeyDer::Pkcs8(key.serialize_der().into()))
-        .expect("its own key");
+        .expect("the key matches the certificate");
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port on loopback");
     let (port, accepted) = (listener.local_addr().expect("bound").port(), Arc::new(AtomicUsize::new(0)));
     let (acceptor, count) = (TlsAcceptor::from(Arc::new(config)), accepted.clone());

@@ -224,7 +224,7 @@ mod tests {
         let access = Access::dev("cmn_secret", "local");
         for key in [None, Some(""), Some("M3O_TOKEN")] {
             assert_eq!(check(&access, key, true).unwrap(), ("local".into(), true), "{key:?}");
-            assert_eq!(check(&access, key, false).unwrap_err().code, 401, "{key:?} from elsewhere");
+            assert_eq!(check(&access, key, false).unwrap_err().code, 401, "{key:?} from another machine");
         }
         assert_eq!(check(&access, Some("cmn_secret"), false).unwrap(), ("local".into(), false));
         assert_eq!(check(&access, Some("cmn_wrong"), true).unwrap_err().code, 401);

@@ -66,7 +66,7 @@ mod tests {
         ballast.give_back().unwrap();
         ballast.make().unwrap();
         assert_eq!(ballast.missing(), 0);
-        assert!(fs::metadata(dir.join(NAME)).unwrap().blocks() * 512 >= 1 << 20, "no holes");
+        assert!(fs::metadata(dir.join(NAME)).unwrap().blocks() * 512 >= 1 << 20, "the file should not be sparse");
         ballast.give_back().unwrap();
         assert!(!ballast.is_there());
         fs::remove_dir_all(&dir).unwrap();

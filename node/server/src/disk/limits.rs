@@ -81,15 +81,15 @@ mod tests {
         assert_eq!(level(DiskLevel::Fine, 79, 0), DiskLevel::Low);
         assert_eq!(level(DiskLevel::Low, 99, 0), DiskLevel::Low);
         assert_eq!(level(DiskLevel::Low, 39, 0), DiskLevel::Full);
-        assert_eq!(level(DiskLevel::Full, 59, 0), DiskLevel::Full, "a little room is not enough");
+        assert_eq!(level(DiskLevel::Full, 59, 0), DiskLevel::Full, "the disk stays full until 60 MiB are free");
         assert!(limits.is_end(9 * MIB) && !limits.is_end(10 * MIB));
-        assert_eq!(level(DiskLevel::Full, 9 + 20, 20), DiskLevel::Full, "the ballast was given back");
+        assert_eq!(level(DiskLevel::Full, 9 + 20, 20), DiskLevel::Full, "the ballast's space is not counted as free");
         assert_eq!(level(DiskLevel::Full, 70, 20), DiskLevel::Full);
         assert!(!limits.has_room_for_ballast(79 * MIB, 20 * MIB) && limits.has_room_for_ballast(80 * MIB, 20 * MIB));
         assert_eq!(level(DiskLevel::Full, 80, 20), DiskLevel::Low);
         assert_eq!(level(DiskLevel::Full, 9, 20), DiskLevel::Spent);
         assert_eq!(level(DiskLevel::Spent, 19, 20), DiskLevel::Spent);
         assert_eq!(level(DiskLevel::Spent, 20, 20), DiskLevel::Full);
-        assert_eq!(level(DiskLevel::Full, 9, 0), DiskLevel::Full, "its ballast is still to be had");
+        assert_eq!(level(DiskLevel::Full, 9, 0), DiskLevel::Full, "the ballast can still be deleted to free space");
     }
 }

@@ -54,7 +54,7 @@ impl From<AcmeError> for Failure {
 
 /// Returns a new P-256 key in PKCS #8.
 pub fn new_key() -> Vec<u8> {
-    rcgen::KeyPair::generate().expect("the system has random numbers").serialize_der()
+    rcgen::KeyPair::generate().expect("the OS should provide random bytes").serialize_der()
 }
 
 /// Parses a certificate chain, and checks that it belongs to the key.

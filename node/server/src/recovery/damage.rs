@@ -64,7 +64,7 @@ pub async fn replace(
     // Once this is saved, the old replicas are never opened again, even if the replacement is interrupted repeatedly.
     keep(before)?;
     let aside = folder.set_aside()?;
-    let identity = folder.identity().expect("it was settled").clone();
+    let identity = folder.identity().expect("the node's identity is set before the engines are opened").clone();
     let places: Vec<String> = aside.iter().map(|path| path.display().to_string()).collect();
     tracing::warn!(aside = places.join(", "), "the damaged files were set aside; delete them when you need the space");
     let ask = MetaRequest::Lost(identity.node);

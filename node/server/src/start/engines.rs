@@ -72,7 +72,7 @@ fn open(
     keyring: Keyring,
     token: String,
 ) -> Result<Opened, StartError> {
-    let identity = folder.identity().expect("settled above").clone();
+    let identity = folder.identity().expect("the node's identity is set before the engines are opened").clone();
     if cached.is_none() && identity.node != NodeId(1) {
         // Only the node that created the cluster can lack cached metadata. Without it, any other node would treat its
         // empty engines as the start of a new cluster.

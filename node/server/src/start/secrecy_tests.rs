@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use tokio::time::{interval, timeout};
 
 fn cached(data: &Path) -> CachedMeta {
-    cached_meta::load(data, &keyring(data)).unwrap().expect("it was kept")
+    cached_meta::load(data, &keyring(data)).unwrap().expect("the cluster metadata should be cached")
 }
 
 /// Rotates the cluster secret without a grace period, and waits until the node has discarded the old one.
@@ -31,7 +31,7 @@ async fn rotate(data: &Path, listen: String) {
             look.tick().await;
         }
     };
-    timeout(TIMEOUT, given_up).await.expect("the old secret is given up");
+    timeout(TIMEOUT, given_up).await.expect("the secret file should hold only the new secret");
 }
 
 fn files(folder: &Path, found: &mut Vec<PathBuf>) {
@@ -59,12 +59,12 @@ fn the_data_key_is_never_stored_in_plain_text_before_or_after_a_rotation() {
     let key = before.open(&first).unwrap();
     assert_eq!(lies_in(&data, &key), Vec::<PathBuf>::new());
     let DataKey::Wrapped(wrap) = &before else { panic!("{before:?}") };
-    assert!(!lies_in(&data, wrap).is_empty(), "it is looked for in the right place");
+    assert!(!lies_in(&data, wrap).is_empty(), "the search should find the wrapped key on disk");
     live(&data, async |listen| rotate(&data, listen).await);
     let after = cached(&data).meta.data_key;
     let (now, DataKey::Wrapped(wrap)) = (keyring(&data), &after) else { panic!("{after:?}") };
     assert_ne!(now.current(), first.current());
     assert_eq!(Keyring::named_in(wrap).unwrap(), now.current().key_id());
-    assert_eq!(after.open(&now).unwrap(), key, "the same key, whatever it is under");
+    assert_eq!(after.open(&now).unwrap(), key, "rotating the secret should not change the data key");
     assert_eq!(lies_in(&data, &key), Vec::<PathBuf>::new());
 }

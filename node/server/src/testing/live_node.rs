@@ -64,7 +64,7 @@ async fn run_node(data: &Path, work: impl AsyncFnOnce(String)) {
         let _ = tell.send(listen);
     };
     let node = tokio::spawn(run(start, services::all(), stop, Box::new(ready)));
-    let Ok(listen) = timeout(TIMEOUT, told).await.expect("ready in time") else {
+    let Ok(listen) = timeout(TIMEOUT, told).await.expect("the node should be ready in time") else {
         panic!("the node stopped before it was ready: {:?}", node.await.unwrap());
     };
     work(listen).await;

@@ -115,7 +115,7 @@ mod tests {
     #[test]
     fn the_first_node_creates_the_cluster_once_all_others_twice_report_having_none() {
         assert_eq!(next(&list("a:1"), ME, &ready(), &ready()), Next::Found);
-        assert!(matches!(next(&list("a:1"), ME, &Round::new(), &ready()), Next::Wait(_)), "once is not enough");
+        assert!(matches!(next(&list("a:1"), ME, &Round::new(), &ready()), Next::Wait(_)), "two rounds are required");
         let alone = List::of(1, &[], "a:1").unwrap();
         assert_eq!(next(&alone, ME, &Round::new(), &Round::new()), Next::Found);
     }

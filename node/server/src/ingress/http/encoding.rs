@@ -208,7 +208,7 @@ mod tests {
         let body = vec![7; 5000];
         for coding in ["gzip", "deflate", "bare"] {
             let sent = packed(coding, &body);
-            assert_eq!(unpack(coding, &sent[..sent.len() - 1], 10, 9000).unwrap_err().code, 400, "{coding} cut off");
+            assert_eq!(unpack(coding, &sent[..sent.len() - 1], 10, 9000).unwrap_err().code, 400, "truncated {coding}");
             assert_eq!(
                 unpack(coding, &[&sent[..], b"more"].concat(), 10, 9000).unwrap_err().code,
                 400,

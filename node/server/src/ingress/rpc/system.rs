@@ -69,6 +69,6 @@ mod tests {
             "heard": ["b:7070"],
         });
         assert_eq!(told, want);
-        assert_eq!(topology(&json!({"nodes": []}), 1, "a")["groups"], 0, "a node that is starting");
+        assert_eq!(topology(&json!({"nodes": []}), 1, "a")["groups"], 0, "a starting node reports no groups");
     }
 }

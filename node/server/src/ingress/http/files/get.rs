@@ -80,7 +80,7 @@ async fn answer(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> R
 }
 
 fn value(text: &str) -> HeaderValue {
-    HeaderValue::from_str(text).expect("digits and letters")
+    HeaderValue::from_str(text).expect("ETags and content ranges are printable ASCII")
 }
 
 async fn content(

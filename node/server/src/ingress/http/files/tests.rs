@@ -152,7 +152,7 @@ async fn an_interrupted_upload_without_a_key_is_discarded() {
     let short = vec![Ok::<_, io::Error>(content(PIECE_BYTES + 9))];
     let length = [("content-length", "999999")];
     let body = Body::from_stream(futures::stream::iter(short));
-    assert_eq!(send(&ingress, "PUT", "/v1/file/site/big", &length, body).await.0, 400, "it ended before it should");
+    assert_eq!(send(&ingress, "PUT", "/v1/file/site/big", &length, body).await.0, 400, "the body is incomplete");
     // Wait until the upload's pieces are discarded. The timer that expires uploads stays stored.
     while files.0.row_count() > 2 {
         tokio::task::yield_now().await;

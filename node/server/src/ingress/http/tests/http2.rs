@@ -144,16 +144,16 @@ async fn an_unread_stream_is_paused_and_then_closed() {
         }
         if cut.is_none() && begun.elapsed() > Duration::from_secs(1) && server.gate.inside(Counted::Stream) == 0 {
             cut = Some(begun.elapsed());
-            assert_eq!(bytes, 65_535, "the window is full");
+            assert_eq!(bytes, 65_535, "the node should send exactly one flow control window");
             for stream in [0, 1] {
                 pipe.write_all(&frame(WINDOW_UPDATE, 0, stream, &[0, 16, 0, 0])).await.unwrap();
             }
         }
     }
-    let cut = cut.expect("reset before its time");
+    let cut = cut.expect("the stream was reset before the test saw it stall and close");
     // The test notices that the stream was closed only at the next ping.
     assert!(cut >= TAKES_WITHIN && cut <= TAKES_WITHIN + Duration::from_secs(20), "{cut:?}");
-    assert!(bytes < 200 << 10, "{bytes} bytes were held for it");
+    assert!(bytes < 200 << 10, "the node buffered {bytes} bytes for a client that was not reading");
 }
 
 /// Writes until the node disconnects, and returns the number of writes.
@@ -183,7 +183,7 @@ async fn a_client_that_sends_endless_headers_is_disconnected() {
     // Each frame holds one literal header of about a kilobyte, `a: xxx…`.
     let more = [b"\x00\x01a\x7f\x81\x07", &[b'x'; 1024][..]].concat();
     let written = write_until_hung_up(pipe, 10_000, |_| frame(CONTINUATION, 0, 1, &more)).await;
-    assert!(written < 1_000, "{written} KiB of one head were taken");
+    assert!(written < 1_000, "the node accepted {written} KiB of headers for one request");
 }
 
 #[tokio::test]
@@ -196,5 +196,5 @@ async fn a_client_that_keeps_opening_and_resetting_streams_is_disconnected() {
             .collect()
     };
     let written = write_until_hung_up(pipe, 200, batch).await;
-    assert!(written < 20, "{written} times 500 streams were opened and reset");
+    assert!(written < 20, "the node accepted {written} batches of 500 streams that were opened and reset");
 }

@@ -45,7 +45,7 @@ async fn the_root_path_returns_the_console_to_browsers_and_the_version_to_other_
 async fn the_console_page_is_static_and_has_a_strict_content_security_policy() {
     let server = with(&services::all());
     let reply = page(&server, "localhost\"><b>").await;
-    assert_eq!(reply.text, include_str!("../../../../../console/index.html"), "nothing is written into it");
+    assert_eq!(reply.text, include_str!("../../../../../console/index.html"), "the page should be served unchanged");
     let policy = reply.header("content-security-policy");
     for rule in ["default-src 'none';", "script-src 'self';", "frame-ancestors 'none';", "trusted-types 'none'"] {
         assert!(policy.contains(rule) && !policy.contains("unsafe"), "{policy}");
@@ -88,7 +88,7 @@ async fn the_openapi_document_names_the_requested_host() {
     assert_eq!(send(&server, asked).await.json()["servers"][0]["url"], "http://localhost:8080");
     let dev = ingress(Fake::echo(), |ingress| ingress.access = Access::dev(TOKEN, "local"));
     let document = send(&dev, request("GET", "/openapi.json", &[], "")).await.json();
-    assert_eq!(document["security"], json!([{"bearer": []}, {"basic": []}, {}]), "dev mode asks for no key");
+    assert_eq!(document["security"], json!([{"bearer": []}, {"basic": []}, {}]), "dev mode needs no token");
 }
 
 #[tokio::test]
@@ -185,7 +185,7 @@ async fn a_foreign_page_cannot_read_a_node_in_dev_mode() {
         );
     }
     let opened = [site, ("sec-fetch-mode", "navigate"), ("sec-fetch-dest", "document"), ("accept", BROWSER)];
-    assert_eq!(send(&server, request("GET", "/", &opened, "")).await.code, 200, "a link may lead here");
+    assert_eq!(send(&server, request("GET", "/", &opened, "")).await.code, 200, "other sites may link to the page");
     let framed = [site, ("sec-fetch-mode", "navigate"), ("sec-fetch-dest", "iframe"), ("accept", BROWSER)];
-    assert_eq!(send(&server, request("GET", "/", &framed, "")).await.code, 403, "but nobody frames it");
+    assert_eq!(send(&server, request("GET", "/", &framed, "")).await.code, 403, "other sites may not frame the page");
 }

@@ -33,7 +33,7 @@ async fn talk(at: SocketAddr, text: &str) -> String {
     let mut got = Vec::new();
     timeout(Duration::from_secs(5), stream.read_to_end(&mut got))
         .await
-        .expect("the node holds the connection")
+        .expect("the node should close the connection within 5 seconds")
         .unwrap_or(0);
     String::from_utf8_lossy(&got).into_owned()
 }
@@ -103,7 +103,7 @@ async fn a_web_socket_keeps_its_connection_slot_and_closes_when_the_node_stops()
     node.stopper.stop();
     let mut said = [0; 6];
     held.read_exact(&mut said).await.unwrap();
-    assert_eq!(said, [0x89, 0, 0x88, 2, 0x03, 0xe9], "a ping when it was live, and a close with 1001");
+    assert_eq!(said, [0x89, 0, 0x88, 2, 0x03, 0xe9], "expected a ping, then a close frame with code 1001");
     // Reply with the client's close frame.
     held.write_all(b"\x88\x82\0\0\0\0\x03\xe9").await.unwrap();
     drop(held);

@@ -49,7 +49,7 @@ impl Raw {
                 }
             }
         };
-        timeout(Duration::from_secs(5), read).await.expect("the node says nothing and holds the connection")
+        timeout(Duration::from_secs(5), read).await.expect("the node should send a frame or close the connection")
     }
 
     async fn error(&mut self) -> wire::Error {
@@ -260,5 +260,5 @@ async fn a_peer_that_does_not_read_is_disconnected() {
             tokio::task::yield_now().await;
         }
     };
-    timeout(Duration::from_secs(10), gone).await.expect("the node holds the connection");
+    timeout(Duration::from_secs(10), gone).await.expect("the node should close the connection");
 }

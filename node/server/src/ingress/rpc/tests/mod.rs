@@ -239,7 +239,7 @@ async fn p22_a_stale_read_is_marked_in_its_reply() {
         assert_eq!((told.reply.balance, told.stale), (7, stale));
         let told = client.call_json_detailed("demo", "Balance", &serde_json::json!({})).await.unwrap();
         assert_eq!((&told.reply["balance"], told.stale), (&serde_json::json!("7"), stale));
-        assert!(!client.call_detailed(credit(1)).await.unwrap().stale, "no command is a read");
+        assert!(!client.call_detailed(credit(1)).await.unwrap().stale, "a command's reply is never stale");
     }
 }
 

@@ -116,7 +116,7 @@ async fn an_item_counts_as_consumed_when_the_reader_asks_for_the_next() {
     stream.next().await.unwrap().unwrap();
     stream.next().await.unwrap().unwrap();
     stream.next().await.unwrap().unwrap();
-    assert!(taken.try_recv().is_err(), "nothing was said yet: there were more to hand out");
+    assert!(taken.try_recv().is_err(), "no item should be reported as consumed before the reader waits for more");
     tokio::select! {
         biased;
         last = stream.next() => panic!("{last:?}"),
@@ -149,7 +149,7 @@ async fn a_stopping_node_ends_its_streams() {
         match stream.next().await {
             Some(Ok(_)) => {}
             Some(Err(error)) => break error,
-            None => panic!("the stream ended as if all were well"),
+            None => panic!("the stream ended without an error"),
         }
     };
     assert!(error.is(&reasons::STOPPING), "{error:?}");

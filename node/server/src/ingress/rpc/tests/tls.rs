@@ -127,7 +127,7 @@ async fn data_buffered_by_tls_is_flushed() {
         got
     };
     let both = async { tokio::join!(serving, calling) };
-    let (served, got) = tokio::time::timeout(Duration::from_secs(10), both).await.expect("a part of it never left");
+    let (served, got) = tokio::time::timeout(Duration::from_secs(10), both).await.expect("the full reply never came");
     assert_eq!((served, got), (Ok(()), vec![Kind::Welcome, Kind::Reply]));
 }
 
@@ -252,6 +252,6 @@ async fn an_incomplete_handshake_times_out() {
         stream.write_all(begun).await.unwrap();
         let mut rest = Vec::new();
         let closed = tokio::time::timeout(Duration::from_secs(5), stream.read_to_end(&mut rest)).await;
-        closed.expect("it is held open").ok();
+        closed.expect("the node should close the connection").ok();
     }
 }
