@@ -22,7 +22,7 @@ pub const BAD_PREFIX: Reason = Reason::bad_request("bad_prefix");
 pub const BAD_LENGTH: Reason = Reason::bad_request("bad_length");
 /// The alphabet is not at least 2 different printable characters, or was given for a type other than nanoid.
 pub const BAD_ALPHABET: Reason = Reason::bad_request("bad_alphabet");
-/// The node's clock shows a time that this type cannot write.
+/// The node's clock shows a time that this type of id cannot represent.
 pub const CLOCK_OUT_OF_RANGE: Reason = Reason::unavailable("clock_out_of_range");
 /// The id is empty.
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
@@ -82,7 +82,7 @@ pub struct GenerateResponse {
 #[serde(default)]
 pub struct TypesRequest {}
 
-/// Every type that Generate makes and Parse reads.
+/// The types of id that `Generate` and `Parse` support.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TypesResponse {
     /// The types.

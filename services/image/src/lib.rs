@@ -1,5 +1,5 @@
-//! The `image` service stores pictures at public or signed URLs, and resizes, converts and describes them. Prefix
-//! rules open pictures to end users.
+//! The `image` service stores pictures at public or signed URLs, and resizes, converts and describes them. Rules that
+//! match a prefix of the name give end users access to pictures.
 //!
 //! A source is a PNG, JPEG, GIF (its first frame), BMP, TIFF or WebP of up to 15 MB and 65 megapixels. RGB and
 //! greyscale colour profiles are converted to sRGB.

@@ -36,7 +36,8 @@ api_types! {
         pub latitude: f64,
         /// The longitude of the same place.
         pub longitude: f64,
-        /// The time zone, such as `Europe/Rome`. It is empty if only the country is known and that has several.
+        /// The time zone, such as `Europe/Rome`. It is empty if only the country is known and the country has several
+        /// zones.
         pub timezone: String,
         /// The country's ISO 3166-1 code, such as `IT`.
         pub country_code: String,
@@ -46,7 +47,7 @@ api_types! {
         pub accuracy: String,
         /// For an address that is not public: `private`, `loopback`, `link-local`, `documentation`, `multicast` or `unspecified`.
         pub reserved: String,
-        /// The database that gave the place.
+        /// The database in which the location was found.
         pub source: String,
         /// When that database was built.
         pub updated: Time,

@@ -67,7 +67,7 @@ pub struct List {
     /// The items in order. Duplicates are allowed.
     #[schemars(transform = ITEMS.on())]
     pub items: Vec<String>,
-    /// The task of each item. It is empty while no item is marked.
+    /// The to-do state of each item. This list is empty as long as no item has such a state (see `Mark`).
     #[schemars(transform = Bound::items(0, ITEMS_MAX).on())]
     pub tasks: Vec<Task>,
     /// Whether the list is archived. `List` returns archived lists only when asked to.
@@ -103,7 +103,7 @@ pub struct WholeResponse {
 pub struct ItemsResponse {
     /// The items that were read or removed, if any.
     pub items: Vec<String>,
-    /// The task of each of these items. It is empty if none of them is marked.
+    /// The to-do state of each of these items. This list is empty if none of them has such a state.
     pub tasks: Vec<Task>,
     /// The number of items in the list.
     pub length: u32,
@@ -278,7 +278,7 @@ pub struct RemoveRequest {
     /// The position of the item, counted from 0.
     #[schemars(transform = INDEX.on())]
     pub index: Option<u32>,
-    /// Or the text of the item. The first item with this text is removed, if there is one.
+    /// The text of the item, as an alternative to `index`. The first item with this text is removed, if there is one.
     #[schemars(transform = ITEM.on())]
     pub item: Option<String>,
     /// The version that the list must have for the change to happen. 0 accepts any version.

@@ -86,7 +86,7 @@ pub struct Entity {
     pub distance: f64,
 }
 
-/// Report an entity's position. A report older than the latest one is only added to the track.
+/// Report an entity's position. A report older than the latest one is only added to the position history (`Track`).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SaveRequest {
@@ -161,7 +161,7 @@ pub struct SearchRequest {
     pub r#type: String,
     /// If this is given, only entities within this box are returned.
     pub bounds: Option<Bounds>,
-    /// The corners of a polygon to search in. They are joined by straight lines on a map that is cut at the
+    /// The corners of a polygon to search in. Its edges are straight lines on a flat map, and never cross the
     /// antimeridian.
     #[schemars(transform = CORNERS.on())]
     pub polygon: Vec<Point>,

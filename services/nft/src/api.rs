@@ -36,10 +36,10 @@ api_types! {
         /// Ignored. Use `cursor`.
         #[schemars(transform = Bound::up_to(i32::MAX as i64).on())]
         pub offset: i32,
-        /// Ignored, because OpenSea has one order.
+        /// Ignored, because OpenSea supports only one sort order.
         #[schemars(transform = TEXT.on())]
         pub order: String,
-        /// Ignored, because OpenSea has one order.
+        /// Ignored, because OpenSea supports only one sort order.
         #[schemars(transform = TEXT.on())]
         pub order_by: String,
         /// The slug of a collection.
@@ -269,7 +269,7 @@ api_types! {
         pub asset_token_id: String,
         /// Always 0.
         pub asset_decimals: i32,
-        /// `sale`.
+        /// The type of the event, which is `sale`.
         pub event_type: String,
         /// When it happened, in RFC 3339.
         pub event_timestamp: String,

@@ -73,7 +73,7 @@ pub struct GenerateRequest {
     /// The lifetime in seconds, from 10 to 86,400. The default is 60.
     #[schemars(transform = EXPIRY.on())]
     pub expiry: i64,
-    /// The flow that the code is for, such as `login`. An id can have one code for each purpose.
+    /// What the code is for, such as `login`. An id can have one code for each purpose.
     #[schemars(transform = PURPOSE.on())]
     pub purpose: String,
     /// The alphabet: `digits` (the default), `letters` (A-Z) or `base32` (digits and letters without I, L, O and U).
@@ -183,8 +183,8 @@ pub struct UnenrollResponse {}
 api_types! {
     /// Generate a one-time code and send it by email or SMS. It replaces the id's previous code.
     ///
-    /// The reply does not contain the code. If the message is certainly not sent, the previous code stays valid, and
-    /// the error is that of the `email` or `sms` service.
+    /// The reply does not contain the code. If it is certain that the message was not sent, the previous code stays
+    /// valid, and the call returns the error of the `email` or `sms` service.
     pub struct SendRequest {
         /// The id, email address or user that the code is for. Surrounding spaces are ignored, but case matters.
         #[schemars(transform = ID.on())]
@@ -207,7 +207,7 @@ api_types! {
         /// The lifetime in seconds, from 10 to 86,400. The default is 300.
         #[schemars(transform = EXPIRY.on())]
         pub expiry: i64,
-        /// The flow that the code is for, such as `login`. An id can have one code for each purpose.
+        /// What the code is for, such as `login`. An id can have one code for each purpose.
         #[schemars(transform = PURPOSE.on())]
         pub purpose: String,
         /// The alphabet: `digits` (the default), `letters` (A-Z) or `base32` (digits and letters without I, L, O and U).

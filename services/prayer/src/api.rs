@@ -86,7 +86,7 @@ api_types! {
         pub maghrib: String,
         /// The night prayer. It can be after midnight.
         pub isha: String,
-        /// At high latitudes, why times are missing or estimated.
+        /// An explanation of why times are missing or estimated, which can happen at high latitudes.
         pub note: String,
     }
 }

@@ -31,7 +31,7 @@ pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 /// The largest code holds 7,089 digits, at level L.
 const TEXT: Bound = Bound::bytes(0, 7089).refused(TOO_LONG, "text: max 2331 bytes at level M");
 const SIZE: Bound = Bound::up_to(2048).refused(BAD_SIZE, "size: 64–2048");
-const MARGIN: Bound = Bound::range(1, 16).or_zero("4, as the standard asks");
+const MARGIN: Bound = Bound::range(1, 16).or_zero("4, as the standard requires");
 const WORD: Bound = Bound::bytes(0, 64);
 const ID: Bound = Bound::bytes(1, 64);
 const NAME: Bound = Bound::chars(1, 70);

@@ -54,7 +54,7 @@ pub fn working_days(_: &NodeContext, req: WorkingDaysRequest) -> Result<WorkingD
     let place = Place::of(&req.country_code, &req.region)?;
     let (from, to) = (place.covered(Day::parse("from", &req.from)?)?, place.covered(Day::parse("to", &req.to)?)?);
     if to < from {
-        return Err(INVALID_DATE.because("to must not be before from"));
+        return Err(INVALID_DATE.because("`to` must not be before `from`"));
     }
     Ok(WorkingDaysResponse { days: (from.0..=to.0).filter(|day| place.works_on(Day(*day))).count() as i32 })
 }

@@ -11,7 +11,7 @@ pub struct Place {
     country: &'static Country,
     pub calendar: &'static Calendar,
     pub region: &'static str,
-    /// The range of days that the tables cover.
+    /// The range of days for which the country's holidays are known.
     pub known: RangeInclusive<Day>,
     week: &'static Week,
 }
@@ -22,13 +22,13 @@ impl Place {
         let (country, calendar) = (&table.country, table.calendar());
         let Some((region, week)) = calendar.weeks.get_key_value(&region.to_ascii_uppercase()) else {
             return Err(UNKNOWN_REGION
-                .because(format!("region {region:?} is not one that Countries lists for {}", country.code)));
+                .because(format!("holidays.Countries lists no region {region:?} for {}", country.code)));
         };
         let known = ends(country.first_year.into()).0..=ends(country.last_year.into()).1;
         Ok(Place { country, calendar, region, known, week })
     }
 
-    /// Rejects a day outside the range of the tables, because answering "no holiday" for it would be a guess.
+    /// Rejects a day for which there is no holiday data, because answering "no holiday" for it would be a guess.
     pub fn covered(&self, day: Day) -> Result<Day> {
         if self.known.contains(&day) {
             return Ok(day);

@@ -38,7 +38,7 @@ pub fn sequence(tx: &mut Tx, _: SequenceRequest) -> Result<SequenceResponse> {
     Ok(SequenceResponse { value })
 }
 
-/// Validates a prefix and ends it with one `_`, so that `Parse` can find the id.
+/// Validates a prefix and makes it end in one `_`, so that `Parse` can separate it from the id.
 fn prefix(given: &str) -> Result<String> {
     let word = given.strip_suffix('_').unwrap_or(given);
     let fits = word.len() <= 32 && word.bytes().all(|sign| sign.is_ascii_alphanumeric() || sign == b'_');

@@ -22,7 +22,7 @@ pub struct NanoidOptions<'a> {
     pub len: usize,
 }
 
-/// Generates a new id. It fails with 503 if the clock or the lease of the worker number does not allow one.
+/// Generates a new id. It fails with 503 if the node's clock or the lease on its worker number is not usable.
 pub fn mint(here: &NodeContext, kind: Kind, nanoid: &NanoidOptions) -> Result<String> {
     let failed = || format!("failed to mint {} id", kind.name());
     match make(here, kind, nanoid) {

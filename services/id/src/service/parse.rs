@@ -73,5 +73,5 @@ fn read(kind: Kind, text: &str, named: bool) -> Option<Parts> {
 fn text_of(time_ns: i128) -> Result<String> {
     let time = i64::try_from(time_ns).ok().and_then(|ns| serde_json::to_value(Time(ns)).ok());
     let text = time.as_ref().and_then(|value| value.as_str()).map(str::to_string);
-    text.ok_or_else(|| NOT_AN_ID.because("its time is before 1677 or after 2262"))
+    text.ok_or_else(|| NOT_AN_ID.because("the id's time is before 1677 or after 2262"))
 }

@@ -73,7 +73,8 @@ pub struct PutRequest {
     /// The bytes of this part.
     #[schemars(transform = PART.on())]
     pub part: Bytes,
-    /// The details, which are sent with the last part. The upload then replaces any picture of this name.
+    /// The picture's details, which are sent only with the last part. The upload then replaces any picture of this
+    /// name.
     pub last: Option<Details>,
     /// The number of seconds until the picture is deleted. With 0 it is never deleted.
     #[schemars(transform = TTL.on())]

@@ -221,10 +221,10 @@ pub struct ResizeRequest {
     /// The quality of a JPEG result.
     #[schemars(transform = QUALITY.on())]
     pub quality: i32,
-    /// The width in pixels. With 0 it follows from the height.
+    /// The width in pixels. If it is 0, it is computed from the height.
     #[schemars(transform = SIDE.on())]
     pub width: i64,
-    /// The height in pixels. With 0 it follows from the width.
+    /// The height in pixels. If it is 0, it is computed from the width.
     #[schemars(transform = SIDE.on())]
     pub height: i64,
     /// How the picture is fitted if both `width` and `height` are given.

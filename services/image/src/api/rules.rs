@@ -12,9 +12,9 @@ pub(super) fn rules_entity<R>(_: &R) -> String {
 api_types! {
     /// Set which pictures end users may read and write. This replaces all rules.
     ///
-    /// A name that no rule covers is closed to end users. No two rules may cover the same name.
+    /// End users have no access to a name that no rule covers. No two rules may cover the same name.
     pub struct SetRulesRequest {
-        /// The rules. An empty list closes every name.
+        /// The rules. With an empty list, end users have no access to any picture.
         #[schemars(transform = RULE_LIST.on())]
         pub rules: Vec<Rule>,
     }

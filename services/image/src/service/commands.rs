@@ -10,14 +10,14 @@ use service_support_common::lifetime;
 use std::time::Duration;
 
 pub static KEPT: Row<Kept> = Row::new("kept").expiring();
-/// The reference to the picture's content. This row is separate and does not expire, because the content must still be
-/// found in order to be deleted.
+/// The reference to the picture's content. Unlike [`KEPT`], this row does not expire, because it is needed to find and
+/// delete the content of an expired picture.
 pub static BLOB: Row<Blob> = Row::new("blob");
 pub static CONTENT: Blobs<u8> = Blobs::new("pieces", "uploads");
 
 /// The key in [`CONTENT`]. It is constant, because an entity holds only one picture.
 const ONLY: &u8 = &0;
-/// An unfinished upload is kept as long as a request id, so that a retried call can continue it.
+/// An unfinished upload is kept for as long as request ids are remembered, so that a retried call can continue it.
 const UPLOAD_RETENTION: Duration = Duration::from_hours(25);
 /// The names of the timers.
 const EXPIRY: &str = "expiry";

@@ -90,7 +90,7 @@ impl Edit {
         Ok((target, target.map_or(1, |target| reduction(turned, target, self.is_stored))))
     }
 
-    /// Edits a file once there is enough memory for it.
+    /// Reserves the memory that the edit needs, and then applies the edit to `file`.
     pub fn apply(self, file: &[u8], format: Option<Format>, memory: &WorkMemory) -> Result<Encoded> {
         let footprint = Footprint::of(file)?;
         let needs =
@@ -143,13 +143,13 @@ impl Edit {
 fn target_size(source: (u32, u32), wanted: (u32, u32), fit: Fit) -> Result<(u32, u32)> {
     let (width, height) = if fit == Fit::Contain { largest(source, wanted) } else { wanted };
     if width.max(height) > SIDE_MAX {
-        return Err(BAD_EDIT.because(format!("width, height: {width} × {height} has a side over {SIDE_MAX}")));
+        return Err(BAD_EDIT.because(format!("width, height: a side of {width} × {height} exceeds {SIDE_MAX} pixels")));
     }
     Ok((width, height))
 }
 
 /// Returns the factor by which a large picture is reduced by averaging before it is resized, which saves most of the
-/// time and memory. At least 1.5 times the target size is left for the Lanczos filter.
+/// time and memory. The reduced picture, which the Lanczos filter then resizes, is at least 1.5 times the target size.
 ///
 /// The first release accepted sources of up to 50 megapixels and did not reduce them. Such a source is still not
 /// reduced if the result is stored, because a call that is retried across an upgrade must write the same bytes.

@@ -28,7 +28,8 @@ struct Permit {
 }
 
 impl Permit {
-    /// A result that is not stored needs a permit too, because making it uses the account's share of the CPU.
+    /// Checks that the user may write `name`. This is required even if the result is not stored, because processing a
+    /// picture uses the account's share of the CPU.
     async fn get(cx: &Cx, user: EndUser, name: &str, url: &str) -> Result<Permit> {
         if !url.is_empty() {
             return Err(NOT_ALLOWED.because("url: an end user must send the picture as file or base64"));

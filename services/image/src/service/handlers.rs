@@ -12,7 +12,7 @@ use service_support_common::inner;
 use service_support_picture::{self as picture, BYTES_MAX, Footprint, Format, WorkMemory};
 use service_support_rules::{Writable, cover};
 
-/// A result that is returned inline must fit in a frame as base64.
+/// The largest result that is returned in the response. As base64, it must fit in one frame of the wire protocol.
 const INLINE_BYTES_MAX: usize = 6 << 20;
 
 enum Source {
@@ -168,12 +168,12 @@ async fn keep(cx: &Cx, mut name: String, encoded: Encoded, ttl: i64, terms: Opti
     Ok(public::address(cx, &name, &details))
 }
 
-/// Validates a name. It may contain slashes only if a rule covers it, because programs without rules may rely on such
-/// names being rejected.
+/// Validates a name. It may contain slashes only if an access rule covers it, because applications that set no rules
+/// may rely on such names being rejected.
 async fn check_name(cx: &Cx, name: &str, terms: Option<Writable>) -> Result<()> {
     let has_slash = name.contains('/');
     if name.contains('\\') || !Route::carries(name) || (has_slash && name.split('/').any(str::is_empty)) {
-        return Err(BAD_NAME.because("name: must not contain \\, control characters, or an empty, . or .. segment"));
+        return Err(BAD_NAME.because("name: must not contain \\, control characters, or an empty, `.` or `..` segment"));
     }
     if has_slash && terms.is_none() && !is_covered(cx, name).await? {
         return Err(BAD_NAME.because("name: must not contain / unless a rule of image.SetRules covers it"));

@@ -112,7 +112,7 @@ async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details }: Piece) -
         (false, _) => Ok(served),
         (true, true) => variant(cx, req, served).await,
         (true, false) => {
-            Err(BAD_EDIT.because("w, h, format: allowed only for a picture that was uploaded with variants"))
+            Err(BAD_EDIT.because("w, h, format: allowed only for a picture uploaded with `variants: true`"))
         }
     }
 }
@@ -120,7 +120,7 @@ async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details }: Piece) -
 async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
     let format = (!req.format.is_empty()).then(|| Format::parse("format", &req.format)).transpose()?;
     let edit = Edit::of(&ResizeRequest { width: req.w, height: req.h, fit: req.fit, ..Default::default() })?;
-    // If the pool is full, fail before reading megabytes for an anonymous visitor.
+    // If the CPU pool is full, fail before reading megabytes for an anonymous visitor.
     let memory = WorkMemory::of(cx);
     let _input = memory.hold_input(first.size)?;
     cx.compute(|| ()).await?;

@@ -25,7 +25,7 @@ pub static ASN_DATA: DataSet = DataSet {
 const PIECE_BYTES: usize = 64 << 10;
 const FILE_BYTES_MAX: u64 = 512 << 20;
 
-/// Imports the one database among the files. Its type must contain one of `kinds`.
+/// Imports the only `.mmdb` file among `files`. The name of its database type must contain one of `kinds`.
 fn import(files: &mut dyn Files, kinds: &[&str]) -> Result<Pack, String> {
     let mut pack = Pack::default();
     files.each(&|path| has_extension(path, &["mmdb"]), &mut |_, file| {

@@ -7,7 +7,8 @@ use service_support_common::{embedded, prose};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-/// A prime larger than any collection. Steps of this size visit every joke before one repeats, and mix the categories.
+/// The distance in the list of jokes between the jokes of consecutive days. It is a prime larger than the list, so
+/// every joke is used before any repeats, and the categories are mixed.
 const STRIDE: i64 = 1_000_003;
 
 pub struct Joke {

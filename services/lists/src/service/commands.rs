@@ -76,7 +76,7 @@ pub fn update(tx: &mut Tx, req: UpdateRequest) -> Result<WholeResponse> {
         return Err(MISSING_ID.because("Missing List ID"));
     }
     if !tasks.is_empty() && tasks.len() != items.len() {
-        return Err(BAD_INDEX.because("list.tasks: must be empty, or one for each item"));
+        return Err(BAD_INDEX.because("list.tasks: must be empty, or have one task for each item"));
     }
     let Dated { created, record } = revise(tx, req.version)?;
     save(tx, Event::Update, Dated { created, record: List { name, items, tasks, ..record } })

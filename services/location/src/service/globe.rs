@@ -25,7 +25,8 @@ pub fn cell(point: &Point) -> u64 {
 }
 
 impl Bounds {
-    /// Returns the box around all cells with the same prefix, widened by one cell on each side to allow for rounding.
+    /// Returns the bounding box of a range of cells that share a geohash prefix. The box is widened by one cell on each
+    /// side to allow for rounding.
     pub(super) fn of_cells(cells: &RangeInclusive<u64>) -> Bounds {
         let steps = |bits: u64| (0..32).map(|bit| (bits >> (2 * bit) & 1) << bit).sum::<u64>() as f64;
         let degrees = |bits, beyond, all: f64| (steps(bits) + beyond) / STEPS * all - all / 2.0;

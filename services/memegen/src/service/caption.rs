@@ -10,7 +10,7 @@ use unicode_segmentation::UnicodeSegmentation;
 
 /// The smallest font size, in pixels.
 pub const SIZE_MIN: u32 = 8;
-/// These three constants are in ems.
+/// The line height, the ascent and the outline width are in ems (multiples of the font size).
 const LINE_HEIGHT: f32 = 1.25;
 const ASCENT: f32 = 1.0;
 const OUTLINE: f32 = 1.0 / 15.0;
@@ -105,7 +105,7 @@ fn index_of(picture: &Picture, x: i32, y: i32) -> Option<usize> {
     (x >= 0 && x < width && y >= 0 && y < height).then(|| (y * width + x) as usize)
 }
 
-/// Paints the covered pixels white, and those within `radius` of them black.
+/// Paints the pixels that the letters cover white, and the pixels within `radius` of them black.
 fn paint(picture: &mut Picture, coverage: &[f32], radius: f32) {
     let reach = radius.ceil() as i32 + 1;
     let square = (-reach..=reach).flat_map(|x| (-reach..=reach).map(move |y| (x, y)));

@@ -99,6 +99,6 @@ pub fn serve(view: &View, _: ServeRequest) -> Result<Served> {
 /// Serves a template's picture. Anyone can request it, so each template is drawn only once and then kept in memory.
 pub async fn serve_template(cx: Cx, request: ServeTemplateRequest) -> Result<Served> {
     let design = Design::find(&request.id)?;
-    let draw = move || design.file.get_or_init(|| encode(&design.draw()).expect("a template is not too large")).clone();
+    let draw = move || design.file.get_or_init(|| encode(&design.draw()).expect("templates are small enough")).clone();
     Ok(Served::content("image/jpeg", cx.compute(draw).await?).cached(86_400))
 }

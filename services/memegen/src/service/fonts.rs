@@ -56,7 +56,8 @@ pub struct Glyph {
 }
 
 impl Glyph {
-    /// Returns the glyph's outline in a line that starts at this pixel. A space has none.
+    /// Returns the glyph's outline for a line of text that starts at the pixel (`left`, `baseline`). A space has no
+    /// outline.
     pub fn outline(&self, size: f32, left: f32, baseline: f32) -> Option<OutlinedGlyph> {
         // `ab_glyph` scales by the distance from the ascent to the descent, and not by the em.
         let scale = size * self.font.outlines.height_unscaled() * self.font.ems(1);

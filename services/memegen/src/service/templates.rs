@@ -1,4 +1,5 @@
-//! The templates. Each is a function from a point to a colour, where `x` and `y` run from -1 at the top left to 1.
+//! The templates. Each is a function from a point to a colour. The coordinates `x` and `y` run from -1 at the top left
+//! to 1 at the bottom right.
 
 use crate::api::NOT_FOUND;
 use sdk::Result;

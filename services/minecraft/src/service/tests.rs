@@ -17,7 +17,7 @@ fn status_packet() -> Vec<u8> {
     packet(STATUS, &sized(STATUS_JSON.as_bytes()))
 }
 
-/// Returns a sandbox whose servers react to the status request in this way, and the list of its connections.
+/// Returns a sandbox whose servers answer the status request with `reaction`, and a log of the addresses connected to.
 fn sandbox(reaction: Reaction) -> (Sandbox, Arc<Mutex<Vec<String>>>) {
     let (sandbox, connections) = (Sandbox::new(service()), Arc::new(Mutex::new(vec![])));
     let seen = connections.clone();
@@ -59,7 +59,7 @@ fn the_handshake_has_the_documented_bytes() {
 }
 
 #[test]
-fn srv_is_used_only_without_a_port_and_answers_are_reused() {
+fn the_srv_record_is_used_only_without_a_port_and_a_status_is_cached_for_ten_seconds() {
     let (sandbox, connections) = sandbox(Reaction::Sends(status_packet()));
     for address in ["srv.test", " SRV.test\n", "srv.test:1", "plain.test"] {
         ping(&sandbox, address).unwrap();

@@ -148,7 +148,8 @@ fn film(facts: &[&Fact], req: &SearchRequest) -> Option<MovieInfo> {
     })
 }
 
-/// A film often lists every language that is spoken in it, so the language of its title decides among them.
+/// Returns the film's original language. Wikidata often lists every language that is spoken in a film, so the language
+/// of the original title is preferred.
 fn original_language(facts: &[&Fact]) -> Option<String> {
     let is_of_title =
         |code: &str| facts.iter().any(|fact| fact.field.value == "original_title" && fact.value.language == code);

@@ -19,7 +19,8 @@ static LIST: Setting = Setting::text(
 )
 .default(include_str!("feeds.txt").trim_ascii())
 .validated(|list| parse_list(list).map(drop));
-/// Every request has its own full URL, so the list of feeds is this provider's setting instead of a base URL.
+/// The provider that fetches the feeds. Each feed has its own full URL, so the provider's setting is the list of feeds
+/// instead of a base URL.
 pub static FEEDS: Provider = Provider::new("feeds", &LIST);
 
 const FRESH: Duration = Duration::from_secs(600);
@@ -69,7 +70,8 @@ fn sources(cx: &Cx) -> Result<Vec<Source>> {
     parse_list(&cx.settings().require(&LIST)?).map_err(|_| LIST.missing())
 }
 
-/// Returns the first item of each matching feed, then the second of each, and so on. It fails only if all feeds do.
+/// Returns the first item of each matching feed, then the second of each, and so on. It fails only if no feed can be
+/// read.
 pub async fn stories(cx: &Cx, filter: &Filter) -> Result<Stories> {
     let mut sources = sources(cx)?;
     sources.retain(|source| filter.locales.contains(&source.locale) && filter.languages.contains(&source.language));

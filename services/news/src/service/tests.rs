@@ -98,7 +98,7 @@ fn headlines_from_thenewsapi_are_flattened_in_a_fixed_order() {
 }
 
 #[test]
-fn an_endpoint_outside_the_plan_is_not_reported_as_a_bad_token() {
+fn an_endpoint_that_the_subscription_plan_lacks_is_not_reported_as_a_bad_token() {
     let sandbox = Sandbox::new(service());
     sandbox.configure("news.apikey", "key");
     sandbox.answer_fetches(|_| Ok(Fetched { status: 403, ..Fetched::default() }));

@@ -44,12 +44,12 @@ async fn load(cx: &Cx, uri: &str) -> Result<JsonObject> {
         Some(path) => {
             let segments = path.trim_start_matches("ipfs/").split('/').filter(|segment| !segment.is_empty());
             let decoded = segments.map(|segment| percent_encoding::percent_decode_str(segment).decode_utf8_lossy());
-            // A gateway may decode an escaped slash, which would lead out of `/ipfs`.
+            // A gateway may decode an escaped slash, which would let the path leave `/ipfs`.
             let safe = decoded.map(|segment| if segment.contains(['/', '\\']) { "..".into() } else { segment });
             safe.fold(METADATA.get("/ipfs"), |request, segment| request.segment(segment))
         }
         None if uri.starts_with("https://") || uri.starts_with("http://") => METADATA.get("").at(uri),
-        None => return Err(bad_reply("the contract", "names no metadata at an http, ipfs or data URL")),
+        None => return Err(bad_reply("the contract", "gives no http, ipfs or data URL for the metadata")),
     };
     // A token with bad metadata must not count as a failure of the gateway, so the body is parsed afterwards.
     let reply =

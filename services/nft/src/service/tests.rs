@@ -10,7 +10,7 @@ const CONTRACT: &str = "0xb47e3cd837ddf8e4c57f05d70ab865de6e193bbb";
 fn the_documented_examples_pass() {
     let sandbox = sandbox(service());
     sandbox.replay(include_str!("../../fixtures/examples.json"));
-    // Waiting for the public rate limit would advance the clock.
+    // Raise OpenSea's rate limit, because waiting for the default limit would advance the clock.
     sandbox.configure("outbound.rate_limits", "opensea=100/1s");
     sandbox.run_examples();
 }
@@ -32,7 +32,7 @@ fn requests_are_validated_even_if_no_data_source_is_configured() {
 }
 
 #[test]
-fn an_offset_follows_the_cursors_of_opensea() {
+fn an_offset_is_applied_by_paging_through_opensea_with_cursors() {
     let sandbox = sandbox(service());
     sandbox.configure("nft.key", "key");
     sandbox.answer_fetches(|fetch| {
@@ -44,7 +44,7 @@ fn an_offset_follows_the_cursors_of_opensea() {
     assert_eq!((page.len(), &*page[0].slug, &*page[14].slug), (15, "45", "59"));
 }
 
-/// Reads a token whose contract has no name and returns `uri`.
+/// Reads a token whose contract has no name and returns `uri` as the location of the token's metadata.
 fn token_with(uri: &str) -> (Sandbox, AssetResponse) {
     let sandbox = sandbox(service());
     sandbox.configure("ethereum.rpc_url", "https://node.example.com");

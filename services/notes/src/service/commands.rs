@@ -95,7 +95,7 @@ pub fn update(tx: &mut Tx, UpdateRequest { note: new, fields, version }: UpdateR
 /// Deletes the revision that no longer fits in the history once the revision `newest` is added.
 fn drop_old_revision(tx: &mut Tx, newest: i64) -> Result<()> {
     let (history, mut old) = (tx.history()?, newest - REVISIONS_KEPT);
-    // Versions are consecutive, except where a restore has made them jump.
+    // Version numbers are consecutive, except that they jump ahead after a restore from a backup.
     if history > 0 && old <= history {
         let kept = tx.scan(&REVISIONS).backwards().take(REVISIONS_KEPT as usize + 1)?;
         old = kept.get(REVISIONS_KEPT as usize).map_or(0, |(version, _)| *version);

@@ -138,7 +138,8 @@ fn versions_and_feed_positions_lost_in_a_restore_are_refused() {
     let note = create(&on, "a", "b").unwrap();
     let edit = |version| update(&on, note.clone(), &[], version).map(|note| note.version);
     (1..8).for_each(|version| _ = edit(version).unwrap());
-    // Simulate a restore from a backup at version 8 and position 8. The original cluster had gone on to 9 and 10.
+    // Simulate a restore from a backup that was taken at note version 8 and feed position 8. The original cluster had
+    // gone on to 9 and 10, which are now lost.
     let restored = 1_800_000_000_000_000;
     on.set_history(restored);
     refused(events(&on, "", "9"), BAD_POSITION);

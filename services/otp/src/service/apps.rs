@@ -7,7 +7,7 @@ use sdk::prelude::*;
 use std::time::Duration;
 use subtle::{Choice, ConstantTimeEq};
 
-/// How long an enrolment stays pending until its first code is verified.
+/// How long a new enrolment waits for its first code to be verified before it expires.
 const PENDING: Duration = Duration::from_secs(3600);
 const RECOVERY_CODES: usize = 10;
 /// A recovery code has 50 random bits, so attempts to guess it need no rate limit.
@@ -36,7 +36,7 @@ pub struct App {
     pub recovery: Vec<[u8; 32]>,
 }
 
-/// The number of wrong codes in a row, and the end of the lock.
+/// The number of wrong codes in a row, and the time until which the app is locked.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wrong {
     pub codes: u32,

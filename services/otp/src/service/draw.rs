@@ -21,8 +21,8 @@ pub fn code(tx: &mut Tx, alphabet: &[u8], size: usize) -> String {
     signs(alphabet, size, |bytes| tx.fill(bytes))
 }
 
-/// Returns `size` random characters from `alphabet`, which has up to 256. Random bytes beyond the largest multiple of
-/// the alphabet's length are discarded, because they would make its first characters more likely.
+/// Returns `size` random characters from `alphabet`, which has at most 256 characters. Random bytes beyond the largest
+/// multiple of the alphabet's length are discarded, because they would make its first characters more likely.
 pub fn signs(alphabet: &[u8], size: usize, mut fill: impl FnMut(&mut [u8])) -> String {
     let fair = 256 / alphabet.len() * alphabet.len();
     let mut drawn = String::with_capacity(size);

@@ -12,14 +12,14 @@ use zxcvbn::matching::patterns::MatchPattern;
 
 /// Only this many characters are examined, because the work grows with the square of the length.
 const CHARS_MAX: usize = 64;
-/// The characters that zxcvbn tries to read as letters. It searches its dictionaries once for each combination of
-/// readings, which is hundreds of times if a password has most of these characters.
+/// The characters that zxcvbn treats as substitutes for letters, such as `4` for `a`. It searches its dictionaries once
+/// for each combination of substitutions, which is hundreds of times if a password has most of these characters.
 const SUBSTITUTES: &str = "4@8({[<3691!|70$5+%2";
 /// If a password has more distinct characters from `SUBSTITUTES` than this, only its first [`CHARS_MAX_IF_COSTLY`]
 /// characters are examined.
 const SUBSTITUTES_MAX: usize = 10;
 const CHARS_MAX_IF_COSTLY: usize = 20;
-/// A password below this score that has no pattern is reported as short.
+/// If a password scores below this and zxcvbn finds no pattern in it, its weakness is reported as `short`.
 const GOOD_SCORE: u8 = 3;
 
 pub fn of(password: &str) -> StrengthResponse {

@@ -17,8 +17,8 @@ pub static CALLS: Allowance = Allowance::per(Duration::from_secs(60), "ping", &P
 const ECHOES: u8 = 4;
 const CONNECT: Duration = Duration::from_secs(3);
 const READ: Duration = Duration::from_secs(3);
-/// The time limit for an `Ip` or `Url` check. It ends before a call's default deadline, so that a target that does not
-/// respond is reported.
+/// The time limit for an `Ip` or `Url` check. It is shorter than a call's default deadline, so that there is time to
+/// report that the target did not respond.
 const WHOLE_CHECK: Duration = Duration::from_secs(9);
 const LINE_BYTES_MAX: usize = 4096;
 const BODY_BYTES_MAX: usize = 1 << 20;

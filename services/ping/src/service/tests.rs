@@ -72,7 +72,7 @@ fn a_target_that_is_down_gives_a_normal_response_and_not_an_error() {
 }
 
 #[test]
-fn without_icmp_the_web_ports_are_tried() {
+fn without_icmp_ports_443_and_80_are_tried() {
     assert_eq!(ip(&sandbox(), "no-icmp").unwrap().status, "OK (tcp)");
 }
 
@@ -85,7 +85,7 @@ fn tcp_returns_the_first_line_or_what_has_arrived() {
 }
 
 #[test]
-fn url_follows_ten_redirects_with_its_method() {
+fn a_url_check_follows_ten_redirects_and_keeps_its_http_method() {
     assert_eq!(
         url("example.com/10", " post").unwrap(),
         UrlResponse { status: "405 Method Not Allowed".into(), code: 405 }

@@ -3,10 +3,11 @@
 use crate::api::UNKNOWN_TYPE;
 use sdk::Result;
 
-/// A type's name and its tags. Listing a type takes one request for each tag, so no type has more than three tags.
+/// A type of place and its OpenStreetMap tags. Finding the places of a type takes one Nominatim request for each tag,
+/// so no type has more than three tags.
 pub type Type = (&'static str, &'static [&'static str]);
 
-/// The tags that are listed if the request has no filter.
+/// The OpenStreetMap tags to search for if the request has no filter.
 pub const COMMON_TAGS: &[&str] = &["tourism=attraction", "amenity=restaurant", "shop=supermarket"];
 
 const TYPES: &[Type] = &[

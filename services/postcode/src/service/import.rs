@@ -17,7 +17,7 @@ pub static DATA: DataSet = DataSet {
 };
 
 pub const COUNT_KEY: &str = "#count";
-/// One in this many postcodes is in the index.
+/// One in this many postcodes gets an index record. The index is used to draw a postcode at random.
 pub const INDEX_STEP: usize = 256;
 
 /// Returns the key of the index record for the nearest indexed postcode at or before position `n`.
@@ -29,8 +29,8 @@ pub fn index_key(n: usize) -> String {
 #[derive(Serialize, Deserialize)]
 pub struct Place(pub String, pub [String; 4], pub Option<(f64, f64)>);
 
-/// The column names of the four areas. Since 2025 the ONS includes a year in these names, as in `lad25cd`. The year is
-/// ignored.
+/// The possible column names for the country, region, district and ward. Since 2025 the ONS includes a year in these
+/// names, as in `lad25cd`. The year is ignored.
 const AREAS: [&[&str]; 4] = [
     &["country", "ctry", "ctrycd"],
     &["region", "rgn", "rgncd"],

@@ -47,7 +47,7 @@ fn null_fields_are_empty_and_only_an_unknown_postcode_is_not_found() {
 }
 
 #[test]
-fn without_a_source_only_the_syntax_is_checked() {
+fn without_a_data_set_or_provider_only_the_syntax_is_checked() {
     let validate =
         |postcode: &str| Sandbox::new(service()).call(ValidateRequest { postcode: postcode.into() }).unwrap();
     assert!(validate("ZZ1 1ZZ").valid && validate("ZZ1 1ZZ").syntax_only && !validate("ZZ1").valid);

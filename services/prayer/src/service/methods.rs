@@ -7,7 +7,7 @@ use jiff::civil::Date;
 const HORIZON: f64 = -0.8333;
 pub const MINUTES_PER_DAY: f64 = 1440.0;
 
-/// A convention. Its angles are degrees below the horizon.
+/// A convention for calculating prayer times. Its angles are the sun's position in degrees below the horizon.
 #[derive(Clone, Copy)]
 pub struct Method {
     pub name: &'static str,
@@ -108,7 +108,8 @@ impl Method {
 }
 
 /// Returns the length of twilight in days, by the formula of the Moonsighting Committee. It is 75 minutes at the
-/// equator. `extra` holds the further minutes at latitude 55 for 0, 91, 137 and 183 days from the winter solstice.
+/// equator. `extra` holds the minutes to add at latitude 55 when the date is 0, 91, 137 and 183 days from the winter
+/// solstice.
 fn seasonal_twilight(extra: [f64; 4], latitude: f64, date: Date) -> f64 {
     const DAYS: [f64; 4] = [0.0, 91.0, 137.0, 183.0];
     let since_solstice = (date.day_of_year() + if latitude < 0.0 { 193 } else { 10 }) % date.days_in_year();

@@ -58,10 +58,10 @@ pub fn add(tx: &mut Tx, request: AddRequest) -> Result<AddResponse> {
     let currency = parse_currency(required(&request.currency, "currency")?)?;
     let symbol = parse_symbol(or(&request.symbol, &name.replace(|c: char| !c.is_alphanumeric(), "")))?;
     if reference::name(&symbol).is_some() {
-        return Err(ALREADY_INDEXED.because(format!("{symbol} is already indexed: choose another symbol")));
+        return Err(ALREADY_INDEXED.because(format!("{symbol} is already indexed as a reference price: use another")));
     }
     let price = amount::from_request(request.price, &request.price_text).filter(|price| *price >= 0.into());
-    let price = price.ok_or_else(|| INVALID_PRICE.because("give one price of 0 or more, with up to 28 digits"))?;
+    let price = price.ok_or_else(|| INVALID_PRICE.because("give a single price: 0 or more, with at most 28 digits"))?;
     let author = or(&request.author, "User");
     let value = Value {
         name: name.into(),

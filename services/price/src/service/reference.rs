@@ -21,8 +21,8 @@ pub static COINGECKO: Provider = Provider::new("coingecko", &API)
 /// The author name of reference prices. It is reserved, so callers cannot use it.
 pub const AUTHOR: &str = "Micro";
 
-/// The coins and metals whose prices come from CoinGecko. The list is fixed, so that no user's symbol becomes reserved
-/// while it is in use.
+/// The coins and metals whose prices come from CoinGecko. Their symbols are reserved. The list is fixed, so that a
+/// symbol which an account already uses cannot become reserved later.
 const COINS: &[(&str, &str)] = &[
     ("BCH", "Bitcoin Cash"),
     ("BNB", "Binance Coin"),

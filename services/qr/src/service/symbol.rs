@@ -1,9 +1,9 @@
 //! Encoding of a text as a QR symbol: a square of dark and light cells, which the standard calls modules.
 //!
 //! A reader has to guess the character set of a symbol that has no ECI (Extended Channel Interpretation) marker, so
-//! non-ASCII text gets the marker for UTF-8. Only `qrcodegen` can write it. ASCII text stays with `fast_qr`, because
-//! the two libraries may choose different masks, and a call that is retried across an upgrade must store the same
-//! bytes.
+//! non-ASCII text gets the marker for UTF-8. Only the `qrcodegen` crate can write that marker. ASCII text is still
+//! encoded by `fast_qr`, because the two crates may choose different masks, and a call that is retried across an
+//! upgrade must store the same bytes.
 
 use crate::api::{Level, TOO_LONG};
 use fast_qr::{ECL, QRBuilder};

@@ -5,7 +5,7 @@ use sdk::Time;
 use service_support_common::embedded;
 use std::sync::LazyLock;
 
-/// The licence of the text asks for this credit.
+/// The source of the built-in text. Its licence requires this attribution.
 pub const SOURCE: &str = "tanzil.net";
 /// January 2026, when this copy of the text was published.
 pub const UPDATED: Time = Time(1_767_225_600_000_000_000);

@@ -36,8 +36,8 @@ pub static TOKENS: Provider =
 /// The provider's terms allow caching for one week, which is the sum of `FRESH` and `STALE`.
 const FRESH: Duration = Duration::from_secs(86_400);
 const STALE: Duration = Duration::from_secs(6 * 86_400);
-/// The maximum ages of a cached token, for the first attempt and after a rejection. A token is valid for an hour. A
-/// rejected token is replaced at once, unless it is younger than the second value.
+/// The maximum age of a cached access token, for the first attempt and for the retry after a rejection. A token is
+/// valid for an hour. A rejected token is replaced at once, unless it is less than ten seconds old.
 const TOKEN_AGES_MAX: [Duration; 2] = [Duration::from_secs(55 * 60), Duration::from_secs(10)];
 
 fn check_ids(ids: &str) -> Result<(), String> {

@@ -113,7 +113,7 @@ fn a_rejected_token_is_replaced() {
 }
 
 #[test]
-fn a_reply_is_not_used_after_one_week() {
+fn a_cached_reply_is_not_used_after_one_week() {
     let sandbox = answering(json!({"chapter_info": {"text": "A summary."}}));
     let summary = || sandbox.call(SummaryRequest::default().chapter(1));
     assert!(!summary().unwrap().stale);

@@ -48,12 +48,12 @@ pub fn service() -> Service {
                 .waypoints(waypoints.clone()),
         )
         .example(
-            "Get its travel time",
+            "Get the travel time of a route",
             EtaRequest::default().origin(origin()).destination(destination()),
             EtaResponse::default().duration(duration).source("osrm".into()),
         )
         .example(
-            "Get its directions",
+            "Get the directions for a route",
             DirectionsRequest { origin: origin(), destination: destination() },
             DirectionsResponse { distance, duration, waypoints, source: "osrm".into(), ..Default::default() }
                 .directions(steps),

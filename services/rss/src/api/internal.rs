@@ -65,7 +65,7 @@ api_types! {
         /// The feed's name.
         #[schemars(transform = NAME.on())]
         pub name: String,
-        /// The number of the fetch.
+        /// The random number that identifies the fetch.
         #[schemars(transform = NUMBER.on())]
         pub run: i64,
         /// The `max-age` of the response, in seconds.
@@ -92,7 +92,7 @@ api_types! {
         /// The feed's `ttl`, in seconds.
         #[schemars(transform = NUMBER.on())]
         pub ttl: i64,
-        /// The items, each id once.
+        /// The items. No two have the same id.
         #[schemars(transform = Bound::items(0, ENTRIES_MAX).on())]
         pub items: Vec<ParsedItem>,
     }
@@ -129,7 +129,7 @@ api_types! {
         /// The feed's name.
         #[schemars(transform = NAME.on())]
         pub name: String,
-        /// The number of the fetch.
+        /// The random number that identifies the fetch.
         #[schemars(transform = NUMBER.on())]
         pub run: i64,
         /// What went wrong.

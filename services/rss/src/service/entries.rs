@@ -24,8 +24,8 @@ pub fn merge(tx: &mut Tx, url: &str, items: Vec<ParsedItem>) -> Result<()> {
         // Enclosures are stored only from format 5 on. Changing the digest at that point makes older entries count as
         // changed, so that their enclosures are stored too.
         let digest = digest ^ i64::from(keeps_files);
-        // The parser gives new ids to items that share an id, so an item's id can change as other items are added or
-        // removed. The stored entry keeps its original id.
+        // If several items have the same id in the document, the parser gives them distinct ids, which can change as
+        // other items are added or removed. The stored entry keeps its original id.
         let is_renamed = |known: &&&Indexed| known.digest == digest && !listed.contains(&known.id);
         let id = unlisted.values().find(is_renamed).map_or(id, |known| known.id.clone());
         let known = unlisted.remove(id.as_str());
@@ -43,7 +43,8 @@ pub fn merge(tx: &mut Tx, url: &str, items: Vec<ParsedItem>) -> Result<()> {
         }
         index.push(Indexed { id, date, expires, digest });
     }
-    // Only entries that the publisher no longer lists are deleted, because the others would come back as new.
+    // Only entries that the publisher no longer lists are deleted, because the next fetch would store a listed entry
+    // again as a new one.
     for known in before.iter().filter(|known| unlisted.contains_key(known.id.as_str())) {
         if index.len() < ENTRIES_MAX {
             index.push(known.clone());

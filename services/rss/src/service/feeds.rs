@@ -78,7 +78,7 @@ pub fn list() -> Listing<ListRequest, StoredFeed> {
     })
 }
 
-/// The hash from which Micro Services made a feed's id.
+/// The FNV-1a hash, from which the original Go service derived a feed's id.
 fn fnv_1a(text: &str) -> u64 {
     text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
 }

@@ -9,7 +9,8 @@ pub static INDEX: Row<Vec<Indexed>> = Row::new("index");
 pub static ENTRIES: Table<String, StoredEntry> = Table::new("entries").expiring();
 /// The enclosures (attached files) of each entry that has any. Format 5 introduced this table.
 pub static ENCLOSURES: Table<String, Vec<StoredEnclosure>> = Table::new("enclosures").expiring();
-/// The feed names that are included in [`COUNT`]. Storing them makes it safe to count or release a name twice.
+/// The feed names that are included in [`COUNT`]. Storing them keeps the count right if a feed is added or removed
+/// twice.
 pub static COUNTED: Table<String, bool> = Table::new("counted");
 pub static COUNT: Row<u32> = Row::new("count");
 
@@ -22,7 +23,7 @@ pub struct StoredFeed {
     pub etag: String,
     pub last_modified: String,
     pub ttl_seconds: i64,
-    /// The number of the fetch in progress. The result of any other fetch is ignored.
+    /// The random number that identifies the fetch in progress. The result of any other fetch is ignored.
     pub run: Option<i64>,
     /// The number of failed fetches since the last success.
     pub failures: u32,

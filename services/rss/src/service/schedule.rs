@@ -57,7 +57,8 @@ pub fn failed(tx: &mut Tx, req: FailedRequest) -> Result<Nothing> {
 
 /// Returns the feed if `run` is the number of the fetch that is currently in progress.
 fn finishing(tx: &mut Tx, run: i64) -> Result<Option<StoredFeed>> {
-    // The stored reply can expire early, because the run number already makes a repeated report harmless.
+    // The reply that is stored for retries can expire early, because a repeated result is ignored anyway: its `run` no
+    // longer matches.
     tx.keep_reply_until(tx.now().plus(BACKOFF));
     Ok(tx.get(&FEED)?.filter(|feed| feed.run == Some(run)))
 }

@@ -44,7 +44,7 @@ api_types! {
         /// The fields in which `text` is searched. The default is all fields.
         #[schemars(transform = TEXT_FIELDS.on())]
         pub fields: Vec<String>,
-        /// The values of the `$name` parameters in `query`. In such a string, `*`, `~` and quotes have no special
+        /// The values of the `$name` parameters in `query`. In a parameter's value, `*`, `~` and quotes have no special
         /// meaning.
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
@@ -100,14 +100,15 @@ api_types! {
         pub ready: bool,
     }
 
-    /// Set which records of an index end users find. The index is created if it does not exist.
+    /// Set which records of an index end users can find. The index is created if it does not exist.
     pub struct SetRulesRequest {
         /// The name of the index.
         #[schemars(transform = NAME.on())]
         pub index: String,
         /// A query such as `owner == $user OR public == true`, where `$user` is the caller's id. Here `==` compares
-        /// whole values exactly, and not words. `true` opens every record to everybody, and an empty rule closes the
-        /// index. `any(members, id == $user AND role == 'owner')` tests several fields of one item of an array.
+        /// whole values exactly, and not words. The rule `true` lets everybody find every record, and an empty rule
+        /// denies end users all access. `any(members, id == $user AND role == 'owner')` tests several fields of one
+        /// item of an array.
         #[schemars(transform = ANY_QUERY.on())]
         pub read: String,
     }
@@ -118,7 +119,7 @@ api_types! {
         pub warnings: Vec<String>,
     }
 
-    /// Show which records of an index end users find.
+    /// Show which records of an index end users can find.
     pub struct ReadRulesRequest {
         /// The name of the index.
         #[schemars(transform = NAME.on())]

@@ -7,8 +7,8 @@ api_types! {
     pub struct FindRequest {
         /// The search to run.
         pub search: SearchV2Request,
-        /// The id of the end user who searches, to whom the index's rule applies. It is empty if they are not signed
-        /// in, and absent for every other caller.
+        /// The id of the end user who is searching. The index's read rule applies to this user. The id is empty if the
+        /// user is not signed in, and absent if the caller is not an end user.
         #[schemars(transform = NEW_ID.on())]
         pub user: Option<String>,
     }

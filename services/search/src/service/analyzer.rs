@@ -97,7 +97,7 @@ impl Analyzer {
         let mut all = vec![];
         for word in words::split(text) {
             let is_compound = word.tokens.len() > 1 && !word.is_unspaced();
-            // Patterns such as `budget_20*` match the whole word.
+            // A word of several tokens is also indexed whole, so that patterns such as `budget_20*` can match it.
             let wholes = is_compound.then(|| word.whole.clone()).into_iter().chain(word.without_apostrophes());
             let mut variants: Vec<_> = wholes.map(|whole| (word.range(), whole)).collect();
             for token in word.tokens {
@@ -114,8 +114,8 @@ impl Analyzer {
         all
     }
 
-    /// Returns the folded stem of a token of `text`, if there is a language. Stemmers need the accents, so folding is
-    /// last.
+    /// Returns the stem of a token of `text`, if the analyzer has a language. Stemmers need the accents, so case and
+    /// accents are folded only after stemming.
     pub fn stem(self, text: &str, token: &Token) -> Option<String> {
         let Analyzer::Standard(Some(algorithm)) = self else { return None };
         if token.is_unspaced || token.range.len() > WORD_BYTES_MAX {

@@ -10,7 +10,7 @@ use serde_json::Value;
 use service_support_query::sort_key::SortKey;
 use service_support_query::syntax::Expr;
 
-/// A record or an item, as [`flatten`] returns it.
+/// The fields and values of a record or of an array item, as [`flatten`] returns them.
 type Values<'a> = [(FieldId, &'a Value)];
 
 /// Returns a query that matches at least the records in which one item satisfies `condition`.
@@ -18,7 +18,8 @@ pub fn candidates(path: &str, condition: &Query) -> Query {
     necessary(condition).unwrap_or_else(|| Expr::Is((FieldId::of(path), Test::Exists)))
 }
 
-/// Returns a condition that a record meets if one of its items meets `condition`, or `None` if there is no useful one.
+/// Returns a query that matches every record in which an array item meets `condition`, and possibly others. Returns
+/// `None` if no such query would narrow the search.
 fn necessary(condition: &Query) -> Option<Query> {
     match condition {
         Expr::All(parts) => {
@@ -26,8 +27,8 @@ fn necessary(condition: &Query) -> Option<Query> {
             (!parts.is_empty()).then_some(Expr::All(parts))
         }
         Expr::Any(parts) => parts.iter().map(necessary).collect::<Option<_>>().map(Expr::Any),
-        // A negation cannot narrow the candidates, because another item may have the value that this item must not
-        // have.
+        // A negation cannot narrow the candidates. A record matches if one item lacks the value, even if another item
+        // has it.
         Expr::Not(_) => None,
         Expr::Is(_) => Some(condition.clone()),
         Expr::AnyItem(path, inner) => Some(candidates(path, inner)),

@@ -41,7 +41,7 @@ pub struct Receipt {
 /// The occurrence of a term in a record.
 #[derive(Serialize, Deserialize)]
 pub struct Posting {
-    /// Where the id begins in the row's key.
+    /// The length of the term in the row's key. The record id follows the term.
     pub term_bytes: usize,
     /// The number of words that the record has in this field.
     pub length: u32,
@@ -196,7 +196,7 @@ fn insert(tx: &mut Tx, head: &mut Head, id: &String, data: &JsonObject, terms: T
     tx.put_at(&RECORDS, id, data)
 }
 
-/// Writes the postings and the receipt of a record whose size is `bytes`.
+/// Writes the postings of a record whose size is `bytes`, and the [`Receipt`] that lists its terms.
 pub fn add_terms(tx: &mut Tx, id: &String, bytes: i64, terms: Terms) -> Result<()> {
     let mut receipt = Receipt { bytes, terms: vec![], lengths: terms.lengths };
     for (term, (field, positions)) in terms.all {

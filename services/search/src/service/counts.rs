@@ -15,13 +15,13 @@ use std::ops::ControlFlow;
 /// The number of postings of each frequent word that has been counted, by term. These rows exist since format 5.
 pub static COUNTS: Table<SortKey, u32> = Table::new("counts");
 
-/// A word needs this many postings to get a stored count, which is deleted below half of that. The limit is
-/// lower in tests, so that a test can reach it.
+/// A word's count is stored only if the word has at least this many postings, and is deleted when it falls below half
+/// this number. The limit is lower in tests, so that a test can reach it.
 pub const FREQUENT: u32 = if cfg!(test) { 16 } else { 1024 };
 /// Once a command has read this many rows to count postings, it counts no further words.
 const READS_MAX: u32 = 8 * FREQUENT;
-/// The most counts in an index. A command may write 4 MiB, which must be enough to re-index a record and update all
-/// counts.
+/// The most rows of [`COUNTS`] in one index. A command may write 4 MiB, which must be enough to re-index a record and
+/// update all of these rows.
 const COUNTS_MAX: usize = 1000;
 const POSTINGS_AT_ONCE: usize = 256;
 
@@ -40,8 +40,9 @@ pub fn adjust(tx: &mut Tx, terms: &[SortKey], change: i32) -> Result<()> {
     Ok(())
 }
 
-/// Selects the words of a new record whose postings will be counted, each with a chance of one in [`FREQUENT`]. A
-/// frequent word is soon selected, and counting the rare ones costs about one read for each posting that is written.
+/// Randomly selects the words of a new record whose postings will be counted. Each word has a chance of one in
+/// [`FREQUENT`], so a frequent word is soon selected. Counting the rare words that are selected costs about one read
+/// for each posting that is written.
 pub fn sample(tx: &mut Tx, head: &Head, terms: &Terms) -> Vec<SortKey> {
     if head.count < FREQUENT as i32 || !tx.is_active(Format::V5) {
         return vec![];

@@ -21,7 +21,7 @@ const POSITIONS_A_READ: usize = 16;
 const RECORD_BYTES_A_READ: usize = 64;
 const EXPANSION_MAX: usize = 1000;
 const POSTINGS_AT_ONCE: usize = 256;
-/// BM25's two constants, as Lucene has them.
+/// The two parameters of BM25, with Lucene's default values.
 const K1: f64 = 1.2;
 const B: f64 = 0.75;
 /// A different word with the same stem gets this fraction of the score of an exact match.
@@ -70,9 +70,9 @@ impl<'a> Matcher<'a> {
     /// `is_required` says that the search finds nothing unless `query` matches.
     fn evaluate(&mut self, query: &Query, among: Candidates, is_required: bool) -> Result<Scores> {
         match query {
-            // Inside an `OR`, the parts of an `AND` are highlighted up to the first part that leaves no matching
-            // record. The highlights must not depend on optimisations, so there the candidates are ignored and the
-            // parts are not reordered.
+            // Inside an `OR`, the parts of an `AND` are highlighted in order, up to the first part after which no
+            // record matches. Highlights must not depend on optimisations, so inside an `OR` the candidates (`among`)
+            // are ignored and the parts are not reordered.
             Expr::All(parts) => self.all(parts, among.filter(|_| is_required), is_required),
             Expr::Not(_) => self.all(std::slice::from_ref(query), among, false),
             Expr::Any(parts) => parts.iter().try_fold(Scores::new(), |sum, part| {
@@ -280,8 +280,8 @@ impl<'a> Matcher<'a> {
         }
     }
 
-    /// Finds similar words by seeking from one word of the field to the next. It scores by similarity alone, because
-    /// scoring by rarity would rank a misspelling first.
+    /// Finds the records with a word that matches a wildcard pattern or a fuzzy word, by stepping through the field's
+    /// distinct words. The score depends only on similarity, because scoring by rarity would rank a misspelling first.
     fn like(&mut self, field: FieldId, kind: Kind, likeness: &Likeness) -> Result<Scores> {
         let Span { mut from, to } = Span::under(field.words(kind, likeness.start()));
         let (mut scores, mut words) = (Scores::new(), 0);

@@ -32,11 +32,10 @@ pub enum Test {
     Exists,
     /// Matches if a field's whole value lies in one of these key ranges.
     Within(Vec<Span>),
-    /// Matches if the slots occur at the same relative positions as in the query. A single word is a phrase of one
-    /// slot.
+    /// Matches if the words occur at the same relative positions as in the query. A single word counts as a phrase.
     Phrase(Vec<Slot>),
-    /// Matches if each slot occurs next to at least one of its neighbours in the query. This finds the words of a
-    /// Chinese or Japanese query, which has no spaces, even if they are not adjacent in the record.
+    /// Matches if each character of the query occurs next to at least one of its neighbours in the query. This finds
+    /// the words of a Chinese or Japanese query, which has no spaces, even if they are not adjacent in the record.
     Bigrams(Vec<Slot>),
     Like(Kind, Likeness),
 }
@@ -53,7 +52,7 @@ pub struct Slot {
 }
 
 impl Slot {
-    /// The terms of the other words that have the slot's stem.
+    /// Returns the terms that match other words with the same stem as this word.
     pub fn stem_terms(&self, field: FieldId) -> Vec<SortKey> {
         let Some(stem) = &self.stem else { return vec![] };
         let as_word = (*stem != self.word).then(|| field.word(Kind::Word, stem));
@@ -123,7 +122,8 @@ fn rule_comparison(input: &mut &str, params: &Params) -> Parsed<Written> {
         return stop("$user can only be compared with a string, by == or !=");
     }
     Ok(match (user == "", (*user == value) == (operator == Operator::Equal)) {
-        // `compile_rule` treats this like any other comparison with the id of a caller who is not signed in.
+        // The caller is not signed in. `compile_rule` treats this placeholder like any other comparison with `$user`,
+        // which is then neither true nor false.
         (true, _) => Expr::Is(Comparison { path: String::new(), side: None, value, is_bound: true }),
         (false, true) => Expr::All(vec![]),
         (false, false) => Expr::Any(vec![]),
@@ -310,7 +310,8 @@ fn standard_words(text: &str, analyzer: Analyzer, syntax: Syntax) -> Vec<Vec<Tes
     let tests = |word: Word| {
         let slots: Vec<_> = word.tokens.iter().map(slot).filter(|slot| !slot.word.is_empty()).collect();
         if word.is_unspaced() {
-            // Text without spaces already matches anywhere within a longer run, so a `*` adds nothing.
+            // In a script without spaces between words, a word already matches anywhere within a longer text, so a `*`
+            // is ignored.
             let bigrams = (syntax == Syntax::SearchBox && slots.len() > 3).then(|| Test::Bigrams(slots.clone()));
             [Test::Phrase(slots)].into_iter().chain(bigrams).collect()
         } else if word.whole.contains('*') {

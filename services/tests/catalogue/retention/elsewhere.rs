@@ -168,7 +168,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "A cached reply",
         "10 seconds",
         "services/minecraft",
-        "srv_is_used_only_without_a_port_and_answers_are_reused",
+        "the_srv_record_is_used_only_without_a_port_and_a_status_is_cached_for_ten_seconds",
     ),
     (
         "notes",

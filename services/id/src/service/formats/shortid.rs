@@ -1,5 +1,5 @@
-//! A shortid is eight characters of milliseconds since 2016, one character for the worker, and a counter if the
-//! millisecond was used before.
+//! A shortid has eight characters for the milliseconds since 2016 and one for the worker. A counter follows if the
+//! worker has already made an id in the same millisecond.
 //!
 //! A character holds 6 bits. In the first nine characters, five bits carry data and the sixth is random. The shuffled
 //! alphabet is the same on every node, so different workers cannot collide and any node can parse any other's ids.

@@ -1,5 +1,5 @@
-//! Sqids are numbers written as short texts in a shuffled alphabet, avoiding rude words. The reference crate does the
-//! work.
+//! Sqids are numbers written as short texts in a shuffled alphabet, avoiding rude words. The `sqids` crate encodes and
+//! decodes them.
 
 use sqids::Sqids;
 

@@ -13,7 +13,8 @@ pub fn v4(random: [u8; 16]) -> String {
     Builder::from_random_bytes(random).into_uuid().to_string()
 }
 
-/// `count` goes into the field `rand_a`, so the ids of one node and millisecond sort in order (the RFC's method 1).
+/// Encodes a version 7 UUID. `count` goes into the field `rand_a`, so the ids that one node makes within a millisecond
+/// sort in order (method 1 in RFC 9562).
 pub fn v7(at_ms: u64, count: u64, random: [u8; 16]) -> Option<String> {
     if at_ms >= 1 << 48 || count >= 1 << 12 {
         return None;
@@ -24,8 +25,8 @@ pub fn v7(at_ms: u64, count: u64, random: [u8; 16]) -> Option<String> {
     Some(Builder::from_unix_timestamp_millis(at_ms, &counter_and_random).into_uuid().to_string())
 }
 
-/// `at_100ns` counts from 1970, `sequence` has 14 bits and `node` has 48. The multicast bit of the node is set, which
-/// says that it is not the address of a network card.
+/// Encodes a version 1 UUID. `at_100ns` counts from 1970, `sequence` has 14 bits and `node` has 48. The multicast bit
+/// of `node` is set, to show that it is not the address of a network card.
 pub fn v1(at_100ns: u64, sequence: u16, node: u64) -> Option<String> {
     let ticks = at_100ns.checked_add(GREGORIAN).filter(|ticks| *ticks <= TICKS_MAX)?;
     let [_, _, node @ ..] = (node | 1 << 40).to_be_bytes();

@@ -83,7 +83,7 @@ fn errors_are_reported_in_order_of_precedence() {
         (parses("x", "guid"), "id.parse", UNSUPPORTED_TYPE, "unsupported id type"),
         (parses("x", ""), "id.parse", NOT_AN_ID, "not a valid id of a recognisable type"),
         (parses("x", "ulid"), "id.parse", NOT_AN_ID, "not a valid ulid id"),
-        (parses("7ZZZZZZZZZ0000000000000000", ""), "id.parse", NOT_AN_ID, "its time is before 1677 or after 2262"),
+        (parses("7ZZZZZZZZZ0000000000000000", ""), "id.parse", NOT_AN_ID, "the id's time is before 1677 or after 2262"),
         (counts(""), "id.sequence", MISSING_NAME, "missing name"),
         (counts(&"n".repeat(257)), "id.sequence", BAD_FIELD, "name: must be 1 to 256 bytes, it has 257"),
     ];

@@ -77,7 +77,7 @@ fn ids_of_two_nodes_differ_even_with_equal_times_counters_and_random_bits() {
         ("uuidv1", |node, worker, _| uuid::v1(17_955_216_000_000_000, worker, node).unwrap()),
     ];
     for (name, mint) in by_worker {
-        // Even if two nodes have the same id, their leased worker numbers keep their ids distinct.
+        // Even if two nodes have the same node id, their leased worker numbers keep the generated ids distinct.
         for n in 0..4096 {
             assert_ne!(mint(1, 0, n), mint(1, 1, n), "{name}");
             assert_ne!(mint(1, 0, n), mint(2, 31, n), "{name}");

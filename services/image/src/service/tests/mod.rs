@@ -186,7 +186,7 @@ fn a_url_serves_the_last_complete_upload_and_no_rows_are_left_over() {
             assert!(shown.as_ref() == model.get(&n).map(|(file, _)| file), "seed {seed}, hour {hour}");
             match random.random_range(0..4) {
                 0 => drop((sandbox.call(DeleteRequest { url: urls[n].clone() }).unwrap(), model.remove(&n))),
-                // This is an upload whose node crashed.
+                // Start an upload and never finish it, as if its node had crashed.
                 1 => drop(
                     sandbox
                         .call(PutRequest { name: n.to_string(), part: Bytes(vec![1]), ..Default::default() })

@@ -153,7 +153,7 @@ fn five_wrong_codes_lock_the_app_and_each_further_one_doubles_the_lock() {
 }
 
 #[test]
-fn a_lock_lasts_an_hour_at_most_and_does_not_stop_recovery() {
+fn a_lockout_lasts_an_hour_at_most_and_does_not_block_recovery_codes() {
     let (otp, app) = in_use();
     for _ in 0..40 {
         verify(&otp, "a", "000000");
@@ -163,7 +163,7 @@ fn a_lock_lasts_an_hour_at_most_and_does_not_stop_recovery() {
     let step = (3000 + 40 * 3600) / 30;
     assert_eq!(verify(&otp, "a", &app.code(step)), NO);
     assert_eq!(verify(&otp, "a", &app.recovery[0]), (true, true, 9));
-    assert_eq!(verify(&otp, "a", &app.code(step)), (true, false, 9), "a recovery ends the lock");
+    assert_eq!(verify(&otp, "a", &app.code(step)), (true, false, 9), "a recovery code ends the lockout");
     for _ in 0..40 {
         verify(&otp, "a", "000000");
         otp.advance(secs(3600));

@@ -27,7 +27,7 @@ fn only_one_of_several_racing_validations_succeeds() {
 }
 
 #[test]
-fn a_code_expires_at_the_exact_nanosecond_with_or_without_a_sweep() {
+fn a_code_expires_at_the_exact_nanosecond_whether_or_not_expired_rows_were_deleted() {
     for swept in [false, true] {
         for (late, want) in [(NS, true), (Duration::ZERO, false)] {
             let otp = otp();
@@ -117,7 +117,7 @@ fn codes_are_isolated_by_account_and_id() {
 
 /// Probing for ids that have a code does not create any rows.
 #[test]
-fn a_failure_without_a_code_writes_no_row() {
+fn validating_an_id_that_has_no_code_writes_no_row() {
     let otp = otp();
     make(&otp, "a");
     let before = otp.dump();

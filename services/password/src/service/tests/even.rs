@@ -19,8 +19,8 @@ fn counts(items: impl IntoIterator<Item = String>) -> BTreeMap<String, u32> {
 }
 
 /// There are 69 symbols. The passwords are long, so that requiring each class hardly favours the small classes. Taking
-/// a byte modulo 69, as the original service did, gives some symbols four and others three of the 256 values, and a χ²
-/// over 1,000.
+/// a random byte modulo 69, as the original service did, maps four byte values to some symbols and three to others,
+/// which gives a χ² over 1,000.
 #[test]
 fn all_symbols_are_equally_likely() {
     let on = Sandbox::new(service());
@@ -54,9 +54,9 @@ fn all_valid_passwords_of_two_classes_are_equally_likely() {
     assert!(placed.len() == 528 && chi2(&placed, 528) > 4000.0);
 }
 
-/// Even if no random round ever produces a valid password, the fallback includes every class.
+/// Even if no random attempt ever produces a valid password, the fallback includes a character of every class.
 #[test]
-fn after_a_thousand_failed_rounds_each_class_is_placed_directly() {
+fn after_a_thousand_failed_attempts_a_character_of_each_class_is_inserted_directly() {
     let classes = Classes::new(vec![vec!['a'], vec!['b'], vec!['c']], true);
     let mut asked = 0;
     let drawn = classes.draw(3, |_| {
