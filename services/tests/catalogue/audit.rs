@@ -1,4 +1,5 @@
-//! Calls that destroy a whole collection must reach the audit log, whichever form of the endpoint is called.
+//! Calls that destroy a whole collection must be recorded in the audit log, whichever version of the endpoint is
+//! called.
 
 use sdk::{Endpoint, Service};
 use serde_json::json;

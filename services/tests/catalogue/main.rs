@@ -56,7 +56,7 @@ fn every_service_has_a_description() {
 #[test]
 fn documented_examples_match_the_responses() {
     for service in services::all() {
-        // A service that needs a node's resource or another service runs its examples in its own tests.
+        // A service that depends on a node's resources or on another service runs its examples in its own tests.
         let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(service.name());
         let own_tests =
             ["src/service/tests.rs", "src/service/tests/mod.rs"].map(|file| std::fs::read_to_string(folder.join(file)));

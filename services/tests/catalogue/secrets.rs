@@ -1,5 +1,5 @@
-//! Properties of commands with secrets that the sandbox does not show: when the stored reply expires, and that a failed
-//! check writes a log entry whether or not the secret exists.
+//! Tests two properties of commands that handle secrets: a stored reply expires with its secret, and a failed check
+//! writes a log entry whether or not the secret exists. Neither can be observed in the sandbox.
 
 use bytes::Bytes;
 use sdk::runtime::{Delta, Layered, Order, Rows, Run, Scope};

@@ -17,7 +17,7 @@ pub const NOT_ALLOWED: Reason = Reason::forbidden("not_allowed");
 /// The request's body is larger than 1 MiB.
 pub const TOO_LARGE: Reason = Reason::too_large("too_large");
 
-/// This leaves space for a body of 1 MiB with JSON's escapes.
+/// The largest request. It leaves room for a body of 1 MiB after JSON escaping.
 const REQUEST_BYTES_MAX: usize = 4 << 20;
 
 const METHOD: Bound = Bound::bytes(0, 16);

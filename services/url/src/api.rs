@@ -258,7 +258,7 @@ pub struct LookRequest {
 /// The current state of a link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Link {
-    /// The link without its short URL, which only the answering node knows.
+    /// The link. Its short URL is empty, because only the node that answers the call knows the public URL.
     pub pair: URLPair,
     /// True if the caller created the link.
     pub mine: bool,

@@ -50,7 +50,7 @@ const HIDDEN: &[&str] = &["iframe", "noembed", "noframes", "noscript", "script",
 const TEXT_ATTRIBUTES: &[&str] =
     &["alt", "colspan", "controls", "datetime", "dir", "height", "lang", "rowspan", "start", "title", "width"];
 const URL_ATTRIBUTES: &[&str] = &["cite", "href", "poster", "src"];
-/// Elements that are nested more deeply lose their tags and keep their text.
+/// The deepest nesting of elements that is kept. Deeper elements lose their tags and keep their text.
 const DEPTH_MAX: usize = 64;
 const URL_BYTES_MAX: usize = 2048;
 

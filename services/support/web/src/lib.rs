@@ -55,7 +55,7 @@ pub fn is_chosen(cx: &Cx, choice: &Setting, provider: &Provider) -> Result<bool>
     }
 }
 
-/// Returns the error for a reply that is valid JSON and lacks what the provider documents.
+/// Returns the error for a reply that is valid JSON but does not have the shape that the provider documents.
 pub fn unexpected(provider: &str) -> Error {
     PROVIDER_FAILED.refuse(format!("the reply of {provider} has an unexpected shape"))
 }

@@ -70,7 +70,7 @@ fn agreed(results: &[bool]) -> bool {
     results[0]
 }
 
-/// Returns a sandbox that has just fetched the reply, with the request and that reply.
+/// Runs the endpoint's first example, so that its reply is cached. Returns the sandbox, the request and the reply.
 fn fetched(service: &str, endpoint: &str) -> (Sandbox, Value, Value) {
     let on = if service == "weather" { sandbox(service).beside(&sandbox("time")) } else { sandbox(service) };
     on.replay(&read(&format!("services/{service}/fixtures/examples.json")));
@@ -94,6 +94,6 @@ fn is_served_stale(service: &str, endpoint: &str, age: Duration) -> bool {
     // This failure is not retried, so the clock does not move during the call.
     on.answer_fetches(|fetch| Ok(Fetched { status: 429, headers: vec![], body: vec![], url: fetch.url.clone() }));
     on.advance(age);
-    // Some services fall back to built-in data, which has another source.
+    // Compare `source` too, because some services fall back to built-in data instead of the cached reply.
     on.call_json(endpoint, request).is_ok_and(|reply| reply["stale"] == true && reply["source"] == first["source"])
 }

@@ -1,9 +1,10 @@
-//! The rows of the retention table that a test in another crate checks, just before and just after the limit.
+//! The rows of the table in `docs/retention.md` that are checked by tests in other crates. Those tests look just before
+//! and just after the row's time limit.
 
 use super::{root, table};
 use std::path::Path;
 
-/// The three cells of a row, then the directory and the name of its test.
+/// The three cells of a row of the retention table, then the directory and the name of the test that checks the row.
 pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     (
         "every service",
@@ -262,7 +263,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "A magic link that a page asked for",
         "15 minutes",
         "services/user",
-        "a_link_from_a_page_works_once_within_fifteen_minutes_and_creates_its_user",
+        "a_sign_in_link_works_once_within_fifteen_minutes_and_creates_its_user",
     ),
     (
         "user",

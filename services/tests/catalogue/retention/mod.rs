@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// How far before and after a limit the probes look.
+/// Each retention check runs this long before the documented time limit, and this long after it.
 const MARGIN: Duration = Duration::from_secs(1);
 /// The lifetime that probes request where the caller can choose it.
 const CHOSEN_SECS: u64 = 5000;
@@ -113,7 +113,8 @@ fn the_retention_table_agrees_with_the_api_docs_and_service_pages() {
     let (table, mut missing) = (table(), vec![]);
     let api: Value = serde_json::from_str(&read("services/openapi.json")).unwrap();
     for service in services::all().iter().map(sdk::Service::name) {
-        // The generated part of a page repeats the API. Examples are left out, because their callers choose the times.
+        // Read only the hand-written part of the page, because the generated part repeats the API description. Examples
+        // are left out, because the durations in them are chosen by the caller.
         let mut text = read(&format!("docs/services/{service}.md")).split("<!-- `").next().unwrap().to_string();
         let parts = [&api["paths"], &api["components"]["schemas"]].map(|part| part.as_object().unwrap());
         for (name, part) in parts.into_iter().flatten() {

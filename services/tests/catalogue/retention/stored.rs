@@ -1,4 +1,4 @@
-//! Probes of what services store, and of the links that they sign.
+//! Retention checks for the data that services store, and for the links that they sign.
 
 use super::{CHOSEN_SECS, Probe, call, read, sandbox};
 use sdk::{EndUser, Sandbox};
@@ -242,8 +242,8 @@ fn feed_resumes(on: &Sandbox, record: Value, age: Duration) -> bool {
     succeeds(on, age, "Events", json!({"after": "0"}))
 }
 
-/// Returns whether the service still has its copy of Bob's deleted record. Without that copy, a watcher of Ann's
-/// records is also sent the deletion.
+/// Returns whether `db` still has its copy of Bob's deleted record. Without that copy it cannot tell whose record was
+/// deleted, so it also sends the deletion to a watcher of Ann's records.
 fn knows_deleted_record(on: &Sandbox) -> bool {
     let changes = call(on, "Watch", json!({"after": 1, "query": "owner == 'ann'"}));
     changes.as_array().unwrap().iter().all(|change| change["op"] != "delete")

@@ -175,7 +175,7 @@ fn within(field: &str, at: Timestamp) -> Result<Timestamp> {
     if (FIRST..=LAST).contains(&at) {
         return Ok(at);
     }
-    Err(INVALID_TIME.because(format!("{field} must lie from 1900 to 9999-12-30")))
+    Err(INVALID_TIME.because(format!("{field} must be between 1900 and 9999-12-30")))
 }
 
 /// Returns Unix seconds, rounded down: half a second before 1970 is -1.

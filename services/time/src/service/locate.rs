@@ -7,7 +7,7 @@ use core::net::{IpAddr, SocketAddr};
 use places::{Kind, Match, Place};
 use sdk::{Error, Result};
 
-/// A point is not named after a city that is further away than this.
+/// Coordinates are reported with the name of the nearest city only if that city is within this distance.
 const NEAR_KM: f64 = 50.0;
 
 /// A place and its zone. Names are empty where there is no city: at sea, or in `Etc/GMT+5`.
@@ -33,7 +33,7 @@ pub fn locate(text: &str) -> Result<Location> {
     if let Some(zone) = Zone::named(text) {
         return Ok(of_zone(zone));
     }
-    // Abbreviations come before places, because many of them are also airport codes.
+    // Try zone abbreviations before places, because many abbreviations are also airport codes.
     if let Some(zone) = aliases::find(text)? {
         return Ok(if zone.is_fixed() { without_place(zone) } else { of_zone(zone) });
     }
@@ -89,7 +89,7 @@ fn spot(place: Place<'static>, zone: Zone) -> Location {
     }
 }
 
-/// Finds the country (`Japan`) or the city that the zone is named after, or else its largest city.
+/// Finds the country (`Japan`) or the city that the zone is named after, or else the zone's largest city.
 fn of_zone(zone: Zone) -> Location {
     let city = zone.name.rsplit('/').next().unwrap_or_default();
     // `EST` is also the country code of Estonia, so a country matches only if it is in this zone.

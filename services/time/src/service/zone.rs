@@ -135,7 +135,7 @@ impl Zone {
             _ => moment
                 .disambiguate(pick)
                 .map(|at| (at, ambiguity))
-                .map_err(|_| INVALID_TIME.because("time must lie from 1900 to 9999-12-30")),
+                .map_err(|_| INVALID_TIME.because("time must be between 1900 and 9999-12-30")),
         }
     }
 }

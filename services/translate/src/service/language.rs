@@ -11,13 +11,13 @@ const USUAL_SCRIPTS: &[&str] = &[
 /// The regional variants that Google tells apart, besides those of Chinese.
 const GOOGLE_VARIANTS: &[&str] = &["fa-AF", "fr-CA", "pt-BR", "pt-PT"];
 
-/// A provider's code for a language, and the code to try if it refuses that one. The second may lack the region, but it
-/// never means another script.
+/// A provider's code for a language, and a fallback code to try if the provider refuses the first. The fallback may
+/// omit the region, but it never changes the script.
 pub type Codes = [String; 2];
 
 #[derive(PartialEq)]
 pub struct Language {
-    /// The whole tag in the usual case, such as `zh-Hant-TW`.
+    /// The whole tag with its conventional capitalisation, such as `zh-Hant-TW`.
     pub tag: String,
     /// The language without a region, and with its script if that is not the usual one.
     general: String,
@@ -70,7 +70,8 @@ impl Language {
         .map(String::from)
     }
 
-    /// The variants of Apertium, such as `en_US` and `ca_valencia`, depend on the installed pairs.
+    /// Returns the codes for Apertium. Which variants it accepts, such as `en_US` and `ca_valencia`, depends on the
+    /// language pairs that are installed.
     pub fn for_apertium(&self) -> Codes {
         [&self.tag, &self.general].map(|code| code.replace('-', "_"))
     }

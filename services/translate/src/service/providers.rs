@@ -70,7 +70,7 @@ fn choose(cx: &Cx) -> Result<Chosen> {
     })
 }
 
-/// Returns the translation, or `None` if the two languages are the same to the provider.
+/// Returns the translation, or `None` if the provider has the same code for both languages.
 pub async fn translate(cx: &Cx, query: &Query) -> Result<Option<Reply<Translation>>> {
     let chosen = choose(cx)?;
     let codes: fn(&Language) -> Codes = match chosen {

@@ -113,7 +113,7 @@ async fn posts(cx: &Cx, request: ProviderRequest, limit: i32) -> Result<Posts> {
         if next == last {
             break;
         }
-        // The server removes hidden posts from a page after it has filled it, so only an empty page is surely the last.
+        // The server filters out hidden posts after paging, so a short page may not be the last. Only an empty one is.
         posts.tweets.extend(page.into_iter().filter_map(Status::into_public_tweet));
         if next.is_none() || posts.tweets.len() >= limit {
             break;

@@ -11,7 +11,7 @@ pub static LINK: Row<Stored> = Row::new("link").expiring();
 /// An account's links, by creation time.
 pub static MINE: Table<(i64, String), ()> = Table::new("mine").expiring();
 
-/// These ids are refused because a path or host with such a name would look like the cluster's own.
+/// These ids are refused, because a link with such a name would look like one of the cluster's own paths or hosts.
 const RESERVED: &[&str] = &[
     "admin", "api", "app", "console", "docs", "health", "healthz", "login", "metrics", "readyz", "static", "status",
     "www",
@@ -96,7 +96,8 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     Ok(DeleteResponse {})
 }
 
-/// This is a command, so that a handler that is retried under its request id tries the same ids.
+/// Generates random link ids. This is a command, whose reply is stored, so that a handler that is retried with the same
+/// request id tries the same ids.
 pub fn draw(tx: &mut Tx, _: DrawRequest) -> Result<DrawResponse> {
     let mut id = || {
         let bits = tx.random();

@@ -25,10 +25,11 @@ fn to_ascii(given: &str) -> Result<String, String> {
     // A browser drops line breaks and reads a backslash as a slash, so the link would not lead where it appears to.
     let backslash = authority(given)?.chars().find(|c| *c == '\\');
     if let Some(c) = given.chars().find(|c| c.is_control()).or(backslash) {
-        return Err(format!("{c:?} must be percent-encoded, or punycode in a name"));
+        return Err(format!("{c:?} must be percent-encoded (a host name must use punycode)"));
     }
     let url = url::Url::parse(given).map_err(|error| error.to_string())?;
-    // The standard leaves a few ASCII characters in a query or fragment that are not valid in a URI.
+    // The WHATWG URL Standard leaves a few ASCII characters unescaped in a query or fragment, although they are not
+    // valid in a URI.
     let encode = |c: char| if is_allowed(c) { c.to_string() } else { format!("%{:02X}", u32::from(c)) };
     Ok(url.as_str().chars().map(encode).collect())
 }

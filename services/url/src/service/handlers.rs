@@ -24,7 +24,7 @@ pub async fn create(cx: Cx, req: CreateRequest) -> Result<CreateResponse> {
             Err(error) => return Err(as_own(error)),
         }
     }
-    Err(as_own(taken.expect("some id was tried")))
+    Err(as_own(taken.expect("the loop tried at least one id")))
 }
 
 pub async fn shorten(cx: Cx, req: ShortenRequest) -> Result<ShortenResponse> {

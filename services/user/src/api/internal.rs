@@ -41,7 +41,7 @@ pub struct InsertRequest {
     /// The email address in its stored form.
     #[schemars(transform = TEXT.on())]
     pub email: String,
-    /// The value that the caller gave.
+    /// The application's own data about the user.
     #[schemars(transform = PROFILE.on())]
     pub profile: BTreeMap<String, String>,
     /// The hash of the password.
@@ -53,7 +53,7 @@ pub struct InsertRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FindRequest {
-    /// The key of the name's entity.
+    /// The entity key of the email address or username.
     #[schemars(transform = TEXT.on())]
     pub name: String,
 }
@@ -61,7 +61,8 @@ pub struct FindRequest {
 /// The result of looking up a user by a unique name, such as an email address.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Found {
-    /// The key of the user's entity. If no user has the name, it is the name's own key, which holds no account.
+    /// The key of the user's entity. If no user has the name, it is the key that was looked up, whose entity holds no
+    /// account.
     pub key: String,
 }
 
@@ -72,7 +73,7 @@ pub struct ShowRequest {
     /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// A name that the user must have. If it is empty, any user matches.
+    /// The entity key of an email address or username that the user must have. If it is empty, any user matches.
     #[schemars(transform = TEXT.on())]
     pub name: String,
 }
@@ -84,7 +85,7 @@ pub struct ChallengeRequest {
     /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// A name that the user must have. If it is empty, any user matches.
+    /// The entity key of an email address or username that the user must have. If it is empty, any user matches.
     #[schemars(transform = TEXT.on())]
     pub name: String,
     /// The command does not read this field. It ties the request id to one password, so that a caller cannot reuse the
@@ -120,10 +121,10 @@ pub struct AdmitRequest {
     /// The code of the second factor.
     #[schemars(transform = TEXT.on())]
     pub code: String,
-    /// The value that the caller gave.
+    /// The user's device, which ListSessions shows.
     #[schemars(transform = TEXT.on())]
     pub device: String,
-    /// The value that the caller gave.
+    /// The user's IP address, which ListSessions shows.
     #[schemars(transform = TEXT.on())]
     pub ip: String,
 }
@@ -160,7 +161,7 @@ pub struct ResetRequest {
     /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// The value that the caller gave.
+    /// The reset code that the user entered.
     #[schemars(transform = TEXT.on())]
     pub code: String,
     /// The hash of the new password.
@@ -201,7 +202,7 @@ pub struct IssueRequest {
     /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// The address the user must have.
+    /// The entity key of the email address that the user must have.
     #[schemars(transform = TEXT.on())]
     pub name: String,
     /// What the token is for.
@@ -209,10 +210,10 @@ pub struct IssueRequest {
     /// How long the token is valid, in seconds.
     #[schemars(transform = Bound::range(0, 86_400).on())]
     pub lifetime_secs: u32,
-    /// A redirect target of a verification link.
+    /// For a verification link, the URL to which the browser is sent on success.
     #[schemars(transform = URL.on())]
     pub redirect_url: String,
-    /// A redirect target of a verification link.
+    /// For a verification link, the URL to which the browser is sent if the link is no longer valid.
     #[schemars(transform = URL.on())]
     pub failure_redirect_url: String,
 }
@@ -233,7 +234,7 @@ pub struct DeliveryRequest {
     /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// The value that `Issue` returned.
+    /// The mail's id, as returned by `Issue`.
     #[schemars(transform = TEXT.on())]
     pub mail_id: String,
 }
@@ -252,10 +253,10 @@ pub struct PostedRequest {
     /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// The value that `Issue` returned.
+    /// The mail's id, as returned by `Issue`.
     #[schemars(transform = TEXT.on())]
     pub mail_id: String,
-    /// The value that `Issue` returned.
+    /// The token in the mail, as returned by `Issue`.
     #[schemars(transform = TEXT.on())]
     pub token: String,
     /// Whether the provider accepted the mail.
@@ -282,7 +283,7 @@ pub struct ClickRequest {
 }
 
 wire::api_types! {
-    /// Remove a mail that the provider did not accept from the count of the address's rate limit.
+    /// Stop counting a mail towards the address's rate limit, because the provider did not accept the mail.
     pub struct RefundMailRequest {
         /// The key of the address's entity.
         #[schemars(transform = TEXT.on())]

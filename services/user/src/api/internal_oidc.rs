@@ -40,21 +40,21 @@ wire::api_types! {
         pub posts_secret: bool,
         /// Whether the scope `profile` is asked for. This and the following fields are set only from format 5 on.
         pub profile: bool,
-        /// The preset, or empty.
+        /// The name of the provider's built-in preset, such as `github`, or empty.
         #[schemars(transform = TEXT.on())]
         pub preset: String,
         /// Whether the issuer comes from the preset.
         pub has_default_issuer: bool,
-        /// The value that the caller gave.
+        /// For OAuth 2.0, the scopes to ask for.
         #[schemars(transform = SCOPES.on())]
         pub scopes: Vec<String>,
-        /// The value that the caller gave.
+        /// For OAuth 2.0, the paths of the claims that the provider names differently.
         #[schemars(transform = CLAIMS.on())]
         pub claims: BTreeMap<String, String>,
-        /// The value that the caller gave.
+        /// For Apple, the id of the developer team.
         #[schemars(transform = TEXT.on())]
         pub team_id: String,
-        /// The value that the caller gave.
+        /// For Apple, the id of the key.
         #[schemars(transform = TEXT.on())]
         pub key_id: String,
     }
@@ -70,10 +70,10 @@ wire::api_types! {
 
     /// Check that this service started the sign-in, and that it did so for the holder of this PKCE verifier.
     pub struct CheckStateRequest {
-        /// The value that the caller gave.
+        /// The query parameter `state` with which the browser returned.
         #[schemars(transform = STATE.on())]
         pub state: String,
-        /// The value that the caller gave.
+        /// The PKCE verifier that the web page kept.
         #[schemars(transform = VERIFIER.on())]
         pub code_verifier: String,
     }
@@ -102,7 +102,7 @@ wire::api_types! {
         pub provider: String,
     }
 
-    /// Read the identity for which an authorization code was exchanged. Its name is empty if there is none.
+    /// Read the identity for which an authorization code was exchanged. If none is stored, the reply's `name` is empty.
     pub struct RecallRequest {
         /// The key of the sign-in's entity.
         #[schemars(transform = TEXT.on())]
@@ -150,12 +150,12 @@ wire::api_types! {
         pub session: String,
     }
 
-    /// Open a session for the user who has an identity.
+    /// Open a session for the user to whom a provider identity is linked.
     pub struct AdmitIdentityRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
         pub key: String,
-        /// The identity's name.
+        /// The entity key of the provider identity, as in `Identity::name`.
         #[schemars(transform = TEXT.on())]
         pub name: String,
         /// The key of the sign-in's entity. A sign-in can open only one session.
@@ -164,7 +164,7 @@ wire::api_types! {
         /// The code of the second factor.
         #[schemars(transform = TEXT.on())]
         pub code: String,
-        /// The value that the caller gave.
+        /// The user's device, which ListSessions shows.
         #[schemars(transform = TEXT.on())]
         pub device: String,
     }

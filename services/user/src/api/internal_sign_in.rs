@@ -50,7 +50,7 @@ wire::api_types! {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
         pub key: String,
-        /// The value that the caller gave.
+        /// The guest's device, which ListSessions shows.
         #[schemars(transform = TEXT.on())]
         pub device: String,
     }
@@ -163,7 +163,7 @@ wire::api_types! {
         /// The code of the second factor.
         #[schemars(transform = TEXT.on())]
         pub code: String,
-        /// The value that the caller gave.
+        /// The user's device, which ListSessions shows.
         #[schemars(transform = TEXT.on())]
         pub device: String,
     }
@@ -196,7 +196,7 @@ wire::api_types! {
         pub user: String,
     }
 
-    /// Derive a UUID from each address. Nobody outside the cluster can predict it.
+    /// Derive a UUID from each email address. Nobody outside the cluster can predict the UUIDs.
     pub struct DeriveIdsRequest {
         /// The digests of the addresses.
         #[schemars(transform = Bound::items(0, IMPORTED_MAX).each(&TEXT).on())]
@@ -205,11 +205,11 @@ wire::api_types! {
 
     /// The derived UUIDs.
     pub struct DerivedIds {
-        /// One for each address.
+        /// One UUID for each email address.
         pub ids: Vec<String>,
     }
 
-    /// Create an imported user. It is not accepted if the user exists already.
+    /// Create an imported user. If the user exists already, the reply's `accepted` is false.
     pub struct InsertImportedRequest {
         /// The user's id.
         #[schemars(transform = ID.on())]
@@ -223,14 +223,14 @@ wire::api_types! {
         /// The hash of the password, or empty.
         #[schemars(transform = TEXT.on())]
         pub password_hash: String,
-        /// The value that the caller gave.
+        /// Whether the other system has verified the address.
         pub verified: bool,
-        /// The value that the caller gave.
+        /// The time of sign-up in Unix seconds, or 0 for now.
         #[schemars(transform = Bound::any().on())]
         pub created: i64,
-        /// The value that the caller gave.
+        /// Whether the user is barred from logging in.
         pub suspended: bool,
-        /// The value that the caller gave.
+        /// The application's own data about the user.
         #[schemars(transform = PROFILE.on())]
         pub profile: BTreeMap<String, String>,
     }

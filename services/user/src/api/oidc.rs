@@ -19,7 +19,7 @@ pub(super) const AUTHORIZATION_CODE: Bound = given(4096, "missing code");
 pub(super) const VERIFIER: Bound = given(128, "missing code_verifier");
 
 wire::api_types! {
-    /// Add or replace a provider: one with OpenID Connect, a preset, or one that has only OAuth 2.0.
+    /// Add or replace a sign-in provider. It can be an OpenID Connect provider, a preset or a plain OAuth 2.0 provider.
     ///
     /// Without `preset` or `authorization_url`, this reads and stores the issuer's discovery document.
     pub struct SetOidcProviderRequest {
@@ -104,7 +104,7 @@ wire::api_types! {
         pub key_id: String,
         /// Whether a `client_secret` is stored.
         pub has_secret: bool,
-        /// For Apple, the return URL to register there instead of the `redirect_urls`.
+        /// For Apple, the return URL to register with Apple instead of the `redirect_urls`.
         pub callback_url: String,
     }
 

@@ -27,7 +27,7 @@ wire::api_types! {
         /// The length of a new session, in seconds.
         #[schemars(transform = SESSION_SECONDS.on())]
         pub session_seconds: i64,
-        /// Whether Refresh restarts that time, so that a session ends only when it is not used.
+        /// Whether Refresh restarts the session's lifetime, so that a session expires only when it is not used.
         pub sliding_sessions: bool,
     }
 
@@ -88,7 +88,7 @@ wire::api_types! {
         pub session_id: String,
     }
 
-    /// Finish a StartOidc by linking the provider to a signed-in user. It needs the option `linking`.
+    /// Finish a sign-in that StartOidc began, and link the provider to a signed-in user. It needs the option `linking`.
     ///
     /// The user must have verified their email address. They may use a different address at the provider.
     pub struct LinkProviderRequest {
@@ -113,7 +113,7 @@ wire::api_types! {
         pub user_id: String,
     }
 
-    /// A user's identity at a provider. One that was linked before release 0.1.2 has only an id.
+    /// A user's identity at a provider. If it was linked before release 0.1.2, only `id` is set.
     pub struct LinkedProvider {
         /// The value that identifies it to UnlinkProvider.
         pub id: String,

@@ -47,7 +47,7 @@ pub async fn sign_in(cx: Cx, caller: EndUser, req: SignInRequest) -> Result<Sign
 
 pub async fn refresh(cx: Cx, caller: EndUser, req: RefreshRequest) -> Result<SignInResponse> {
     let granted = grant_for(&cx, caller.clone(), req.session_id.clone()).await?;
-    // A session that cannot be extended now is still valid, and the next renewal tries again.
+    // Ignore a failure to extend the session. The session is still valid, and the next Refresh tries again.
     match options::slide(&cx, &req.session_id).await {
         Ok(true) => grant_for(&cx, caller, req.session_id).await,
         Ok(false) | Err(_) => Ok(granted),
@@ -60,7 +60,7 @@ pub async fn grant_for_new(cx: &Cx, caller: EndUser, session: Session) -> Result
     grant_for(cx, caller, options::with_length(cx, session).await?.id).await
 }
 
-/// Returns an access token for a session, bound to the caller's token.
+/// Returns an access token for a session. It has the scopes of the token with which this call was made.
 async fn grant_for(cx: &Cx, caller: EndUser, session_id: String) -> Result<SignInResponse> {
     let granted = inner::call(cx, GrantRequest { session_id, token: caller.token }).await?;
     Ok(SignInResponse { access_token: end_user::access_token(&cx.account(), &granted.access_token), ..granted })

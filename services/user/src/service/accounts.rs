@@ -157,7 +157,8 @@ pub fn insert(tx: &mut Tx, req: InsertRequest) -> Result<AccountResponse> {
     Ok(AccountResponse { account })
 }
 
-/// No password matches the empty hash, but the user can set one with a reset code.
+/// Creates a user with a verified address and an empty password hash. No password matches that hash, but the user can
+/// set a password with a reset code.
 pub fn insert_verified(tx: &mut Tx, req: InsertVerifiedRequest) -> Result<Done> {
     let (InsertVerifiedRequest { id, email, profile }, now) = (req, now_secs(tx));
     let (username, verified, verification_date) = (keys::generated_username(&id), true, now);
@@ -180,7 +181,7 @@ pub fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Done> {
     let username = (!req.username.is_empty()).then(|| keys::username(&req.username)).transpose()?;
     let email = (!req.email.is_empty()).then(|| email::parse_existing(&req.email)).transpose()?;
     let account = need(tx)?;
-    // The stricter rules apply only to an address that changes.
+    // Apply the stricter validation of `parse_new` only if the address changes.
     let email = email.filter(|email| email::key(email) != email::key(&account.email));
     let email = email.as_deref().map(email::parse_new).transpose()?;
     let change = Change {
@@ -203,7 +204,8 @@ pub fn begin(tx: &mut Tx, pending: Pending) -> Result<()> {
     advance(tx, pending)
 }
 
-/// Reserves the next name, or applies the pending change once all names are granted.
+/// Reserves the email address or username that the pending change needs next. Once all are reserved, it applies the
+/// change.
 fn advance(tx: &mut Tx, pending: Pending) -> Result<()> {
     for name in pending.names() {
         if names::take::<UserNames>(tx, &name)? == Claimed::Asked {
@@ -255,7 +257,8 @@ fn abandon(tx: &mut Tx) -> Result<()> {
     tx.delete(&PENDING)
 }
 
-/// A guest cannot sign in again, so any session of theirs is enough.
+/// Deletes the calling user, who must have signed in recently. A guest cannot sign in again, so for a guest any valid
+/// session is enough.
 pub fn delete_self(tx: &mut Tx, req: DeleteSelfRequest) -> Result<Done> {
     if !guests::is_guest(&need(tx)?) || sessions::end_of(tx, &req.session)?.is_none() {
         sessions::check_recent(tx, &req.session)?;
@@ -317,7 +320,8 @@ pub fn list() -> Listing<ListRequest, Account> {
     Listing::of(&ACCOUNT, item).by(&BY_ID)
 }
 
-/// Compares folded text, and accepts either spelling of an international domain.
+/// Whether the user's address begins with `prefix`, ignoring case and accents. An international domain matches both in
+/// Unicode and in Punycode.
 fn has_email_prefix(account: &Account, prefix: &str) -> bool {
     let prefix = fold(prefix.trim());
     let matches = |address: &str| fold(address).starts_with(&prefix);

@@ -73,7 +73,8 @@ async fn read(cx: Cx, user: EndUser, req: ReadRequest) -> Result<AccountResponse
     if is_own { Ok(own) } else { Err(not_own()) }
 }
 
-/// Whoever controls the address can reset the password, so an access token is not enough to change it.
+/// Updates the caller's own account, except for the email address. Whoever controls the address can reset the password,
+/// so an access token is not enough to change the address.
 async fn update(cx: Cx, user: EndUser, req: UpdateRequest) -> Result<Done> {
     check_self(&user, &req.id)?;
     if !is_own_email(&user, &req.email) {
@@ -125,9 +126,10 @@ async fn list_oidc_providers(cx: Cx, _: EndUser, req: ListOidcProvidersRequest) 
     Ok(ListOidcProvidersResponse { providers })
 }
 
-/// The address must be verified. That makes it harder to sign up with another person's address and add a second factor,
-/// which locks that person out even after a password reset. It remains possible if a mail scanner verifies the address,
-/// and the application's server must then call `DisableTotp`.
+/// Adds an authenticator app, but only if the user's address is verified. That makes it harder to sign up with another
+/// person's address and add a second factor, which locks that person out even after a password reset. The attack
+/// remains possible if a mail scanner follows the verification link, and the application's server must then call
+/// `DisableTotp`.
 async fn enroll_totp(cx: Cx, user: EndUser, req: EnrollTotpRequest) -> Result<EnrollResponse> {
     check_self(&user, &req.user_id)?;
     if !user.verified {
@@ -171,7 +173,8 @@ async fn delete(cx: Cx, user: EndUser, req: DeleteRequest) -> Result<Done> {
     inner::call(&cx, DeleteSelfRequest { key: keys::of_id(&user.id), session: user.session }).await
 }
 
-/// Keeps a session that was stolen or left open from changing the second factor or the providers.
+/// Fails unless the caller signed in recently, so that a session that was stolen or left open cannot be used to change
+/// the second factor or the providers.
 async fn check_recent(cx: &Cx, user: &EndUser) -> Result<()> {
     let ListSessionsResponse { sessions } = inner::call(cx, ListSessionsRequest { user_id: user.id.clone() }).await?;
     let earliest = cx.node_context().now().0 / 1_000_000_000 - sessions::RECENT_SECS;

@@ -35,7 +35,7 @@ pub fn insert(tx: &mut Tx, req: InsertGuestRequest) -> Result<Done> {
     let (username, created) = (keys::generated_username(&req.id), accounts::now_secs(tx));
     let account = Account { id: req.id, username, created, updated: created, ..Account::default() };
     accounts::begin(tx, Pending::SignUp { account, hash: String::new() })?;
-    // This removes the guest even if the call is lost before it opens a session.
+    // Set the deletion timer now, so that the guest is removed even if the sign-in fails before it opens a session.
     expire_after(tx, tx.now())?;
     Ok(Done {})
 }

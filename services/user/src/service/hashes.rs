@@ -68,8 +68,8 @@ fn verify(password: &str, hash: &str) -> bool {
     Argon2::default().verify_password(password.as_bytes(), &hash).is_ok()
 }
 
-/// Whether `hash` has other parameters than [`make`] uses. The empty hash of an unknown user is never outdated, because
-/// that login would then take two hashes where a real user's takes one.
+/// Whether `hash` was made with different parameters from those of [`make`]. The empty hash of an unknown user is never
+/// outdated. Otherwise a login as an unknown user would compute two hashes, and take longer than a real user's.
 pub fn is_outdated(hash: &str) -> bool {
     !hash.is_empty() && !hash.starts_with(&format!("$argon2id$v=19$m={MEMORY_KIB},t={PASSES},p=1$"))
 }
@@ -101,7 +101,7 @@ fn bcrypt_cost(hash: &str) -> Option<u32> {
 fn argon2_params(hash: &str) -> Option<Params> {
     let hash = PasswordHash::new(hash).ok().filter(|hash| hash.hash.is_some())?;
     hash.salt?.decode_b64(&mut [0; 64]).ok().filter(|salt| salt.len() >= argon2::MIN_SALT_LEN)?;
-    // A hash without a version is of the first version, but the library would check it as the latest.
+    // A hash that states no version was made by the first version of Argon2, but the library would assume the latest.
     Version::try_from(hash.version?).ok()?;
     Algorithm::try_from(hash.algorithm).ok()?;
     Params::try_from(&hash).ok()

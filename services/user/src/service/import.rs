@@ -83,8 +83,9 @@ fn check_first_of_its_names(user: &InsertImportedRequest, seen: &mut BTreeSet<St
     Ok(())
 }
 
-/// This is a command because only a command can use the account's secret key. That key is kept when the account is
-/// moved to another cluster or renamed, so a repeated import still derives the same ids.
+/// Derives a user id from each email address. This is a command because only a command can use the account's secret
+/// key. That key is kept when the account is moved to another cluster or renamed, so a repeated import still derives
+/// the same ids.
 pub fn derive_ids(tx: &mut Tx, req: DeriveIdsRequest) -> Result<DerivedIds> {
     let derive = |address: &String| {
         let hash = tx.keyed_digest(format!("imported user {address}").as_bytes());

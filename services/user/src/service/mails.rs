@@ -1,8 +1,9 @@
-//! The kinds of mail that a server sends. Each issues a token, inserts it into the caller's text and sends the result.
+//! The mails that an application's server can request. Each endpoint issues a token, inserts it into the caller's text
+//! and sends the mail.
 //!
-//! A call that is repeated under its request id finds the recorded result of its mail and sends no other. The `email`
-//! service never sends it twice. With `--mail sendgrid` it goes out twice if no result is recorded: a node failed
-//! before recording it, the provider did not answer, or the repeat overlaps the first call.
+//! A call that is repeated with the same request id finds the recorded result and does not send the mail again. The
+//! `email` service never sends a mail twice. With `--mail sendgrid`, a mail is sent twice if no result is recorded: a
+//! node failed before recording it, the provider did not answer, or the repeat overlaps the first call.
 
 use super::limits::Rate;
 use super::provider::{Destination, MailProvider};
@@ -21,15 +22,15 @@ pub const TOKEN: &str = "$verification_token";
 pub const CODE: &str = "$code";
 /// The most links in one mail. The limit exists because each link may be 7 KiB long.
 const LINKS_MAX: usize = 5;
-/// Results are kept for as long as request ids are.
+/// How long the result of sending a mail is kept. Request ids are remembered for the same time.
 const DELIVERIES_KEPT: Duration = Duration::from_secs(86_400);
 
 /// The route of verification links.
 pub static VERIFY: Route = Route::owned("verify");
 /// Whether the provider accepted each mail, by the mail's id.
 pub static DELIVERIES: Table<String, bool> = Table::new("deliveries").expiring();
-/// The count is stored in the address's entity, so that signing up again does not reset it. A mail is counted before it
-/// is sent, and refunded if the provider does not accept it.
+/// The rate limit on mails to one address. The count is stored in the address's entity, so that signing up again does
+/// not reset it. A mail is counted before it is sent, and subtracted again if the provider does not accept it.
 pub static MAILS: Rate = Rate {
     row: Row::new("mails").expiring(),
     most: 5,
@@ -96,7 +97,7 @@ pub fn check_url(field: &str, url: &str) -> Result<()> {
     if is_fine { Ok(()) } else { Err(BAD_MAIL.because(format!("{field}: must be an http or https URL, in ASCII"))) }
 }
 
-/// Puts a token into a text.
+/// A function that inserts a token into the text of a mail.
 pub type Fill<'a> = &'a (dyn Fn(&str, &str) -> String + Sync);
 
 async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest, fill: Fill<'_>) -> Result<Done> {
@@ -128,9 +129,9 @@ pub async fn deliver(
         sent => sent,
     };
     if sent.is_err() && cx.is_active(sdk::Format::V4) {
-        // The refund is at the same position in the call sequence of every retry, so it happens at most once. If it
-        // fails, the mail still counts towards the limit, and the provider's error is returned because it is more
-        // useful to the caller.
+        // Subtract the mail from the rate limit's count. This call has the same position in the call sequence of every
+        // retry, so it takes effect at most once. If it fails, the mail still counts towards the limit, and the
+        // provider's error is returned because it is more useful to the caller.
         let _ = inner::call(cx, RefundMailRequest { name }).await;
     }
     if sent.as_ref().is_err_and(|error| error.outcome == Outcome::Unknown) {

@@ -11,7 +11,8 @@ use sdk::prelude::*;
 use service_event::PublishRequest;
 use service_support_common::inner;
 
-/// A sliding session is extended at most this often, or ten times within its length if that is more often.
+/// A sliding session is extended at most once per interval of this length. If a tenth of the session's length is less,
+/// that is the interval instead.
 const SLIDE_STEP_SECS: i64 = 3600;
 
 pub static OPTIONS: Row<SignInOptions> = Row::new("sign_in_options");

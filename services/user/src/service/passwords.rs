@@ -1,8 +1,8 @@
 //! Logins and password changes.
 //!
-//! A handler checks a password between two commands, and the second command decides. After five failures it refuses
-//! right and wrong passwords alike, however many were being checked at once. It also refuses a password that was
-//! changed between the two commands.
+//! A login has three steps: a command reads the hash, the handler checks the password against it, and a second command
+//! accepts or refuses the login. After five failures that command refuses right and wrong passwords alike, however many
+//! were being checked at once. It also refuses a password that was changed between the two commands.
 
 use super::keys;
 use super::limits::Rate;
@@ -41,8 +41,8 @@ pub async fn login(cx: Cx, req: LoginRequest) -> Result<LoginResponse> {
     let prepare = prepare_for_hashing(&cx);
     let check = move || {
         let matched = hashes::matching_form(&password, &hash);
-        // The new hash is made for a wrong password too. Otherwise the time would reveal whether a guess was right even
-        // when the rate limit refuses it.
+        // Compute the new hash even if the password is wrong. Otherwise the response time would reveal whether a guess
+        // was right, even when the rate limit refuses the login.
         let form = matched.as_deref().unwrap_or(&password);
         let rehash = hashes::is_outdated(&hash).then(|| hashes::make(&prepare(form), &salt));
         let rehash = rehash.filter(|_| hashes::covers_whole(form, &hash)).unwrap_or_default();

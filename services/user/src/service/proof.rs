@@ -42,8 +42,8 @@ fn current(tx: &Tx) -> Result<Proof> {
     Ok(if account.verified && account.verification_date == account.created { Proof::First } else { Proof::Changed })
 }
 
-/// Stores what [`current`] infers. Call it before unlinking an identity or verifying an address again, because either
-/// removes the evidence.
+/// Stores the state that [`current`] infers. Call it before unlinking an identity or verifying an address again,
+/// because both change the data from which the state is inferred.
 pub fn store_inferred(tx: &mut Tx) -> Result<()> {
     if tx.get(&PROOF)?.is_some() || !identities::any_predates_format_5(tx)? {
         return Ok(());
@@ -56,7 +56,8 @@ pub fn is_proved(rows: &impl Read) -> Result<bool> {
     Ok(rows.get(&PROOF)? == Some(Proof::Proved))
 }
 
-/// A format 4 leader would change an address without withdrawing its proof, so nothing is proved before format 5.
+/// Stores the state, but creates no row before format 5. A leader that runs format 4 would change the address without
+/// updating the row, so the new address would count as proved.
 fn set(tx: &mut Tx, proof: Proof) -> Result<()> {
     if tx.is_active(Format::V5) || tx.get(&PROOF)?.is_some() { tx.put(&PROOF, &proof) } else { Ok(()) }
 }
@@ -90,7 +91,8 @@ pub fn hand_to_mailbox_owner(tx: &mut Tx, handle: &str) -> Result<()> {
     set(tx, Proof::Proved)
 }
 
-/// Records that the holder of the session `handle`, which may be empty, has shown that they own the mailbox.
+/// Marks the address as proved for a caller who has shown that they own its mailbox, provided that they also control
+/// the account. `handle` names their session, and may be empty.
 pub fn mailbox_shown(tx: &mut Tx, handle: &str) -> Result<()> {
     let controls_account = if passwords::exists(tx)? {
         sessions::end_of(tx, handle)?.is_some() && tx.get_at(&WITH_PASSWORD, &handle.to_owned())?.is_some()
@@ -128,7 +130,8 @@ pub fn session_end_moved(tx: &mut Tx, handle: &str, end: Time) -> Result<()> {
     }
 }
 
-/// The token's row is deleted when the address changes, so it shows that the token was sent to the current address.
+/// Accepts a verification token as evidence that the signed-in user owns their mailbox. A token's row is deleted when
+/// the address changes, so a token that still has a row was sent to the current address.
 pub fn prove(tx: &mut Tx, req: ProveRequest) -> Result<Done> {
     let is_own_session = sessions::end_of(tx, &req.session)?.is_some();
     if is_own_session && tx.get_at(&tokens::VERIFICATIONS, &keys::digest(&req.token))?.is_some() {

@@ -27,7 +27,7 @@ pub fn disable(tx: &mut Tx, req: DisableTotpRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-/// Returns the error of a sign-in whose field for the code is `totp_code`.
+/// Returns the error for a missing or wrong code, for requests that name the field `totp_code` instead of `code`.
 pub fn totp_code_needed() -> Error {
     SECOND_FACTOR.because(format!("totp_{NEEDED}"))
 }

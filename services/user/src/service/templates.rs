@@ -119,7 +119,8 @@ pub async fn password_reset(cx: Cx, provider: &MailProvider, req: SendPasswordRe
     mails::password_reset(cx, provider, filled).await
 }
 
-/// Returns the values for a request's empty fields. A request that brings its own subject and text gets none.
+/// Returns the template from which a request's empty fields are filled. If the request has its own subject and text,
+/// the returned template is empty.
 async fn defaults(cx: &Cx, kind: &Kind, subject: &str, text: &str) -> Result<MailTemplate> {
     match (subject, text) {
         ("", "") => {

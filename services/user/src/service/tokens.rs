@@ -99,7 +99,7 @@ fn code_digest(tx: &Tx, code: &str) -> [u8; 32] {
     tx.keyed_digest(&[b"reset\0", code.as_bytes()].concat())
 }
 
-/// Returns whether this is the reset code. It uses up either the code or one of its attempts.
+/// Returns whether `code` is the user's reset code. A right code is used up, and a wrong one costs one attempt.
 pub fn try_code(tx: &mut Tx, code: &str) -> Result<bool> {
     let Some(held) = tx.get(&RESET_CODE)? else { return Ok(false) };
     let fits = bool::from(held.digest.ct_eq(&code_digest(tx, code)));

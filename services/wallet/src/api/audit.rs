@@ -67,7 +67,7 @@ api_types! {
         pub now: Rfc3339,
     }
 
-    /// A transaction of a transfer, with the state of that transfer in the same wallet.
+    /// One half (the debit or the credit) of a transfer, with the state of the transfer in the wallet that recorded it.
     pub struct Half {
         /// The transfer's id.
         #[schemars(transform = TRANSFER_ID.on())]
@@ -113,7 +113,7 @@ api_types! {
         /// The id of the wallet that has `half`.
         #[schemars(transform = ID.on())]
         pub id: String,
-        /// The half as it was read.
+        /// The transfer's debit or credit, as the audit read it.
         pub half: Half,
         /// What to do.
         pub remedy: Remedy,
@@ -136,8 +136,8 @@ pub enum Remedy {
     Resend,
     /// The payee's credit is reversed, because no wallet was debited for it.
     Reverse,
-    /// The other half is lost, and the operator must correct the balances.
+    /// The transfer's debit or credit is lost, and the operator must correct the balances.
     Report,
-    /// The other half is lost, or its wallet was deleted. The operator must find out which.
+    /// The transfer's debit or credit is lost, or was deleted with its wallet. The operator must find out which.
     ReportUncertain,
 }

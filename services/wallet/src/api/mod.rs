@@ -48,7 +48,7 @@ pub const DEFAULT_ID: &str = "default";
 
 /// The reference is empty.
 pub const MISSING_REFERENCE: Reason = Reason::bad_request("missing_reference");
-/// The amount is below 1, the balance would leave the range of an int64, or it is more than the hold.
+/// The amount is below 1 or above the held amount, or the new balance would not fit in an int64.
 pub const INVALID_AMOUNT: Reason = Reason::bad_request("invalid_amount");
 /// The wallet's available amount is less than the requested amount.
 pub const INSUFFICIENT_CREDIT: Reason = Reason::bad_request("insufficient_credit");
@@ -58,9 +58,9 @@ pub const RESERVED_METADATA: Reason = Reason::bad_request("reserved_metadata");
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
 /// A transfer lacks `from_id` or `to_id`, or both are the same.
 pub const MISSING_IDS: Reason = Reason::bad_request("missing_ids");
-/// The statement has too many periods. Ask for a shorter time or longer periods.
+/// The statement has too many periods. Ask for a shorter time range or longer periods.
 pub const TOO_MANY_PERIODS: Reason = Reason::bad_request("too_many_periods");
-/// The credits or debits in this time exceed an int64. Ask for a shorter time.
+/// The sum of the credits or debits in this time range does not fit in an int64. Ask for a shorter range.
 pub const TOTAL_OUT_OF_RANGE: Reason = Reason::bad_request("total_out_of_range");
 /// There is no such wallet.
 pub const INVALID_ACCOUNT: Reason = Reason::not_found("invalid_account");

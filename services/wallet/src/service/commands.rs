@@ -90,7 +90,8 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
             );
         }
         if tx.is_active(Format::V5) && may_have_transfers(tx, &wallet)? {
-            // Without this row, an audit could not tell the deleted halves of transfers from lost ones.
+            // Record the deletion. Otherwise an audit could not tell whether a transfer's debit or credit was deleted
+            // with this wallet or lost.
             let now = tx.now();
             tx.put_until(&DELETED, &now, now.plus(DELETION_KEPT))?;
             tx.delete_table(&REPAIRS);

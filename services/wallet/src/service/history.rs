@@ -9,8 +9,8 @@ use crate::api::*;
 use sdk::prelude::*;
 use std::ops::Range;
 
-/// The number of entries read in one scan, and the maximum examined for one page. A `reference` filter may reject most
-/// of them.
+/// `BATCH` is the number of entries read in one scan, and `EXAMINED_MAX` is the most that are examined for one page. A
+/// `reference` filter may reject most of them.
 pub const BATCH: usize = 256;
 const EXAMINED_MAX: usize = 10_000;
 
@@ -73,7 +73,7 @@ pub fn statement(view: &View, req: StatementRequest) -> Result<StatementResponse
     Ok(StatementResponse { total, periods })
 }
 
-/// Returns the numbers of the entries from `from` until before `to`. A time of 0 means no bound.
+/// Returns the numbers of the entries made at or after `from` and before `to`. A time of 0 means no bound.
 fn between(view: &View, wallet: &Wallet, from: Time, to: Time) -> Result<Range<u64>> {
     let start = if from.0 == 0 { 0 } else { first_at(view, 0..wallet.entries, from)? };
     let end = if to.0 == 0 { wallet.entries } else { first_at(view, start..wallet.entries, to)? };

@@ -18,7 +18,7 @@ pub static HOLDS: Table<String, Held> = Table::new("holds").expiring();
 pub static SENT: Table<String, Sent> = Table::new("sent");
 /// Stored replies, by operation and the caller's idempotency key.
 pub static KEYS: Table<(String, String), KeyRecord> = Table::new("keys").version(2).expiring();
-/// When a wallet with this id and with transfers was last deleted. It exists since format 5.
+/// When a wallet with this id was last deleted. It is written since format 5, for wallets that may have had transfers.
 pub static DELETED: Row<Time> = Row::new("deleted").expiring();
 /// What audits have done about transfers, by transfer id. It exists since format 5.
 pub static REPAIRS: Table<String, Repaired> = Table::new("repairs");

@@ -23,7 +23,8 @@ const MONTHS: [&str; 12] = [
     "december dezember décembre decembre diciembre dicembre dezembro desember декабря декабрь",
 ];
 const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
-/// Offsets in minutes. An abbreviation that several zones share means the one of RFC 5322, or else the most populous.
+/// Time zone abbreviations by their offset in minutes. An abbreviation that several zones share is read as RFC 5322
+/// defines it, or else as the most populous of those zones.
 const ZONES: &[(i64, &str)] = &[
     (-600, "hst"),
     (-540, "akst"),

@@ -17,7 +17,8 @@ const RSS_ROOT: &str = r#"<rss version="2.0" xmlns:content="http://purl.org/rss/
 pub const ATOM_ROOT: &str = r#"<feed xmlns:media="http://search.yahoo.com/mrss/">"#;
 /// The media type that marks an item's picture, as opposed to an enclosure.
 pub const PICTURE: &str = "image/any";
-/// Parts of namespace URIs, and the prefix under which their elements are matched. The first that fits is used.
+/// Substrings of namespace URIs, each with the prefix by which this module refers to that namespace. The first match is
+/// used.
 const NAMESPACES: &[(&str, &str)] = &[
     ("purl.org/rss/1.0/modules/content", "content"),
     ("purl.org/rss/1.0/modules", "other"),
@@ -29,7 +30,7 @@ const NAMESPACES: &[(&str, &str)] = &[
     ("purl.org/atom/ns", ""),
     ("purl.org/rss/1.0", ""),
 ];
-/// These bound the memory for a document that consists of tiny elements.
+/// These limits bound the memory that is needed for a document with very many tiny elements.
 pub const ITEMS_MAX: usize = 10_000;
 const OUTPUT_BYTES_MAX: usize = 24 << 20;
 const DEPTH_MAX: usize = 8;
@@ -45,11 +46,11 @@ struct Rewriter<'a> {
     reader: NsReader<&'a [u8]>,
     out: String,
     open: Vec<Container>,
-    /// The root element's own and default namespaces, which publishers choose freely.
+    /// The namespace of the root element and the document's default namespace. Publishers choose both freely.
     own_namespaces: Vec<String>,
     is_atom: bool,
     items: usize,
-    /// The text fields that the current item has so far.
+    /// The names of the text fields that have been written for the current item.
     written: Vec<&'static str>,
 }
 

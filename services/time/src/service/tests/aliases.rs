@@ -69,7 +69,7 @@ fn every_abbreviation_in_use_has_the_offset_of_a_zone_that_uses_it() {
         }
     }
     in_use.retain(|(name, _), _| !AMBIGUOUS.iter().any(|(ambiguous, _)| ambiguous == name));
-    // CET and EET are zones with daylight saving, and a few African zones show these letters in July too.
+    // The zones CET and EET have daylight saving time, but a few African zones use these abbreviations in July too.
     in_use.retain(|(name, at), _| !(["CET", "EET"].contains(&name.as_str()) && at.contains("-07-")));
     // In July only the Philippines use the abbreviation PST, and that is not its dominant meaning.
     in_use.remove(&("PST".to_string(), "2026-07-15T12:00:00Z"));

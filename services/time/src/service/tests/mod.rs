@@ -103,7 +103,7 @@ fn errors_are_reported_in_order_of_precedence() {
         (
             "time.convert",
             || done(converted("1899-12-31T23:59:59", "", "", "")),
-            "time must lie from 1900 to 9999-12-30",
+            "time must be between 1900 and 9999-12-30",
             INVALID_TIME,
         ),
         ("time.list", || done(listed("Nowhere/", "soon")), SOON, INVALID_TIME),

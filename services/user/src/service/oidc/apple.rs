@@ -22,7 +22,8 @@ const NAME_SEPARATOR: char = '~';
 const SECRET_LIFETIME_SECS: i64 = 300;
 const CLOCK_SKEW_SECS: i64 = 60;
 
-/// Returns the URL that is registered with Apple, or `None` for a provider that returns to the page itself.
+/// Returns the callback URL to register with Apple. It is `None` for other providers, which send the browser straight
+/// back to the web page.
 pub fn callback_url(view: &View, client: &OidcClient) -> Option<String> {
     (client.preset == presets::APPLE).then(|| view.links().to(&CALLBACK, presets::APPLE))
 }

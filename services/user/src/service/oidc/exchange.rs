@@ -38,7 +38,8 @@ pub async fn redeem(cx: &Cx, started: &Started, req: &FinishOidcRequest) -> Resu
     if !cx.is_active(sdk::Format::V5) {
         return Ok(identity);
     }
-    // An OpenID Connect provider sends the name and picture only on request, but other providers always send them.
+    // Keep the name and picture only if they were asked for. A standard OpenID Connect provider sends them only on
+    // request, so whatever it sends is kept. Other providers always send them.
     let is_wanted = client.profile || (client.preset.is_empty() && !client.jwks_uri.is_empty());
     let field = |name: &str| {
         let value = claims[name].as_str().filter(|value| (1..=PROFILE_VALUE_BYTES_MAX).contains(&value.len()))?;
@@ -58,7 +59,8 @@ async fn tokens(cx: &Cx, started: &Started, req: &FinishOidcRequest) -> Result<V
     // `bad_verification_code` is the error code that GitHub uses.
     let is_bad_code = |body: &Value| body["error"] == "invalid_grant" || body["error"] == "bad_verification_code";
     let (mut status, mut tokens) = ask(client.posts_secret).await.map_err(failed("token endpoint"))?;
-    // Without a discovery document, only trying shows whether a provider takes the secret in a header or in the body.
+    // Without a discovery document, it is not known whether the provider expects the secret in a header or in the body.
+    // If the header is refused, try the body.
     let may_want_body = client.jwks_uri.is_empty() && !client.posts_secret && !client.client_secret.is_empty();
     if may_want_body && status < 500 && tokens["access_token"].is_null() && !is_bad_code(&tokens) {
         (status, tokens) = ask(true).await.map_err(failed("token endpoint"))?;
@@ -84,7 +86,7 @@ fn token_request(started: &Started, req: &FinishOidcRequest, posts_secret: bool,
     } else if posts_secret {
         fields.extend([("client_id", client.client_id.as_str()), ("client_secret", &secret)]);
     } else {
-        // RFC 6749, section 2.3.1, escapes both parts before it joins them.
+        // RFC 6749, section 2.3.1, requires the id and the secret to be escaped before they are joined.
         let credentials = BASE64_STANDARD.encode(format!("{}:{}", escape(&client.client_id), escape(&secret)));
         fetch = fetch.header("authorization", format!("Basic {credentials}"));
     }
@@ -133,7 +135,8 @@ async fn oauth_claims(cx: &Cx, client: &OidcClient, tokens: &Value) -> Result<Va
     Ok(claims)
 }
 
-/// The `email` of a GitHub user is only what they show in public, so the address comes from their list of addresses.
+/// Returns the claims of a GitHub user. The `email` field of their profile is only the address that they show in
+/// public, so the address is read from their list of addresses instead.
 async fn github_claims(cx: &Cx, client: &OidcClient, tokens: &Value, user: &Value) -> Result<Value, String> {
     let (status, list) =
         send(cx, as_user(&format!("{}/emails?per_page=100", client.userinfo_endpoint), tokens)).await?;
@@ -170,7 +173,8 @@ async fn send(cx: &Cx, fetch: Fetch) -> Result<(u16, Value), String> {
     Ok((response.status, serde_json::from_slice(&response.body).unwrap_or_default()))
 }
 
-/// An end user sees these errors, so they repeat only the provider's error code and none of its text.
+/// Returns the body of a successful response. End users see the errors, so an error includes only the provider's error
+/// code and none of its text.
 fn success(status: u16, body: Value) -> Result<Value, String> {
     match body["error"].as_str().filter(|code| code.len() <= 32 && keys::is_word(code, "_")) {
         Some(code) => Err(format!("answered {status} {code}")),

@@ -17,7 +17,7 @@ use sdk::prelude::*;
 pub const KEY_PREFIX: &str = "identity:";
 pub const IDENTITIES_MAX: usize = 32;
 
-/// The names of the user's identities.
+/// The entity keys of the provider identities that are linked to the user.
 pub static IDENTITIES: Table<String, ()> = Table::new("identities");
 /// What ListLinkedProviders shows about the identities that were linked from format 5 on, without their ids.
 pub static DETAILS: Table<String, LinkedProvider> = Table::new("identity_details");
@@ -53,7 +53,8 @@ pub fn link(tx: &mut Tx, req: LinkRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-/// Claims an identity for the user, or fails with `too_many`.
+/// Links a provider identity to the user. It fails with the reason `too_many` if the user already has the maximum
+/// number.
 pub fn add(tx: &mut Tx, identity: &Identity, too_many: Reason) -> Result<()> {
     if tx.scan(&IDENTITIES).take(IDENTITIES_MAX)?.len() == IDENTITIES_MAX {
         return Err(too_many.because(format!("the user with this address has {IDENTITIES_MAX} identities already")));

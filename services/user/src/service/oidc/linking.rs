@@ -56,7 +56,8 @@ pub fn unlink(tx: &mut Tx, req: UnlinkProviderRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-/// Unlinks the providers that did not vouch for the user's address. Whoever had the old password may have linked them.
+/// Unlinks the providers that had not verified the user's own email address. It runs after a password reset, because
+/// whoever had the old password may have linked them.
 pub fn unlink_other_addresses(tx: &mut Tx) -> Result<()> {
     let own = email::key(&accounts::need(tx)?.email);
     for (name, details) in tx.scan(&DETAILS).take(IDENTITIES_MAX)? {

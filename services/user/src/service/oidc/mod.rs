@@ -85,7 +85,8 @@ pub fn remember(tx: &mut Tx, req: RememberRequest) -> Result<Drawn> {
     Ok(Drawn { id: tx.new_id(), salt: String::new() })
 }
 
-/// This is a command so that a retried sign-in gets the same reply, and then makes the same writes.
+/// Finds the user who has an email address or a provider identity. This is a command, whose reply is stored, so that a
+/// retried sign-in gets the same reply and then makes the same writes.
 pub fn resolve(tx: &mut Tx, _: ResolveRequest) -> Result<Found> {
     Ok(Found { key: sdk::names::holder(tx)?.unwrap_or_default() })
 }

@@ -18,7 +18,7 @@ const GITHUB_ISSUER: &str = "https://github.com";
 /// The tenant of all personal Microsoft accounts.
 const CONSUMERS: &str = "9188040d-6c67-4c5b-b112-36a304b66dad";
 
-/// Completes a client from its preset, or says what is wrong with it.
+/// Fills in the provider's endpoints from its preset, or says what is wrong with its settings.
 pub fn with_endpoints(client: OidcClient) -> Result<OidcClient, &'static str> {
     let default_issuer = match client.preset.as_str() {
         GITHUB => GITHUB_ISSUER,
@@ -65,7 +65,7 @@ pub fn scope(client: &OidcClient) -> String {
     }
 }
 
-/// Returns the issuer that an ID token with these claims must name, or `None` if its tenant is not admitted.
+/// Returns the issuer that an ID token with these claims must name, or `None` if its Microsoft tenant is not allowed.
 pub fn expected_issuer(client: &OidcClient, claims: &Value) -> Option<String> {
     if client.preset != MICROSOFT {
         return Some(client.issuer.clone());
@@ -80,7 +80,8 @@ pub fn expected_issuer(client: &OidcClient, claims: &Value) -> Option<String> {
     is_admitted.then(|| format!("{host}/{tenant}/v2.0"))
 }
 
-/// Whether a signing key may vouch for these claims. Microsoft's key set has keys that belong to single tenants.
+/// Whether a token with these claims may be signed with this key. Some of Microsoft's keys are valid for only one
+/// tenant.
 pub fn may_sign(client: &OidcClient, key: &Value, claims: &Value) -> bool {
     let tenant = claims["tid"].as_str().unwrap_or_default();
     client.preset != MICROSOFT

@@ -94,7 +94,7 @@ fn check_kind(req: &SetOidcProviderRequest) -> Result<()> {
             return refuse("preset: leave out authorization_url, token_url, userinfo_url, scopes and claims".into());
         }
         if let Some((field, _)) = urls.iter().find(|(_, url)| !is_secure(url)) {
-            return refuse(format!("{field}: an OAuth 2.0 provider needs it, as an https URL without a fragment"));
+            return refuse(format!("{field}: must be an https URL without a fragment for an OAuth 2.0 provider"));
         }
     }
     if let Some(claim) = req.claims.keys().find(|claim| !exchange::CLAIMS.contains(&claim.as_str())) {
@@ -118,11 +118,11 @@ pub fn is_secure(text: &str) -> bool {
     !text.contains('#') && Url::parse(text).is_ok_and(|url| url.https || is_loopback(&url.host))
 }
 
-/// Completes a client from the discovery document, or says what is wrong with the document.
+/// Fills in the provider's endpoints from its discovery document, or says what is wrong with the document.
 fn with_endpoints(client: OidcClient, document: &Value) -> Result<OidcClient, String> {
     if document["issuer"] != client.issuer.as_str() {
         let named = document["issuer"].as_str().unwrap_or_default();
-        return Err(format!("names the issuer \"{named:.512}\", which `issuer` must equal"));
+        return Err(format!("names the issuer \"{named:.512}\", so `issuer` must have that value"));
     }
     let endpoint = |name: &str| {
         let url = document[name].as_str().filter(|url| is_secure(url));

@@ -73,7 +73,7 @@ fn ending_a_session_in_any_way_invalidates_its_access_token() {
 }
 
 #[test]
-fn sign_up_generates_the_id_and_ignores_fields_that_grant_trust() {
+fn sign_up_generates_the_id_and_ignores_a_supplied_id_or_verified_flag() {
     let on = with_joe(service());
     let request = serde_json::json!({"email": "Ada@example.com", "password": PASSWORD, "verified": true, "id": "ada"});
     let user = on.call_json("SignUp", request).unwrap()["user"].clone();

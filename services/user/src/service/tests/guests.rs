@@ -80,7 +80,7 @@ fn a_guest_can_delete_themselves_at_any_time() {
 }
 
 #[test]
-fn a_link_from_a_page_works_once_within_fifteen_minutes_and_creates_its_user() {
+fn a_sign_in_link_works_once_within_fifteen_minutes_and_creates_its_user() {
     let on = enabled();
     let (token, late) = (mailed_link(&on, "Ada@Example.com", ""), mailed_link(&on, ADA, ""));
     refused(read(&on, "", "", ADA), NOT_FOUND);
@@ -101,7 +101,7 @@ fn a_link_from_a_page_works_once_within_fifteen_minutes_and_creates_its_user() {
 }
 
 #[test]
-fn a_page_cannot_choose_the_text_or_the_target_of_a_link_or_send_many() {
+fn sign_in_links_use_the_accounts_template_and_urls_and_are_rate_limited() {
     let on = enabled();
     let send = |url: &str| {
         on.call_as_user(&visitor(), SendSignInLinkRequest::default().email(ADA.into()).redirect_url(url.into()))

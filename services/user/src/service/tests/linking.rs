@@ -67,7 +67,7 @@ fn a_user_sees_and_unlinks_only_their_own_providers() {
 }
 
 #[test]
-fn the_owner_of_the_mailbox_removes_a_provider_that_a_squatter_has_linked() {
+fn recovering_an_account_by_mail_unlinks_a_provider_that_an_impostor_linked() {
     let recoveries: [fn(&Sandbox); 2] =
         [|on| reset_password(on, JOE), |on| drop(follow_link(on, &mailed_link(on, JOE, ""), "").unwrap())];
     for recover in recoveries {

@@ -45,7 +45,7 @@ fn an_unknown_user_and_a_wrong_password_are_answered_and_limited_alike() {
 }
 
 #[test]
-fn an_unknown_users_login_costs_no_second_hash() {
+fn logging_in_as_an_unknown_user_does_not_trigger_a_rehash() {
     let on = with_joe(service());
     for key in [keys::of_id("1"), keys::of_username("nobody")] {
         let hash = on.call(ChallengeRequest { key, ..Default::default() }).unwrap().hash;

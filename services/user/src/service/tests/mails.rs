@@ -44,7 +44,7 @@ pub(super) fn reset(on: &Sandbox, email: &str, code: &str) -> Result<Done> {
 }
 
 #[test]
-fn a_link_survives_a_mail_scanner_and_redirects_only_to_the_senders_urls() {
+fn a_verification_link_still_works_after_a_visit_and_redirects_only_to_its_stored_urls() {
     let on = with_joe(service());
     let link = link(&on).replace("example", "evil");
     assert_eq!(token_of(&link).len(), 256);

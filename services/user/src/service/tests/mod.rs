@@ -147,7 +147,7 @@ fn follow_link(on: &Sandbox, token: &str, session_id: &str) -> Result<SignInResp
     on.call_as_user(&visitor(), SignInWithLinkRequest::default().token(token.into()).session_id(session_id.into()))
 }
 
-/// Verifies an address as a mail scanner does.
+/// Verifies an address by fetching its verification link without a session, as a mail scanner does.
 fn verify_by_link(on: &Sandbox, email: &str) {
     on.call(SendVerificationEmailV2Request::default().email(email.into())).unwrap();
     on.public_get(last_mail(on).lines().nth(2).unwrap()).unwrap();

@@ -285,7 +285,7 @@ fn a_provider_is_checked_when_it_is_set_and_its_secret_is_never_shown() {
     assert!(refused(on.call(settings()), BAD_PROVIDER).ends_with("has no https URL as token_endpoint"));
 }
 
-/// Returns a sandbox whose provider knows the code of the examples.
+/// Returns a sandbox whose mock provider accepts the authorization code that the examples use.
 pub fn for_examples() -> Sandbox {
     let on = Sandbox::new(service());
     let provider = Provider::serve(&on);

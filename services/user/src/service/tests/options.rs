@@ -53,7 +53,7 @@ fn options_are_read_back_as_they_were_set() {
 }
 
 #[test]
-fn before_format_5_its_features_are_refused_and_older_features_work() {
+fn at_format_4_features_that_need_format_5_are_refused_and_older_features_work() {
     let on = Sandbox::new(service());
     on.set_format(Format::V4);
     let github = SetOidcProviderRequest::default().name("github".into()).preset("github".into()).client_id("a".into());
@@ -97,7 +97,7 @@ fn every_kind_of_session_has_the_configured_length() {
 }
 
 #[test]
-fn a_sliding_session_lasts_its_length_from_the_last_renewal() {
+fn each_renewal_restarts_the_lifetime_of_a_sliding_session() {
     let on = with_joe(service());
     enable(&on, everything().session_seconds(30 * DAY as i64));
     let (used, unused) = (login(&on, "joe", PASSWORD).unwrap(), login(&on, "joe", PASSWORD).unwrap());

@@ -92,7 +92,7 @@ fn github_gives_its_numeric_id_and_only_a_verified_primary_address() {
 }
 
 #[test]
-fn a_plain_provider_must_give_an_id_and_say_that_the_address_is_verified() {
+fn a_plain_oauth_provider_must_return_a_user_id_and_a_verified_address() {
     let on = Sandbox::new(service());
     let sign_in = |user: Value| {
         let (url, finish) = start(&on, plain());
@@ -197,7 +197,7 @@ fn the_apple_callback_redirects_to_the_page_with_the_code_and_the_name() {
 }
 
 #[test]
-fn providers_are_checked_without_a_request_and_read_back_without_their_secret() {
+fn provider_settings_are_validated_without_an_http_request_and_read_back_without_the_secret() {
     let on = Sandbox::new(service());
     for (settings, want) in [
         (preset("gitlab"), "preset: "),

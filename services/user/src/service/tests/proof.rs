@@ -27,7 +27,8 @@ fn a_token_proves_the_address_only_in_a_session_opened_with_the_password() {
     let joe = sign_in(&on, PASSWORD).unwrap().access_token;
     let user_of = |token: &str| authenticate(&on, token).unwrap();
     let ada = on.call(SignInRequest::default().email("ada@example.com".into()).password("U*U".into())).unwrap();
-    // Somebody else may have chosen the password, and would share whatever a rule gives to the owner of the mailbox.
+    // A session from a magic link must not prove the address. Somebody else may have chosen the password, and would get
+    // whatever an access rule grants to the owner of the mailbox.
     let by_link = refresh(&on, &redeem(&on, &magic_token(&on), "").unwrap().id).unwrap();
     for caller in [visitor(), user_of(&ada.access_token), user_of(&by_link.access_token)] {
         on.call_as_user(&caller, mailed_token(&on, JOE)).unwrap();
@@ -81,7 +82,7 @@ fn upgraded_with_provider_user(first: &str) -> (Sandbox, Arc<Provider>, SignInRe
 }
 
 #[test]
-fn the_owner_of_an_address_that_was_changed_before_format_5_removes_the_earlier_user() {
+fn recovering_an_account_by_mail_locks_out_whoever_changed_its_address_before_format_5() {
     let by_link: fn(&Sandbox) = |on| drop(follow_link(on, &mailed_link(on, JOE, ""), "").unwrap());
     for recover in [by_link, reset] {
         for has_unlinked in [false, true] {

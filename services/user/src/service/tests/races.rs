@@ -1,4 +1,5 @@
-//! Tests of competing claims to names, with messages in every order in which a cluster could deliver them.
+//! Tests of users who compete for the same email address or username, with messages in every order in which a cluster
+//! could deliver them.
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
@@ -18,10 +19,11 @@ fn deliver_any(on: &Sandbox, random: &mut SmallRng) -> bool {
     waiting > 0
 }
 
-/// P11: the reservation is overdue after 30 s, but no timeout may free it. The claimant is paused while it waits for
-/// its email address or its username. All other entities keep running, and a rival tries every ten seconds.
+/// P11: the reservation of an email address or username is overdue after 30 s, but no timeout may free it. The first
+/// user's entity is paused while it waits for one of its reservations. All other entities keep running, and a rival
+/// tries to sign up with the reserved name every ten seconds.
 #[test]
-fn a_reservation_whose_claimant_is_stopped_for_60_s_has_one_winner() {
+fn a_reserved_name_goes_to_one_user_even_if_their_sign_up_is_paused_for_60_s() {
     let claimant = keys::of_id("slow");
     for steps in [1, 2] {
         let on = Sandbox::new(service());

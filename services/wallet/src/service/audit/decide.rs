@@ -71,9 +71,9 @@ pub struct Transfer {
 /// What one wallet knows about a transfer.
 #[derive(Default)]
 pub struct Side {
-    /// The wallet's first transaction of the transfer.
+    /// The first transaction that this wallet recorded for the transfer.
     pub half: Option<Half>,
-    /// The sum of its transactions of the transfer, which is 0 after a refund or a reversal.
+    /// The sum of the wallet's transactions for the transfer. It is 0 after a refund or a reversal.
     pub sum: i128,
     pub history: History,
 }

@@ -59,8 +59,8 @@ async fn find_candidates(cx: &Cx, context: &mut Context, first_id: &str) -> Resu
     struct Sum {
         wallets: [String; 2],
         amount: i128,
-        /// Whether the transfer is kept even if it adds up, because it is in flight or an earlier audit has a finding
-        /// about it.
+        /// Whether the transfer stays a candidate even if its debit and credit add up to 0, because it is in flight or
+        /// an earlier audit has a finding about it.
         is_pinned: bool,
     }
     let (mut sums, mut end) = (BTreeMap::<String, Sum>::new(), None::<String>);

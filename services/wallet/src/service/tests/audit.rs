@@ -12,7 +12,7 @@ use wire::error::reasons::SETTLING;
 const GROUPS: u16 = 1024;
 const MINUTE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(86_400);
-/// The id of a transfer of format 5.
+/// A transfer id as format 5 generates them: its last eight digits repeat its first eight.
 const LOST_ID: &str = "0badcafe-0000-4000-8000-00000badcafe";
 
 fn group(wallet: &str) -> u16 {
@@ -99,7 +99,7 @@ fn a_lost_finish_message_is_repaired_and_the_idempotency_key_stays_used() {
 }
 
 #[test]
-fn a_transfer_that_both_sides_lost_is_refunded_and_frees_its_key() {
+fn a_transfer_whose_message_to_the_payee_was_lost_is_refunded_and_frees_its_idempotency_key() {
     let on = two();
     interrupted(&on, "b", 4, 0);
     assert_audit(&on, (10, 0), true, "was refunded");
@@ -197,7 +197,7 @@ fn no_money_moves_for_a_group_that_lost_all_rows() {
 }
 
 #[test]
-fn auditing_format_4_transfers_ends_and_reports_them_without_moving_money() {
+fn transfers_from_format_4_are_finished_or_reported_without_moving_money() {
     let audit = |lose: &dyn Fn(&Sandbox), expected, repaired, words| {
         let on = two();
         on.set_format(Format::V4);
