@@ -111,7 +111,7 @@ api_types! {
         pub text: String,
     }
 
-    /// Count a message to a number, or fail if the number has had too many.
+    /// Count one message against the rate limits of a phone number, or fail if a limit has been reached.
     pub struct CountRequest {
         /// The recipient's number.
         #[schemars(transform = NUMBER.on())]

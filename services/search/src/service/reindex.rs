@@ -21,9 +21,10 @@ pub const PAUSE: Duration = Duration::from_millis(5);
 const BATCH_RECORDS: usize = if cfg!(test) { 2 } else { 100 };
 /// A batch ends when it has read or changed about this many bytes.
 const BATCH_BYTES: usize = 512 << 10;
-/// One command may change 4 MiB. A record that needs more than this keeps its old terms until it is replaced.
+/// The most bytes that re-indexing one record may change, which is below a command's limit of 4 MiB. A record that
+/// needs more keeps its old terms until it is replaced.
 const RECORD_CHANGE_BYTES_MAX: usize = 7 << 19;
-/// A record's [`Receipt`] must fit in a row of 1 MiB.
+/// The largest [`Receipt`], which is a record's stored list of terms. It must fit in a row of 1 MiB.
 const RECEIPT_BYTES_MAX: usize = 1_000_000;
 /// An upper estimate of a posting's size, excluding its term, its positions, the record's id and the index's name.
 const POSTING_OVERHEAD_BYTES: usize = 112;
@@ -53,7 +54,7 @@ pub fn analyzers(view: &View) -> Result<Vec<Analyzer>> {
     Ok([Analyzer::standard(&analysis.language)].into_iter().chain(legacy).collect())
 }
 
-/// Whether the index needs a pass and no timer is set to run it.
+/// Whether the index needs a re-indexing pass and no timer is set to run it.
 pub fn needs_start(view: &View) -> Result<bool> {
     Ok(match view.get(&ANALYSIS)? {
         Some(analysis) => analysis.pass.is_some() && view.timer(TIMER)?.is_none(),
@@ -70,7 +71,7 @@ pub fn prepare(tx: &mut Tx) -> Result<Analyzer> {
     }
 }
 
-/// Stores the language, and starts a pass if the records need one. Returns whether a pass is in progress.
+/// Stores the language, and starts a re-indexing pass if the records need one. Returns whether a pass is in progress.
 pub fn set_language(tx: &mut Tx, language: &str) -> Result<bool> {
     let old = tx.get(&ANALYSIS)?;
     if let Some(old) = old.as_ref().filter(|old| old.language == language) {
@@ -82,7 +83,7 @@ pub fn set_language(tx: &mut Tx, language: &str) -> Result<bool> {
     Ok(has_records)
 }
 
-/// Starts the pass again, because a write is adding records with the terms of the legacy analyzer.
+/// Restarts the re-indexing pass, because a write is adding records with the terms of the legacy analyzer.
 pub fn note_legacy_terms(tx: &mut Tx) -> Result<()> {
     let language = tx.get_or_default(&ANALYSIS)?.language;
     save(tx, &Analysis { language, has_legacy_terms: true, pass: Some(Pass::default()) })

@@ -41,8 +41,8 @@ pub fn read_rules(view: &View, _: ReadRulesRequest) -> Result<ReadRulesResponse>
     Ok(ReadRulesResponse { read: view.get_or_default(&READ_RULE)? })
 }
 
-/// Returns the query for the records that `user` may read, or `None` if they may read all. An index that does not exist
-/// gets the same error as a closed one.
+/// Returns the query for the records that `user` may read, or `None` if they may read all. A missing index gets the
+/// same error as an index without a rule.
 pub fn for_user(view: &View, user: &str) -> Result<Option<Query>> {
     let rule = view.need(&READ_RULE, NOT_ALLOWED, "no rule allows end users to search this index")?;
     Ok(parse(&rule, user)?.map(|written| query::compile_rule(&written, !user.is_empty())))

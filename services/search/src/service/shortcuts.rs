@@ -24,12 +24,12 @@ const RECEIPT_READS: usize = 8;
 pub struct Shortcuts<'a> {
     view: &'a View<'a>,
     records: usize,
-    /// The rest of the budget.
+    /// How many more rows the shortcuts of this search may read.
     pub reads_left: usize,
 }
 
 impl<'a> Shortcuts<'a> {
-    /// A small index gets no budget, because its postings are read quickly.
+    /// A small index gets a read budget of 0, which disables the shortcuts, because its postings are read quickly.
     pub fn new(view: &'a View<'a>) -> Result<Shortcuts<'a>> {
         let records = view.get_or_default(&HEAD)?.count as usize;
         Ok(Shortcuts { view, records, reads_left: if records < FREQUENT as usize { 0 } else { READS_MAX } })
@@ -95,7 +95,7 @@ impl<'a> Shortcuts<'a> {
         terms.try_fold(0, |sum, term| Ok(sum + self.count(&term)?.unwrap_or(0)))
     }
 
-    /// Returns the number of postings in a narrow span, and more than [`NARROW_MAX`] for a broad one.
+    /// Counts the postings in a key range. Counting stops as soon as there are more than [`NARROW_MAX`].
     fn span_size(&mut self, span: &Span) -> Result<usize> {
         if !self.spend(1) {
             return Ok(0);

@@ -21,14 +21,15 @@ const DEPTH_MAX: usize = 20;
 pub struct FieldId(pub u64);
 
 impl FieldId {
-    /// The record itself.
+    /// The id of the record's top-level object, from which the ids of its fields are derived.
     pub const ROOT: FieldId = FieldId(0);
 
     pub fn of(path: &str) -> FieldId {
         FieldId::ROOT.child(path)
     }
 
-    /// `{"a.b": 1}` and `{"a": {"b": 1}}` have the same field.
+    /// Returns the id of a nested field. Dots separate names, so `{"a.b": 1}` and `{"a": {"b": 1}}` have the same
+    /// field.
     fn child(self, path: &str) -> FieldId {
         path.split('.').fold(self, |parent, name| {
             let digest = Sha256::new().chain_update(parent.0.to_be_bytes()).chain_update(name).finalize();
@@ -36,7 +37,7 @@ impl FieldId {
         })
     }
 
-    /// The common prefix of the terms of the field's words that begin with `start`.
+    /// Returns the key prefix that matches every word of this field that begins with `start`.
     pub fn words(self, kind: Kind, start: &str) -> SortKey {
         SortKey([&self.0.to_be_bytes()[..], &[kind as u8], start.as_bytes()].concat())
     }
@@ -56,7 +57,7 @@ impl FieldId {
         String::from_utf8_lossy(&term[size_of::<u64>() + 1..term.len() - 1]).into()
     }
 
-    /// The common prefix of the terms of the field's whole values and dates.
+    /// Returns the key prefix that matches every whole value and date of this field.
     pub fn values(self) -> SortKey {
         SortKey([&self.0.to_be_bytes()[..], b"v"].concat())
     }

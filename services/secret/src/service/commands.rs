@@ -10,8 +10,8 @@ use wire::error::reasons::CANNOT_DECRYPT;
 
 /// The secret that is stored under a key.
 pub static SECRET: Row<Secret> = Row::new("secret").expiring();
-/// The last version of a key that was deleted or expired before the clock passed that version. Versions are based on
-/// the clock, so this row keeps later versions higher. See [`versions`].
+/// The last version of a deleted or expired key, if that version is ahead of the clock. Versions are based on the
+/// clock, so without this row a re-created key could get a lower version. See [`versions`].
 pub static FLOOR: Row<i64> = Row::new("floor").expiring();
 
 /// A stored secret. Its expiry is that of the row.

@@ -56,7 +56,8 @@ pub fn delete(text: &str, names: &[String]) -> Option<String> {
     }
     let inside = Container::of(text, at)?;
     let gone = inside.find(last)?;
-    // A name may occur twice, and deleting only the last would expose the earlier one.
+    // An object may have several members with this name. All are deleted, because deleting only the last would expose
+    // an earlier one.
     let stays = |part: &&Part| if inside.is_object { !part.is_named(last) } else { part.value != gone.value };
     let stay: Vec<&str> = inside.parts.iter().filter(stays).map(|part| &text[part.whole()]).collect();
     Some(splice(text, inside.from + 1..inside.to, &stay.join(",")))

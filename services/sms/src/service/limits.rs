@@ -35,7 +35,7 @@ pub async fn spend(cx: &Cx, id: &str, to: &str, segments: u64) -> Result<()> {
     let settings = cx.settings();
     let per_hour = settings.number(&PER_NUMBER)? as i64;
     let interval = settings.duration(&INTERVAL)?.min(HOUR).as_secs() as i64;
-    // A retry after the operator has changed a limit is a different call, so it needs a different request id.
+    // The request id includes the limits, because a retry after the operator has changed one has a different body.
     let counting = cx.under(&format!(" count {id} {per_hour} {interval}"));
     inner::call(&counting, CountRequest { to: to.into(), per_hour, interval }).await?;
     MESSAGES.spend(cx, segments).await.map_err(inner::as_own)

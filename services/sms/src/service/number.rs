@@ -3,8 +3,8 @@
 use crate::api::BAD_NUMBER;
 use sdk::Result;
 
-/// Country codes after which a zero can only be the prefix for calls within the country. In some others, such as
-/// Italy, it is part of the number.
+/// Country codes after which a zero can only be the trunk prefix for domestic calls. In some other countries, such as
+/// Italy, the zero is part of the number.
 const ZERO_IS_PREFIX: &str = "20 27 31 32 33 40 41 43 44 46 49 51 54 55 58 60 61 62 63 64 66 81 82 84 86 90 91 92 93 94 95 98 \
     212 213 233 234 254 255 256 353 355 358 359 380 381 382 385 386 387 389 421 880 886 961 962 963 964 966 971 972 977";
 

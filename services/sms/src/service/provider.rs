@@ -124,8 +124,8 @@ async fn send_by_twilio(cx: &Cx, message: &Message) -> Result<Receipt> {
     Ok(reply.await?.value)
 }
 
-/// Sends each segment by itself, with the header from which the phone joins them. Kannel can split a text too, but by
-/// default it drops everything after the first segment and still reports success.
+/// Sends each segment separately, with the header that the phone needs to join them. Kannel can split a text too, but
+/// by default it drops everything after the first segment and still reports success.
 async fn send_by_kannel(cx: &Cx, message: &Message) -> Result<Receipt> {
     let request = sendsms(cx)?.header("x-kannel-to", &message.to);
     let request = match cx.settings().get(&KANNEL_NUMBER)? {

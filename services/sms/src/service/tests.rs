@@ -149,7 +149,7 @@ fn numbers_are_accepted_as_people_write_them_and_share_one_limit() {
 }
 
 #[test]
-fn a_long_message_counts_by_its_segments() {
+fn each_segment_of_a_long_message_counts_towards_the_daily_limit() {
     for (message, segments) in [
         ("Tu código de verificación es 481516. No lo compartas con nadie.".into(), 2),
         ("a".repeat(144), 1),
@@ -171,7 +171,7 @@ fn a_long_message_counts_by_its_segments() {
 }
 
 #[test]
-fn a_line_for_autofill_stays_last() {
+fn the_sender_name_is_inserted_before_a_final_autofill_line() {
     for (message, text) in [
         (
             "Your code is 481516\n\n@shop.example #481516",

@@ -24,7 +24,7 @@ const GSM_EXTENSION: &str = "\u{c}^{}\\[~]|€";
 const GSM_UNITS: (usize, usize) = (160, 153);
 /// The same limits for a text outside the GSM alphabet, in UTF-16 code units.
 const UCS2_UNITS: (usize, usize) = (70, 67);
-/// The length of the hash by which Android passes a message to an app.
+/// The length of the app hash, which tells Android which app should receive a one-time code.
 const APP_HASH_CHARS: usize = 11;
 
 /// Validates a request, and returns the message as the recipient will see it.
@@ -42,7 +42,7 @@ pub fn compose(req: &SendRequest) -> Result<Message> {
     let text = with_sender(&req.message, &req.from);
     let length = text.encode_utf16().count();
     if length > CHARS_MAX {
-        let detail = format!("message is too long: with the sender it has {length} characters, and {CHARS_MAX} fit");
+        let detail = format!("message is too long: {length} characters with the sender, but the limit is {CHARS_MAX}");
         return Err(TOO_LONG.because(detail));
     }
     Ok(Message { to, text })
@@ -59,7 +59,8 @@ fn with_sender(message: &str, from: &str) -> String {
     }
 }
 
-/// Recognises `@HOST #CODE`, which browsers and iOS read, and the hash of an Android app.
+/// Returns whether a line lets a phone autofill a one-time code. Such a line is either `@HOST #CODE`, which browsers
+/// and iOS read, or the hash of an Android app.
 fn is_for_autofill(line: &str) -> bool {
     let is_base64 =
         line.len() == APP_HASH_CHARS && line.bytes().all(|c| c.is_ascii_alphanumeric() || b"+/".contains(&c));
@@ -99,11 +100,11 @@ pub fn septets(text: &str) -> Option<usize> {
 
 pub fn refuse_blocked(settings: &Settings, req: &SendRequest) -> Result<()> {
     if let Some(name) = entries(settings, &BLOCKED_SENDERS)?.iter().find(|name| has_name(&req.from, name)) {
-        return Err(BLOCKED.because(format!("sender blocked: {} lists {name:?}", BLOCKED_SENDERS.key)));
+        return Err(BLOCKED.because(format!("sender blocked: {} contains {name:?}", BLOCKED_SENDERS.key)));
     }
     let message = words(&req.message);
     if let Some(word) = entries(settings, &BLOCKED_WORDS)?.iter().find(|word| message.contains(&words(word))) {
-        return Err(BLOCKED.because(format!("message blocked: {} lists {word:?}", BLOCKED_WORDS.key)));
+        return Err(BLOCKED.because(format!("message blocked: {} contains {word:?}", BLOCKED_WORDS.key)));
     }
     Ok(())
 }

@@ -110,7 +110,7 @@ pub struct NamesRequest {
     /// Only names that start with this prefix are listed.
     #[schemars(transform = PREFIX.on())]
     pub prefix: String,
-    /// Objects in this folder are left out.
+    /// Objects in this folder are not listed.
     #[schemars(transform = CURSOR.on())]
     pub without: String,
     /// The most objects to return.

@@ -10,7 +10,7 @@ use sdk::public::Served;
 use service_support_common::{lifetime, media};
 use std::time::Duration;
 
-/// A write may take as long as its request id is kept, because it can be resumed under that id.
+/// How long an incomplete write is kept. This equals the lifetime of its request id, under which it can be resumed.
 const PENDING_FOR: Duration = Duration::from_secs(86_400);
 const RETIRED_FOR: Duration = Duration::from_secs(15 * 60);
 /// The name of the upload. It is empty because each etag has only one upload.
@@ -86,7 +86,8 @@ pub fn part(tx: &mut Tx, req: PartRequest) -> Result<Served> {
     Ok(Served { size, etag: req.etag, ..Served::default() })
 }
 
-/// Answers a caller who lost the last response of a finished upload. Further writes are refused.
+/// Handles a piece for an upload that has ended. A caller who lost the final response gets the object's size and etag.
+/// Further writes are refused.
 fn ended(tx: &Tx, req: &PartRequest) -> Result<Served> {
     match tx.get(&OBJECT)?.filter(|object| object.etag == req.etag) {
         Some(_) if req.last || !req.content.0.is_empty() => Err(ALREADY_EXISTS.because("Object already exists")),

@@ -43,7 +43,8 @@ pub async fn update(cx: Cx, user: EndUser, req: UpdateRequest) -> Result<UpdateR
     handlers::update(cx, req).await
 }
 
-/// The link is signed for the checked name, and the pending write holds the visibility and the size limit.
+/// Checks the user's rights and returns an upload link. The link cannot be used to bypass the rules: it is signed for
+/// this name, and the visibility and the size limit are stored with the pending write.
 pub async fn upload(cx: Cx, user: EndUser, req: UploadRequest) -> Result<UploadResponse> {
     let terms = storable(&rights(&cx, user, &[&req.name]).await?, &req.name, &req.visibility)?;
     check_link_secs("expires_in", req.expires_in)?;

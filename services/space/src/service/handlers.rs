@@ -61,8 +61,8 @@ async fn piece(cx: &Cx, of: &HeadObject, at: i64) -> Result<Bytes> {
     Ok(cx.call(request).await.map_err(as_own)?.content)
 }
 
-/// A cursor consists of the scatter-gather query's cursor, a slash and the last folder returned, so that no page
-/// repeats that folder.
+/// Lists a page of objects and folders. Its cursor consists of the cursor of the inner `NamesRequest`, a slash and the
+/// last folder returned, so that the next page does not repeat that folder.
 pub async fn list(cx: Cx, req: ListRequest) -> Result<ListResponse> {
     let (cursor, told) = req.cursor.split_once('/').unwrap_or((&req.cursor, ""));
     let request =

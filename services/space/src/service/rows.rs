@@ -1,6 +1,6 @@
 //! The stored rows of `space`. Each name is an entity. Each write gets an etag, under which its content is stored while
 //! it is incomplete (pending), current, and finally replaced (retired). A timer named after the etag deletes the
-//! content, so none is ever left behind. Only current content without an expiry is exempt.
+//! content, so unused content is never left behind. Only current content without an expiry has no such timer.
 
 use crate::api::*;
 use sdk::blob::{Blob, Blobs};

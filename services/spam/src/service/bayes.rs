@@ -14,7 +14,7 @@ use std::sync::LazyLock;
 const CLUES_MAX: usize = 150;
 /// With fewer significant words, a model gives no verdict.
 const CLUES_MIN: usize = 8;
-/// An account's model has at most this many rows, whatever it is trained with.
+/// The number of hash buckets for words. It limits the rows of an account's model, whatever the model is trained with.
 const BUCKETS: u32 = 1 << 20;
 /// The special word under which a model stores its total number of messages.
 const ALL: &str = "";

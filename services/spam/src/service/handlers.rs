@@ -28,7 +28,8 @@ pub async fn classify(cx: Cx, req: ClassifyRequest) -> Result<ClassifyResponse> 
 }
 
 fn verdict(hits: &[Hit], threshold: f64) -> ClassifyResponse {
-    // Points are added in tenths, so that rounding cannot keep a sum of 5 below the threshold.
+    // Points are summed as whole tenths, because a floating-point sum could end just below a threshold that it should
+    // equal.
     let score = f64::from(hits.iter().map(|hit| (hit.points * 10.0).round() as i32).sum::<i32>()) / 10.0;
     ClassifyResponse {
         is_spam: score >= threshold,

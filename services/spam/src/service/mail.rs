@@ -13,8 +13,8 @@ use service_support_common::prose;
 
 const SCANNED_BYTES_MAX: usize = 512 << 10;
 const DEPTH_MAX: usize = 10;
-/// The limit on one part's headers. The parser's time grows with the square of a header's continued parameters
-/// (`name*1=`).
+/// The most bytes of headers in one MIME part. Parsing time is quadratic in the number of a header's parameter
+/// continuations (`name*1=`).
 const HEAD_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Default)]

@@ -95,7 +95,7 @@ fn both_bodies_are_scored_and_a_raw_message_takes_precedence() {
 }
 
 #[test]
-fn depth_and_length_are_bounded() {
+fn mime_nesting_depth_and_scanned_text_length_are_limited() {
     let sandbox = Sandbox::new(service());
     let nested = with("Content-Type: message/rfc822", &"Content-Type: message/rfc822\n\n".repeat(30_000));
     assert_eq!(hits(&sandbox, raw(&nested)), "MIME_TOO_DEEP 5");

@@ -118,7 +118,7 @@ pub async fn last_price(cx: &Cx, symbol: &str) -> Result<Reply<(Exact, Day)>> {
     request.json_with(cx, read_quote).await
 }
 
-/// Returns the trades of one day. The provider has only whole series, so one reply serves many days.
+/// Returns the trades of one day. The provider only returns a whole time series, so one cached reply serves many days.
 pub async fn trades(cx: &Cx, symbol: &str, day: Day) -> Result<Reply<Option<Trades>>> {
     let (size, fresh) = match day.plus(SHORT_SERIES_DAYS) < Day::at(cx.node_context().now()) {
         true => ("full", DAY),
@@ -140,10 +140,10 @@ pub async fn trades(cx: &Cx, symbol: &str, day: Day) -> Result<Reply<Option<Trad
 }
 
 pub fn plan_required() -> Error {
-    PLAN_REQUIRED.refuse("days before the last 100 trading days need a premium key of Alpha Vantage in stock.key")
+    PLAN_REQUIRED.refuse("prices older than 100 trading days need a premium key for Alpha Vantage in stock.key")
 }
 
 pub async fn check(cx: Cx) -> Result<String> {
     let (price, day) = request("GLOBAL_QUOTE", "IBM").json_with(&cx, read_quote).await?.value;
-    Ok(format!("alphavantage prices IBM at {} on {day}", price.text()))
+    Ok(format!("alphavantage returned an IBM price of {} for {day}", price.text()))
 }

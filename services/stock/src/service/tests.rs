@@ -52,7 +52,7 @@ fn a_large_volume_is_exact_and_a_day_without_trades_is_not_found() {
 }
 
 #[test]
-fn the_providers_refusal_of_old_days_for_a_free_key_is_cached() {
+fn the_providers_refusal_to_serve_old_prices_to_a_free_key_is_cached() {
     let sandbox = answering(json!({"Information": "The outputsize=full parameter value is a premium feature."}));
     for date in ["2020-10-01", "2020-10-02"] {
         assert!(history(&sandbox, date).unwrap_err().is(&PLAN_REQUIRED));
@@ -61,7 +61,7 @@ fn the_providers_refusal_of_old_days_for_a_free_key_is_cached() {
 }
 
 #[test]
-fn calls_are_a_second_apart_and_polling_does_not_use_up_a_free_key() {
+fn provider_calls_are_a_second_apart_and_polling_stays_within_the_free_quota() {
     let sandbox = answering(json!({"Global Quote": {"05. price": "1", "07. latest trading day": "2026-03-16"}}));
     let updated = |symbol: &str| sandbox.call(PriceRequest::default().symbol(symbol.into())).unwrap().updated;
     assert!(updated("IBM").until(updated("AAPL")).as_secs() >= 1);

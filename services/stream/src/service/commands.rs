@@ -113,7 +113,7 @@ pub fn place(view: &View, req: PlaceRequest) -> Result<PlaceResponse> {
     let known = if req.after.is_empty() { None } else { find(view, &req.after)? };
     let after = match (known, req.after.is_empty()) {
         (Some(seq), _) => seq,
-        // The message has expired, so start with the oldest one that is stored.
+        // The message `req.after` no longer exists, so start with the oldest stored message.
         (None, false) => 0,
         (None, true) => view.get(&CHANNEL)?.map_or(0, |stored| stored.next - 1),
     };

@@ -33,7 +33,7 @@ fn documented_examples_match_the_responses() {
 }
 
 #[test]
-fn the_newest_messages_are_read_in_their_order() {
+fn the_most_recent_messages_are_listed_oldest_first() {
     let stream = channels();
     for n in 0..30 {
         send(&stream, "a", &format!("{n} ")).unwrap();
@@ -41,7 +41,7 @@ fn the_newest_messages_are_read_in_their_order() {
     assert_eq!(texts(&read(&stream, "a", 3)), "27 28 29 ");
     let all = read(&stream, "a", 1000);
     assert_eq!((all.len(), read(&stream, "a", 0).len(), read(&stream, "b", 0).len()), (30, 25, 0));
-    assert!(all.windows(2).all(|pair| pair[0].timestamp < pair[1].timestamp), "though the clock stands still");
+    assert!(all.windows(2).all(|pair| pair[0].timestamp < pair[1].timestamp), "timestamps must strictly increase");
     assert!(read(&stream.account("other"), "a", 0).is_empty());
 }
 
@@ -152,7 +152,7 @@ fn a_page_is_decoded_in_its_own_character_set() {
 }
 
 #[test]
-fn markup_that_is_not_part_of_the_page_is_ignored() {
+fn meta_tags_inside_scripts_styles_textareas_and_templates_are_ignored() {
     for element in ["script", "style", "textarea", "template"] {
         let page = format!("<{element}>'<meta property=og:title content=wrong>'</{element}>{PAGE}");
         assert_eq!(tags(page.as_bytes(), "")["title"], "A & B", "{element}");

@@ -1,7 +1,7 @@
 //! Imports the files of the hadith-json project, one for each collection, from its folder `db/by_book`.
 //!
-//! That project calls a book a chapter and has no smaller division, so the lists of chapters are empty. Each list is
-//! stored under the path of the provider's URL, as a count and one record for each item.
+//! That project's chapters are this API's books. The project has no smaller division, so the lists of chapters are
+//! empty. Each list is stored as a count and one record per item, under the path that it has in sunnah.com's API.
 
 use crate::api::*;
 use serde::{Deserialize, Serialize};

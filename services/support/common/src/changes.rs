@@ -54,7 +54,7 @@ pub enum Event {
 struct Change {
     event: String,
     id: String,
-    /// The record in binary, because JSON can make a text six times as long.
+    /// The record in the binary encoding, because JSON escapes can make a string six times as long.
     record: Bytes,
 }
 
@@ -75,7 +75,7 @@ struct Appended {}
 #[schemars(bound = "", rename = "NewsRequest")]
 struct NewsRequest<F: Followed> {
     id: String,
-    /// The position to read after. `None` means the newest change.
+    /// The position to read after. With `None`, reading starts after the newest change.
     after: Option<u64>,
     #[serde(skip)]
     of: PhantomData<F>,

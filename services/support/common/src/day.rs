@@ -8,7 +8,7 @@ use wire::limits::Bound;
 
 /// A date is not `YYYY-MM-DD`, or there is no such day.
 pub const INVALID_DATE: Reason = Reason::bad_request("invalid_date");
-/// The limit of a field that holds a date.
+/// The length limit of a request field that holds a date.
 pub const DATE: Bound = Bound::bytes(0, 32);
 /// The length of every day. Unix time has no leap seconds.
 pub const NANOSECONDS: i64 = 86_400_000_000_000;
@@ -45,7 +45,7 @@ impl Day {
         Day(self.0 + days)
     }
 
-    /// Monday is 0.
+    /// Returns the day of the week, where Monday is 0.
     pub fn weekday(self) -> u8 {
         (self.0 + 3).rem_euclid(7) as u8
     }

@@ -10,7 +10,7 @@ pub fn text(packed: &[u8]) -> &'static str {
 
 /// Returns the bytes of a compressed file, or of one of its frames.
 pub fn unpack(packed: &[u8]) -> Vec<u8> {
-    zstd::decode_all(packed).expect("a data set is zstd")
+    zstd::decode_all(packed).expect("an embedded data set is valid zstd data")
 }
 
 /// Splits each line into `N` tab-separated columns.

@@ -22,7 +22,7 @@ const TEXTS: &[(&str, &str)] = &[
 /// Returns the media type of a file that starts with `content`. `claimed` is the type that its sender declared, if any.
 pub fn sniff(content: &[u8], name: &str, claimed: &str) -> &'static str {
     let head = &content[..content.len().min(SNIFFED_BYTES)];
-    // Text comes first: some signatures are as short as "BM".
+    // Check for text before checking file signatures, because a text could start with a signature as short as "BM".
     if !is_text(head) || head.starts_with(b"%PDF-") {
         let known = infer::get(head).filter(|kind| kind.matcher_type() != infer::MatcherType::Text);
         return known.map_or("application/octet-stream", |kind| kind.mime_type());

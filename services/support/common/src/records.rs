@@ -15,8 +15,8 @@ pub const ANY_TAG: Bound = Bound::bytes(0, 64);
 pub const TAGS: Bound = Bound::items(0, 32).each(&Bound::bytes(1, 64));
 pub const FIELDS: Bound = Bound::items(0, 16).each(&Bound::bytes(0, 32));
 
-/// The row of a record. `T` is also an API type, so changing it needs a new row version. A test in each service checks
-/// this.
+/// The stored row of a record. `T` is both an API type and part of this row, so a change to `T` needs a new row
+/// version. A test in each service checks this.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Dated<T> {
     /// The creation time in nanoseconds. The API shows less precision, but records of the same second must be listed in

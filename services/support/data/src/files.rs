@@ -10,7 +10,8 @@ pub type Visit<'a> = &'a mut dyn FnMut(&str, &mut dyn Read) -> Result<(), String
 
 /// The files that the operator has named, including the contents of directories and archives.
 pub trait Files {
-    /// Visits each file whose path is wanted, and adds the path to the visitor's error. It can be called again.
+    /// Calls `visit` for each file whose path passes `is_wanted`, and adds the path to any error that `visit` returns.
+    /// This method may be called more than once.
     fn each(&mut self, is_wanted: &dyn Fn(&str) -> bool, visit: Visit) -> Result<(), String>;
 }
 

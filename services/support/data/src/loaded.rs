@@ -12,8 +12,8 @@ pub struct Loaded<T> {
     progress: Arc<Mutex<Progress<T>>>,
 }
 
-/// How far loading has got. A large data set may take longer to load than one call lasts, so each call continues where
-/// the previous call stopped.
+/// The progress of loading a data set. A large one may not load within one call's deadline, so each call continues
+/// where the previous call stopped.
 struct Progress<T> {
     version: Option<u64>,
     records: Records,
@@ -35,7 +35,8 @@ impl<T> Default for Loaded<T> {
 }
 
 impl<T: Send + Sync + 'static> Loaded<T> {
-    /// Returns the copy, or `None` if the data set is not loaded. Each data set needs a `T` of its own.
+    /// Returns the in-memory copy, or `None` if the operator has not added the data set. The copy is looked up by its
+    /// type, so each data set needs a distinct `T`.
     pub async fn get(
         cx: &Cx,
         set: &'static DataSet,

@@ -16,7 +16,8 @@ use wire::Bytes;
 const BLOCK_BYTES: usize = 32 << 10;
 /// The most bytes of one value, so that its block fits into a row and a request.
 const VALUE_BYTES_MAX: usize = 400 << 10;
-/// The most examples in one note, and the most bytes of each. They keep the summary within its limit of 1,024 bytes.
+/// The most examples that the summary shows for each kind of skipped or merged input, and the most bytes of each
+/// example. These limits keep the summary within 1,024 bytes.
 const EXAMPLES_MAX: usize = 3;
 const EXAMPLE_BYTES_MAX: usize = 28;
 
@@ -87,7 +88,7 @@ impl Pack {
 
     /// Adds a record whose value is JSON, replacing any with the same key.
     pub fn insert(&mut self, key: impl Into<String>, value: &impl Serialize) {
-        self.insert_bytes(key, serde_json::to_vec(value).expect("a record is plain data"));
+        self.insert_bytes(key, serde_json::to_vec(value).expect("a record can be serialized as JSON"));
     }
 
     /// Adds a record, replacing any with the same key. A replacement is reported in the summary, which shows the key up

@@ -39,7 +39,7 @@ struct Upload {
 }
 
 api_types! {
-    /// Starts an upload, and drops any that is unfinished. `commons data add` makes these calls.
+    /// Starts an upload, and discards any unfinished upload of the data set. `commons data add` calls this endpoint.
     pub struct BeginDataRequest {
         #[schemars(transform = NAME.on())]
         pub name: String,
@@ -102,7 +102,7 @@ api_types! {
         pub name: String,
     }
 
-    /// Reads blocks, starting with the one that would hold a key.
+    /// Reads blocks, starting with the block whose key range includes `from`.
     pub struct ReadDataRequest {
         #[schemars(transform = NAME.on())]
         pub name: String,

@@ -35,7 +35,7 @@ fn range(store: &Sandbox, from: &str, to: &str, limit: usize) -> Option<Vec<u32>
 }
 
 #[test]
-fn every_account_finds_every_key_and_range() {
+fn lookups_by_key_and_by_range_return_the_imported_records() {
     let store = sandbox();
     assert_eq!(range(&store, "", "z", 1), None);
     NUMBERS.add_to(&store, &[("n.json", b"100")]).unwrap();
@@ -116,7 +116,7 @@ impl Caller for Hurried {
 }
 
 #[test]
-fn loading_continues_where_the_last_call_ended() {
+fn loading_a_data_set_resumes_after_a_call_times_out() {
     let store = sandbox();
     NUMBERS.add_to(&store, &[("n.json", b"1200")]).unwrap();
     let count = || {

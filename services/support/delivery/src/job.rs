@@ -14,7 +14,8 @@ use wire::error::reasons;
 
 /// The waits between the attempts of [`Attempts::Several`].
 const PROVIDER_WAITS_SECS: [u64; 5] = [60, 300, 1800, 7200, 43_200];
-/// Further waits, for attempts in which the cluster could not read the message or record the result.
+/// The delays before additional retries, which cover attempts in which the cluster could not read the message or record
+/// the result.
 const CLUSTER_WAITS_SECS: [u64; 4] = [1, 5, 30, 300];
 
 fn provider_waits(attempts: Attempts) -> &'static [u64] {
@@ -62,7 +63,7 @@ where
     result.and(reported).map_err(|error| reasons::NOT_RUN.refuse(error.detail))
 }
 
-/// Turns the provider's error into a final result, or returns it if another attempt is to follow.
+/// Converts the provider's error to a final result, or returns the error unchanged if the delivery should be retried.
 fn conclude(error: Error, may_retry: bool) -> Result<Receipt> {
     let needs_operator = [PROVIDER_UNAUTHORIZED, TLS_FAILED, NOT_CONFIGURED, FORBIDDEN_ADDRESS];
     let is_temporary = (error.code >= 500 || error.code == 429) && !needs_operator.iter().any(|it| error.is(it));

@@ -61,9 +61,9 @@ where
     outbox::add::<C>(rows::add::<C>(service)).job(move |job, request| job::deliver::<C, F, Fut>(job, request, transmit))
 }
 
-/// Returns the id of the message that `request` asks for, and its record if an earlier attempt has enqueued it.
+/// Returns the id for the message in `request`, and the message's record if an earlier attempt has enqueued it.
 ///
-/// This must be the handler's first call. Another request under the same request id is refused.
+/// This must be the handler's first call. A different request under the same request id is refused.
 pub async fn reserve<C: Channel>(cx: &Cx, request: &impl Serialize) -> Result<(String, Option<Record>)> {
     let digest = Bytes(Sha256::digest(encode(request)?).to_vec());
     let id = inner::call(cx, Of::<C, _>::new(Reserve { digest })).await?;

@@ -78,7 +78,7 @@ requests! {
     Query Load { id: String } -> Option<Bytes>, |request| Key::of(&request.id);
     /// Records the result of an attempt.
     Command Report { id: String, receipt: Receipt } -> (), |request| Key::of(&request.id);
-    /// Ends a message whose job has stopped without a result.
+    /// Marks a message's state as unknown after its job has stopped without a result.
     Command Abandon { id: String, why: String } -> (), |request| Key::of(&request.id);
     /// Puts a message into the outbox.
     Command Keep { content: Bytes } -> (), |_| Key::of("outbox");

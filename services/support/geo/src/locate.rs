@@ -1,4 +1,4 @@
-//! Finds a location that a user typed: first as the `time` service does, and then at Nominatim.
+//! Resolves a location that a user typed. It asks the `time` service first, and then the Nominatim geocoder.
 
 use crate::point::named_zone;
 use crate::{LatLng, nominatim};
@@ -16,7 +16,7 @@ pub struct Located {
     pub country: String,
     pub point: LatLng,
     pub zone: TimeZone,
-    /// The other places and time zones that the text may mean.
+    /// If the location text is ambiguous, the other places and time zones that match it.
     pub alternatives: Vec<String>,
 }
 
@@ -49,7 +49,8 @@ pub async fn locate(cx: &Cx, text: &str) -> Result<Located> {
 /// Converts an answer of the `time` service to a [`Located`]. If that service found only the city of a street address,
 /// Nominatim's more exact answer is preferred.
 async fn refine(cx: &Cx, text: &str, found: ZoneResponse) -> Result<Located> {
-    // A zone such as `UTC` or `PST` has no position, and is named after itself.
+    // Reject a bare time zone such as `UTC` or `PST`, which has no coordinates. The `time` service returns it without a
+    // country, and with the zone's name as the location.
     let zone = named_zone(&found.timezone).filter(|_| found.location != found.timezone || !found.country.is_empty());
     let zone =
         zone.ok_or_else(|| LOCATION_NOT_FOUND.because("location not found: this is a time zone and not a place"))?;

@@ -5,7 +5,8 @@ use sdk::{Bytes, Cx, Request, Result, hex};
 use wire::api_types;
 use wire::limits::Bound;
 
-/// The largest code. Components of interpreted languages contain their interpreter.
+/// The size limit of a guest's code. It is high because a WebAssembly component written in an interpreted language
+/// includes the interpreter.
 pub const CODE_BYTES_MAX: u64 = 64 << 20;
 /// The limit of one piece of an upload.
 pub const PIECE: Bound = Bound::bytes(0, PIECE_BYTES);
@@ -23,7 +24,7 @@ api_types! {
 
     /// A piece of stored code.
     pub struct Piece {
-        /// The bytes from the requested offset to the end of their piece.
+        /// The bytes from the requested offset to the end of the stored piece that contains it.
         pub content: Bytes,
     }
 }

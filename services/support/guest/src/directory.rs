@@ -15,7 +15,7 @@ pub const BAD_NAME: Reason = Reason::bad_request("bad_name");
 /// Another account has reserved the name or uses it.
 pub const NAME_TAKEN: Reason = Reason::conflict("name_taken");
 
-/// The regions of the original service. All of them mean this cluster.
+/// The regions that M3O offered. Each is accepted, and the guest runs on this cluster in every case.
 pub const REGIONS: [&str; 5] = ["europe-west1", "us-central1", "us-east1", "us-west1", "asia-east1"];
 
 const CLAIMED_FOR: Duration = Duration::from_secs(86_400);
@@ -24,7 +24,8 @@ const RESERVED_FOR: Duration = Duration::from_secs(365 * 86_400);
 const ID_BYTES_MAX: usize = 63;
 const SUFFIX_BYTES: usize = 8;
 
-/// The row of an id: `static ENTRY: Row<Entry> = Row::new("id").expiring()`, declared with `.owned`.
+/// Records which guest holds a public id. Declare its row as `static ENTRY: Row<Entry> = Row::new("id").expiring()`,
+/// and register the row with `Service::owned`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
     pub owner: Owner,
@@ -95,7 +96,7 @@ pub fn claim(tx: &mut Tx, row: &Row<Entry>, guest: Owned) -> Result<Claimed> {
     Ok(Claimed { instead: format!("{stem}-{}", &hex(&tx.random().to_le_bytes())[..SUFFIX_BYTES]) })
 }
 
-/// Keeps the id until it is released. This does nothing if the id belongs to another guest.
+/// Assigns the id to the guest until [`release`] is called. This does nothing if the id belongs to another guest.
 pub fn bind(tx: &mut Tx, row: &Row<Entry>, guest: Owned) -> Result<()> {
     own(tx, row, guest)?.map_or(Ok(()), |entry| tx.put(row, &Entry { is_bound: true, ..entry }))
 }
@@ -117,7 +118,7 @@ pub fn reserve(tx: &mut Tx, row: &Row<Entry>, guest: Owned) -> Result<Reservatio
     store(tx, row, &entry, Duration::ZERO).map(|()| reservation)
 }
 
-/// Returns the guest that has claimed the id. It may not exist yet, or not any more.
+/// Returns the guest that has claimed the id. That guest may not be stored yet, or may have been deleted.
 pub fn resolve(rows: &impl Read, row: &Row<Entry>) -> Result<Option<Owned>> {
     Ok(rows.get(row)?.map(|entry| entry.guest))
 }
@@ -126,7 +127,7 @@ pub fn resolve(rows: &impl Read, row: &Row<Entry>) -> Result<Option<Owned>> {
 fn own(tx: &Tx, row: &Row<Entry>, guest: Owned) -> Result<Option<Entry>> {
     Ok(match tx.get(row)? {
         None => Some(Entry { owner: tx.caller(), guest, is_bound: false, reservation: None }),
-        // Update the stored account name, because an import may have changed it.
+        // Update the stored account name, because the account may have been imported under another name.
         Some(entry) if entry.owner == tx.caller() && entry.guest.name == guest.name => Some(Entry { guest, ..entry }),
         Some(_) => None,
     })

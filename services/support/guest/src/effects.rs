@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The most writes that are remembered.
 const WRITES_MAX: usize = 1000;
-/// The most writes that an explanation names.
+/// The most writes that the error message about a conflicting retry lists.
 const NAMED_MAX: usize = 50;
 
 /// Collects the writes of an attempt and appends them to the writes of earlier attempts. A write is named like
@@ -49,7 +49,8 @@ impl Effects {
         state.refused[state.refused_before.iter().copied().max().unwrap_or(0)..].to_vec()
     }
 
-    /// Returns what is appended to the request id of a write.
+    /// Returns the suffix that gives a write a new request id after earlier attempts were refused. It is empty if none
+    /// were.
     pub(crate) fn suffix(&self, write: &str) -> String {
         self.lock().refusals.get(write).map(|count| format!("-{count}")).unwrap_or_default()
     }

@@ -29,7 +29,7 @@ pub struct Context {
     pub scopes: Vec<String>,
     /// The call's request id. It is empty if the call has none. See [`Context::invoker`].
     pub request_id: String,
-    /// How many guests are waiting for this call.
+    /// The nesting depth: how many guests are in the chain of calls that led to this call.
     pub depth: u32,
     /// How long the caller waits, in milliseconds. 0 means that only the guest's own limit applies.
     pub time_ms: u64,
@@ -40,7 +40,8 @@ impl Context {
         *self == Context::default()
     }
 
-    /// Splits the request id into the invoker that [`Invoker::request_id`] put there, and the id itself.
+    /// Splits `request_id` into the kind of invoker, which [`Invoker::request_id`] encodes as a prefix, and the id
+    /// itself.
     pub fn invoker(&self) -> (Invoker, &str) {
         Invoker::split(&self.request_id)
     }
@@ -89,7 +90,7 @@ impl Invoker {
     }
 }
 
-/// The node's gateway, as a resource.
+/// The node's [`Gateway`], in the form in which it is registered in the node's `Resources`.
 #[derive(Clone)]
 pub struct SharedGateway(pub Arc<dyn Gateway>);
 
@@ -114,18 +115,19 @@ pub trait Gateway: Send + Sync {
         _body: Pieces,
         _length: Option<u64>,
     ) -> BoxFuture<'static, Result<Streamed, Error>> {
-        Box::pin(async { Err(BAD_FETCH.refuse("body: this node cannot send a stream")) })
+        Box::pin(async { Err(BAD_FETCH.refuse("body: this node cannot send a streamed request body")) })
     }
     /// Returns whether the endpoint exists and can change data. The answer decides only which calls an error message
     /// lists as having taken effect, so the default is `true` for every endpoint.
     fn writes(&self, _service: &str, _endpoint: &str) -> bool {
         true
     }
-    /// Counts work that has no caller against the account's quotas, as if it were `call`. The call is not made.
+    /// Charges the account's quotas for work that no client requested, as if `call` were made. The call itself is not
+    /// made.
     fn admit(&self, _call: GuestCall) -> BoxFuture<'static, Result<(), Error>> {
         Box::pin(async { Ok(()) })
     }
-    /// Refuses unless every scope of `wanted` is valid and is allowed by those of `held`.
+    /// Fails unless every scope in `wanted` is valid and is covered by the scopes in `held`.
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error>;
 }
 
@@ -136,7 +138,7 @@ pub struct GuestCall {
     /// The guest as the audit log names it, such as `function:hello`.
     pub guest: String,
     pub scopes: Vec<String>,
-    /// How many guests are waiting for this call, including the one that makes it.
+    /// The nesting depth: how many guests are in the chain of calls, including the guest that makes this call.
     pub depth: u32,
     pub service: String,
     pub endpoint: String,

@@ -13,12 +13,13 @@ use wire::{Bytes, api_types};
 pub const BODY_BYTES_MAX: usize = 1 << 20;
 /// The most headers of a request or response.
 pub const HEADERS_MAX: usize = 100;
-/// The header that counts how many guests are waiting for a request to a public URL.
+/// The header that carries the nesting depth of a request to a public URL, which is the number of guests in the chain
+/// of calls that led to it.
 pub const DEPTH_HEADER: &str = "commons-depth";
 /// The header that tells a guest the address of its visitor.
 pub const ADDRESS_HEADER: &str = "commons-client-ip";
 
-/// The limit of a guest's name or id.
+/// The length limit of a guest's name or id.
 pub const ID: Bound = Bound::bytes(0, 72);
 const METHOD: Bound = Bound::bytes(0, 32);
 const TEXT: Bound = Bound::bytes(0, 16 << 10);

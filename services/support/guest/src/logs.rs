@@ -6,14 +6,14 @@ use wire::limits::Bound;
 
 /// How many lines are kept.
 pub const LINES_KEPT: u64 = 1000;
-/// A longer line is cut.
+/// The longest log line. A longer line is truncated.
 const LINE_BYTES_MAX: usize = 4 << 10;
-/// The most lines of one invocation that are stored. They are its last ones.
+/// The most lines that are stored for one invocation. If it logs more, the earliest lines are dropped.
 const LINES_MAX: usize = 200;
 
 const LEVEL: Bound = Bound::bytes(0, 16);
 const TEXT: Bound = Bound::bytes(0, LINE_BYTES_MAX);
-/// The limit of the lines that are appended at once.
+/// The limit on the number of lines that are appended at once.
 pub const LINES: Bound = Bound::items(0, LINES_MAX);
 /// The range of a line's number.
 pub const NUMBER: Bound = Bound::range(0, i64::MAX);

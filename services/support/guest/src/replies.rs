@@ -18,9 +18,10 @@ use wire::endpoint::{decode, encode, kind};
 use wire::error::reasons::{DISK_FULL, ID_REUSED};
 use wire::{Outcome, api_types};
 
-/// The sealed [`Attempts`] of an invocation.
+/// The encrypted [`Attempts`] of an invocation.
 static ATTEMPTS: Row<Bytes> = Row::new("attempts").large().expiring();
-/// The rest of a value of [`ROW_BYTES`] or more. The largest body does not fit into one row with its headers.
+/// The part of the encrypted value beyond the first [`ROW_BYTES`]. A response with the largest allowed body and its
+/// headers does not fit into one row.
 static OVERFLOW: Row<Bytes> = Row::new("attempts_overflow").large().expiring();
 const ROW_BYTES: usize = 1 << 20;
 const SEAL_LABEL: &str = "attempts";
@@ -80,8 +81,8 @@ macro_rules! requests {
 }
 
 requests! {
-    /// Writes nothing but the record of its request id. It is allowed on a full disk, because a function may have to
-    /// run in order to delete data.
+    /// Changes no data, and only causes its request id to be recorded. It is allowed on a full disk, because a function
+    /// may have to run in order to delete data.
     Command Start {} -> (), frees true;
     /// Reads the attempts.
     Query Recall {} -> Attempts, frees false;
@@ -162,8 +163,9 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         Ok(self)
     }
 
-    /// Makes one write under the handler's own request id. The guest's calls have other ids, so without this write an
-    /// outcome lookup would not see the invocation, and a fence would not stop it (P6).
+    /// Makes one write under the handler's own request id. The guest's calls have other ids, so without this write a
+    /// client could neither look up the invocation's outcome by that id, nor stop the invocation by fencing the id
+    /// (P6).
     pub async fn announce(&self) -> Result<()> {
         let Some(invocation) = self.entity.clone().filter(|_| self.invoker == Invoker::Caller) else { return Ok(()) };
         self.cx.call(Start::<S> { invocation, service: PhantomData }).await.map_err(without_id)
@@ -188,7 +190,8 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         F: Future<Output = Result<HttpResponse>>,
     {
         let Some(invocation) = &self.entity else { return attempt(Arc::default()).await };
-        // These calls differ between attempts, so they must not affect the request ids of the caller's later commands.
+        // The `Recall` and `Record` calls below differ between attempts. They get request ids of their own, so that
+        // they do not shift the request ids of the handler's later commands.
         let cx = self.cx.under(&format!(" attempt {}", hex(&self.cx.node_context().random::<16>())));
         let recall = || cx.call(Recall::<S> { invocation: invocation.clone(), service: PhantomData });
         let record = |attempts| {
@@ -205,8 +208,8 @@ impl<'a, S: GuestService> Retriable<'a, S> {
             Ok(response) if response.status < 400 && is_storable => response,
             unstored => {
                 if effects.writes() != earlier.writes {
-                    // A failure to store the list is ignored: the list only explains a later error, and the caller
-                    // needs the current error.
+                    // A failure to store the list of writes is ignored. The list only explains a later error, and the
+                    // caller needs the result of this attempt.
                     let _ = record(Attempts::default().writes(effects.writes())).await;
                 }
                 return unstored;

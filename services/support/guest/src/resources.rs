@@ -15,5 +15,5 @@ pub(crate) fn gateway(cx: &Cx) -> Result<Arc<dyn Gateway>> {
 }
 
 fn no_engine() -> Error {
-    ENGINE_DOWN.refuse("this node cannot run functions, because it was not started by the command line")
+    ENGINE_DOWN.refuse("this node cannot run functions, because it was not started by the `commons` program")
 }

@@ -24,7 +24,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use wire::error::reasons::ID_REUSED;
 
-/// The most guests that may wait for each other in a chain.
+/// The longest allowed chain of guests that call one another.
 pub const DEPTH_MAX: u32 = 8;
 /// The most host calls of one invocation.
 const CALLS_MAX: u32 = 1000;
@@ -52,7 +52,8 @@ pub struct Guest<'a> {
     pub code: &'a ReadCode<'a>,
 }
 
-/// The result of an invocation, and the lines to append to the guest's log. These include any failure.
+/// The result of an invocation, and the lines to append to the guest's log. If the guest ran and failed, the lines
+/// include its error.
 pub struct Ran {
     pub result: Result<HttpResponse>,
     pub logs: Vec<LogLine>,
@@ -91,8 +92,8 @@ impl Guest<'_> {
             Ok(Report { result, logs }) => (result.map_err(Error::from), logs),
             Err(error) => (Err(error), vec![]),
         };
-        // Add the explanation of a conflicting retried write to the error, because the guest may have caught the
-        // original error.
+        // If a retried write differed from that of an earlier attempt, report the conflict here, because the guest may
+        // have caught the write's own error.
         match (effects.conflict(), &mut result) {
             (Some(conflict), Err(error)) if !error.detail.contains(&conflict) => {
                 error.detail += &format!("\n{conflict}")
@@ -227,7 +228,8 @@ impl Host for GuestHost<'_, '_> {
 }
 
 impl GuestHost<'_, '_> {
-    /// `which` is the call's key, or its number among the calls of its endpoint. `short` identifies it in [`Effects`].
+    /// Calls a service endpoint for the guest, and records a write in [`Effects`]. `which` is the call's key, or its
+    /// number among the calls to that endpoint. `short` is the name under which a refusal of the call is recorded.
     async fn call_catalogue(&self, call: GuestCall, which: Value, short: String) -> HostReply {
         let gateway = gateway(self.cx)?;
         let write = (!call.request_id.is_empty() && gateway.writes(&call.service, &call.endpoint))

@@ -22,13 +22,13 @@ const MEMORY_MIB_DEFAULT: u32 = 128;
 const LOG_BYTES_MAX: usize = 64 << 10;
 const ENV_BYTES_MAX: usize = 32 << 10;
 
-/// The limit of a runtime's name, an entrypoint or a scope.
+/// The length limit of a runtime's name, an entrypoint or a scope.
 pub const WORD: Bound = Bound::bytes(0, 128);
 const ENV_NAME: Bound = Bound::chars(0, 128);
 const ENV_VALUE: Bound = Bound::bytes(0, 8 << 10);
-/// The limit of the environment variables.
+/// The limits on the number and size of the environment variables.
 pub const ENV: Bound = Bound::entries(0, 64).names(&ENV_NAME).each(&ENV_VALUE);
-/// The limit of the scopes.
+/// The limits on the number and length of the scopes.
 pub const SCOPES: Bound = Bound::items(0, 64).each(&WORD);
 /// The range of the wall time in seconds.
 pub const TIMEOUT: Bound = Bound::range(0, TIMEOUT_SECS_MAX as i64);
@@ -58,7 +58,8 @@ api_types! {
         pub memory: u32,
         /// Whether end users who are signed in may call the guest through the API.
         pub end_users: bool,
-        /// Whether a visitor gets the response when it is ready, while `waitUntil` goes on. It needs format 5.
+        /// Whether an HTTP client gets the response as soon as it is ready, while work passed to `waitUntil` continues.
+        /// It needs format 5.
         pub respond_early: bool,
     }
 }

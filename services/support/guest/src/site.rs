@@ -50,7 +50,7 @@ pub static TLS_DOMAINS: Setting = Setting::text(
     None => Ok(()),
 });
 
-/// What a node knows about host names, as a resource.
+/// What a node knows about host names and their certificates. It is registered in the node's `Resources`.
 pub struct NodeHosts {
     /// The host names of the public routes, such as `files.example.com`.
     pub routes: Vec<String>,
@@ -99,7 +99,7 @@ pub fn reserved(settings: &Settings, public_url: &str, routes: &[String], host: 
     } else if routes.iter().any(|route| route == host) {
         Some("serves the cluster's public links")
     } else if domain(settings, &public_host)?.is_some_and(|parent| is_within(&parent)) {
-        Some("is in app.domain, where an app's address follows from its id")
+        Some("is under app.domain, whose subdomains are reserved for app ids")
     } else {
         None
     })

@@ -112,7 +112,7 @@ impl Streams {
         Ok(())
     }
 
-    /// Waits for `reading`. If there is more to read, this puts the incoming end back into the map, and otherwise it
+    /// Waits for `reading`. If there is more to read, this stores the stream's reader for the next read. Otherwise it
     /// closes the stream.
     async fn keep(
         &self,

@@ -11,8 +11,8 @@ type Answer = dyn Fn(&str, &Invocation) -> (Vec<HostCall>, Report) + Send + Sync
 
 struct FakeEngine(Box<Answer>);
 
-/// Returns an engine that passes the code and the invocation to `answer`, makes the host calls that it returns, and
-/// ends with its report.
+/// Returns a fake engine. It passes the code and the invocation to `answer`, which returns the host calls to make and
+/// the report to end with.
 pub fn engine(answer: impl Fn(&str, &Invocation) -> (Vec<HostCall>, Report) + Send + Sync + 'static) -> SharedEngine {
     SharedEngine(Arc::new(FakeEngine(Box::new(answer))))
 }

@@ -26,7 +26,8 @@ pub const VISIT: &str = "~Visit";
 /// The name of the internal handler that takes a [`Signal`].
 pub const SIGNAL: &str = "~Signal";
 
-/// The topic of both buses is the id of a visit.
+/// These two buses carry a request's body pieces and its client's disconnection to the node that runs the guest. The
+/// topic is the id of the visit.
 static PIECES: Bus<Signal> = Bus::new("visit-pieces");
 static DEPARTURES: Bus<Signal> = Bus::new("visit-departures");
 
@@ -256,7 +257,7 @@ impl Visitor {
     }
 
     async fn send(&self, part: Part) -> Result<()> {
-        self.sink.lock().await.send(part).await.map_err(|_| BAD_BODY.refuse("the visitor has left"))
+        self.sink.lock().await.send(part).await.map_err(|_| BAD_BODY.refuse("the client has disconnected"))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -7,7 +7,8 @@ use serde_json::value::RawValue;
 /// The number of significant digits in a calculated rate or price. No data source is this precise.
 const RATIO_DIGITS: u32 = 10;
 
-/// A JSON number, or a string that holds one. It cannot be part of an untagged or flattened type.
+/// A decimal that is parsed from a JSON number, or from a string that holds one. It cannot be used inside a type with
+/// serde's `untagged` or `flatten`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Exact(pub Decimal);
 
@@ -34,7 +35,8 @@ impl Exact {
     }
 }
 
-/// Returns the nearest float. Parsing the text rounds correctly, and the library's own conversion may not.
+/// Returns the nearest float. It formats the amount and parses the text, which rounds correctly, whereas `Decimal`'s
+/// own conversion may not.
 pub fn float(amount: Decimal) -> f64 {
     text(amount).parse().expect("a decimal is a valid float")
 }

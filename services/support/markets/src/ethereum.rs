@@ -12,11 +12,11 @@ use sha3::{Digest, Keccak256};
 use std::time::Duration;
 use wire::Outcome;
 
-/// Hosted nodes take their key in the path, so the URL is a secret.
+/// The URL is a secret, because hosted Ethereum nodes take their API key in its path.
 pub static RPC_URL: Setting =
     Setting::url("ethereum.rpc_url", "The URL of an Ethereum node's JSON-RPC interface, for ethereum and nft.")
         .secret();
-/// The timeout leaves time to look a transaction up after its broadcast got no answer.
+/// The timeout is short, so that a call still has time to look up a transaction whose broadcast timed out.
 pub static NODE: Provider = Provider::new("ethereum", &RPC_URL).timeout(Duration::from_secs(4));
 
 /// The error with which the Ethereum node rejected a call.
@@ -28,7 +28,7 @@ pub struct Refusal {
     pub message: String,
 }
 
-/// Starts a call. It is neither retried nor cached unless the caller adds that.
+/// Builds a JSON-RPC request. It is neither retried nor cached unless the caller enables that.
 pub fn call(method: &str, params: Value) -> ProviderRequest {
     // Some servers send refusals with status 400.
     NODE.post("").json_body(&json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params})).accept(&[400])
@@ -45,15 +45,15 @@ pub fn answer<T: DeserializeOwned>(response: &Fetched) -> Result<Result<T, Refus
     };
     let refusal: Refusal = serde_json::from_value(error).map_err(|_| fault("has an unexpected shape"))?;
     match refusal.code {
-        // EIP-1474 defines the first code, and some hosted nodes use the HTTP status.
-        -32005 | 429 => Err(PROVIDER_LIMITED.refuse("the node's rate limit is used up").retry_after_ms(1000)),
+        // EIP-1474 defines -32005 as "limit exceeded". Some hosted nodes use the HTTP status 429 as the code instead.
+        -32005 | 429 => Err(PROVIDER_LIMITED.refuse("the Ethereum node's rate limit was hit").retry_after_ms(1000)),
         // An internal error or a timeout does not say whether the call had its effect.
         -32603 | -32002 if !refusal.is_revert() => Err(fault(&format!("is the error {}", refusal.code))),
         _ => Ok(Err(refusal)),
     }
 }
 
-/// Decodes the reply to a call that a working node does not refuse.
+/// Decodes the reply to a call that a working Ethereum node never rejects, so a rejection counts as a failure.
 pub fn result<T: DeserializeOwned>(response: &Fetched) -> Result<T> {
     answer(response)?.map_err(Refusal::unexpected)
 }
@@ -78,7 +78,7 @@ pub fn quantity(hex: &str) -> Result<String> {
 /// Tests the connection to the Ethereum node, for [`sdk::Service::provider_check`].
 pub async fn check(cx: Cx) -> Result<String> {
     let chain = call("eth_chainId", json!([])).decode(&cx, |response| quantity(&result::<String>(response)?)).await?;
-    Ok(format!("the node serves chain {}", chain.value))
+    Ok(format!("the Ethereum node reports chain id {}", chain.value))
 }
 
 /// Decodes `0x` and pairs of hex digits.

@@ -9,7 +9,7 @@ pub const NOW: Time = Time(1_773_748_800_000_000_000);
 
 /// Adds examples that are written as JSON. Fields that are left out have their default value.
 pub trait JsonExamples {
-    /// Adds an example. A response that names a `source` is dated [`NOW`].
+    /// Adds an example. If the response has a `source` field, its `updated` field is set to [`NOW`].
     fn json_example<R: Request>(self, title: &'static str, request: Value, response: Value) -> Service;
 }
 
@@ -18,8 +18,8 @@ impl JsonExamples for Service {
         if response.get("source").is_some() {
             response["updated"] = NOW.to_string().into();
         }
-        let request: R = serde_json::from_value(request).expect("an example fits its type");
-        self.example(title, request, serde_json::from_value(response).expect("an example fits its type"))
+        let request: R = serde_json::from_value(request).expect("the example matches its API type");
+        self.example(title, request, serde_json::from_value(response).expect("the example matches its API type"))
     }
 }
 

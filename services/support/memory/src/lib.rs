@@ -31,7 +31,8 @@ pub struct Reservation {
 }
 
 impl WorkMemory {
-    /// Creates a budget of `work_bytes` for running computations, and `input_bytes` for the inputs of all of them.
+    /// Creates a budget of `work_bytes` for running computations, and of `input_bytes` for the inputs of both queued
+    /// and running computations.
     pub fn new(work_bytes: u64, input_bytes: u64) -> WorkMemory {
         let pool = |bytes_max| {
             Arc::new(Pool { bytes_max, used: Mutex::new(0), released: Condvar::new(), next: Mutex::new(()) })

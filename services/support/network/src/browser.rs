@@ -26,7 +26,7 @@ pub struct Shot {
     pub account: Arc<str>,
 }
 
-/// A browser that loads only the addresses that the address guard allows.
+/// A browser that loads only the addresses that the address guard (the node's check of outbound connections) allows.
 pub trait Browser: Send + Sync {
     /// Returns a PNG of the page's viewport.
     fn screenshot(&self, shot: Shot) -> BoxFuture<'_, Result<Vec<u8>>>;

@@ -53,7 +53,8 @@ pub async fn follow(
     Err(BAD_ANSWER.refuse(format!("more than {redirects_max} redirects")).with_outcome(Outcome::Unknown))
 }
 
-/// The HTTP client reports an unknown host as unreachable, so this looks the host up again.
+/// Replaces an "unreachable" error by "unknown host" if the name does not resolve. The HTTP client does not distinguish
+/// the two, so this looks the host up again.
 async fn explain(cx: &Cx, url: &Url, error: Error) -> Error {
     let target = Target::of_caller(cx, url.host.clone(), url.port);
     if error.is(&UNREACHABLE)

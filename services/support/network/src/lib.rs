@@ -1,7 +1,7 @@
 //! Network access for services that do more than call a provider over HTTP.
 //!
-//! A service has no sockets. The node implements [`Sockets`] and [`browser::Browser`] under its address guard and
-//! passes them in as resources. Tests pass in [`scripted::Scripted`].
+//! A service cannot open sockets itself. The node implements [`Sockets`] and [`browser::Browser`], restricts the
+//! addresses that they may connect to, and passes them in as resources. Tests pass in [`scripted::Scripted`].
 
 pub mod address;
 pub mod browser;

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// What a service does to a target.
+/// An operation that the service under test performs on a mock server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action<'a> {
     Resolve,
@@ -34,7 +34,7 @@ pub enum Reaction {
 
 type Script = dyn Fn(&Target, Action<'_>) -> Reaction + Send + Sync;
 
-/// Sockets that ask a script for every reaction.
+/// Mock sockets that call a function (the script) to decide how the server reacts to each operation.
 #[derive(Clone)]
 pub struct Scripted(Arc<Script>);
 

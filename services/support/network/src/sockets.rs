@@ -25,12 +25,13 @@ pub struct Target {
 }
 
 impl Target {
-    /// A server that a caller or another server named. It must pass the address guard.
+    /// A server whose address came from a caller or from another server. The address must pass the address guard, which
+    /// is the node's check of outbound connections.
     pub fn of_caller(cx: &Cx, host: Host, port: u16) -> Target {
         Target { host, port, chosen_by: ChosenBy::Caller, account: cx.account() }
     }
 
-    /// A server that a setting names. It may be private.
+    /// A server whose address comes from a setting. It may be on a private network.
     pub fn of_operator(cx: &Cx, host: Host, port: u16) -> Target {
         Target { chosen_by: ChosenBy::Operator, ..Target::of_caller(cx, host, port) }
     }
@@ -64,7 +65,7 @@ pub struct Network(pub Arc<dyn Sockets>);
 /// Returns the node's sockets.
 pub fn sockets(cx: &Cx) -> Result<Arc<dyn Sockets>> {
     let network = cx.node_context().resource::<Network>();
-    Ok(network.ok_or_else(|| OUTBOUND_OFF.refuse("this node has no sockets for services"))?.0.clone())
+    Ok(network.ok_or_else(|| OUTBOUND_OFF.refuse("this node cannot connect to other servers"))?.0.clone())
 }
 
 /// Runs `work`, and cancels it and returns `None` if it takes longer than `limit`.

@@ -23,5 +23,5 @@ pub const BAD_COLOR: Reason = Reason::bad_request("bad_color");
 /// The picture, the result or the work to produce it exceeds a limit.
 pub const TOO_LARGE: Reason = Reason::too_large("image_too_large");
 
-/// The largest file. A request that carries it must stay below the 16 MiB that the codec decodes.
+/// The largest file. A request that carries it must stay below 16 MiB, which is the limit for decoding a request.
 pub const BYTES_MAX: usize = 15 << 20;

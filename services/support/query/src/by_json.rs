@@ -9,8 +9,8 @@ pub trait ByJson {
     /// Asserts that the endpoint itself refuses the request for `reason`, with `words` in the detail.
     #[track_caller]
     fn refuses<R: Request>(&self, request: Value, reason: Reason, words: &str) {
-        let Err(error) = self.ask::<R>(request) else { panic!("not refused with {words:?}") };
-        assert!(error.is(&reason) && error.detail.contains(words), "not {words:?}: {error:?}");
+        let Err(error) = self.ask::<R>(request) else { panic!("expected an error with {words:?}, got success") };
+        assert!(error.is(&reason) && error.detail.contains(words), "expected {words:?}, got {error:?}");
         assert_eq!(error.id, wire::Endpoint::of::<R>().id());
     }
 }

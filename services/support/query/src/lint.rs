@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 #[derive(Clone, Copy)]
 struct Entered<'a> {
     field: &'a str,
-    /// Whether the condition is `any(…)`. Two such conditions clearly refer to separate items.
+    /// Whether the condition is `any(…)`. Two such conditions are meant to match items independently, so they cause no
+    /// warning.
     is_explicit: bool,
 }
 

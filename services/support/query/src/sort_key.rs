@@ -150,7 +150,7 @@ impl SortKey {
 
     /// The first key after all keys that begin with this one.
     pub fn end(&self) -> SortKey {
-        let last = self.0.iter().rposition(|byte| *byte < 0xff).expect("every key has a tag, which is below ff");
+        let last = self.0.iter().rposition(|byte| *byte < 0xff).expect("a key starts with a type tag below 0xff");
         SortKey([&self.0[..last], &[self.0[last] + 1]].concat())
     }
 
@@ -204,8 +204,8 @@ impl Span {
         Span { to: key.end(), from: key }
     }
 
-    /// Returns the keys of the other numbers that [`compare_numbers`] finds equal to `value`. Only numbers beyond 64
-    /// bits have any.
+    /// Returns the key ranges of the other numbers that [`compare_numbers`] finds equal to `value`. The list is empty
+    /// unless `value` is beyond the range of 64-bit integers.
     pub fn also_equal_to(value: &Value) -> Vec<Span> {
         match exact::as_f64(value) {
             Some(near) if value.is_object() => vec![Span::under(SortKey::of(Some(&near.into())))],
@@ -244,7 +244,7 @@ impl Span {
         }
     }
 
-    /// The same keys with `prefix` in front.
+    /// Returns this range with `prefix` prepended to both of its bounds.
     pub fn within(&self, prefix: &SortKey) -> Span {
         Span { from: prefix.then(&self.from), to: prefix.then(&self.to) }
     }

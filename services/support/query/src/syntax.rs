@@ -17,7 +17,7 @@ use wire::exact;
 const COMPARISONS_MAX: usize = 64;
 const DEPTH_MAX: usize = 32;
 
-/// The only parameter whose name has a dot.
+/// The name of the parameter `$user.email`. No other parameter name may contain a dot.
 pub const USER_EMAIL: &str = "user.email";
 
 /// A parse error with its message.

@@ -26,7 +26,8 @@ pub const RULE_LIST: Bound = Bound::items(0, 50);
 pub const ENTITY: &str = "/rules";
 pub static RULES: Row<Vec<Rule>> = Row::new("rules");
 
-/// The longest time for which an end user's signed link is valid. A link outlives the user's session and the rule.
+/// The longest time for which an end user's signed link is valid. It is limited because a link keeps working after the
+/// user's session has ended or the rule has changed.
 pub const LINK_SECS_MAX: i64 = 3600;
 const DEFAULT_MAX_BYTES: i64 = 10 << 20;
 
@@ -48,9 +49,9 @@ wire::api_types! {
         #[schemars(transform = PREFIX.on())]
         pub prefix: String,
         /// Who may read and list: `owner` (the user whose id is in the place of `$user`), `users` (all who are signed
-        /// in), `anybody`, or nobody if it is empty. If the prefix has a lookup, `members` allows the users for whom
-        /// that lookup finds the segment in its place. The name of another lookup, such as `$app.owned`, allows the
-        /// users for whom that other lookup finds the segment.
+        /// in), `anybody`, or nobody if it is empty. If the prefix has a lookup, `members` allows a user if the name's
+        /// segment at that position is among the values that the lookup returns for the user. Naming another lookup,
+        /// such as `$app.owned`, checks the segment against that lookup instead.
         #[schemars(transform = WHO.on())]
         pub read: String,
         /// Who may create, replace and delete. The values are those of `read`.
@@ -89,8 +90,8 @@ impl Rule {
         Some(found)
     }
 
-    /// Returns the membership that a user needs under `who`, which is the rule's `read` or `write`. If the prefix has a
-    /// lookup, `owner` requires membership too.
+    /// Returns the lookup and value that must be confirmed for a user to get the access `who`, which is the rule's
+    /// `read` or `write`. If the prefix has a lookup, `owner` needs this confirmation too.
     fn membership(&self, who: &str, found: Variables) -> Option<Membership> {
         let lookup = if who == OWNER || who == MEMBERS { self.lookup()? } else { who };
         let (database, lookup) = lookups::parse(lookup)?;
@@ -197,7 +198,8 @@ impl Rights {
         Rights { rules, user, memberships: BTreeSet::new() }
     }
 
-    /// Asks `db` about the lookups of the rules that cover `names`. Without this, no lookup grants anything.
+    /// Asks `db` to evaluate the lookups in the rules that cover `names`. Until this is called, every access that
+    /// depends on a lookup is denied.
     pub async fn with_lookups(mut self, cx: &Cx, names: &[&str]) -> Result<Rights> {
         let needed = names.iter().filter_map(|name| self.covering(name));
         let needed = needed.flat_map(|(rule, found)| [&rule.read, &rule.write].map(|who| rule.membership(who, found)));
@@ -232,8 +234,8 @@ impl Rights {
         let (rule, found) = self.covering(name)?;
         let is_member = rule.membership(who(rule), found).map(|needed| self.memberships.contains(&needed));
         let is_allowed = match who(rule) {
-            // A path segment is never empty and has no slash. So it never matches a caller who is not signed in, whose
-            // id is empty, and a user whose id contains a slash owns nothing.
+            // A path segment is never empty and has no slash. It therefore matches neither the empty id of a caller who
+            // is not signed in, nor a user id that contains a slash.
             OWNER => found.owner == Some(&self.user.id) && is_member != Some(false),
             USERS => self.user.is_signed_in(),
             ANYBODY => true,

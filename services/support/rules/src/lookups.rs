@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 /// The longest name of a database or a lookup.
 const NAME_BYTES_MAX: usize = 64;
 
-/// The claim that a lookup finds `value` for the caller.
+/// A condition to check: `value` is among the values that a database's lookup returns for the caller.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub struct Membership {
     pub database: String,
@@ -27,7 +27,8 @@ pub fn parse(text: &str) -> Option<(&str, &str)> {
     text.strip_prefix('$')?.split_once('.').filter(|(database, lookup)| is_name(database) && is_name(lookup))
 }
 
-/// Returns the memberships that hold. A database or lookup that does not exist finds nothing.
+/// Returns the memberships in `claimed` that `db` confirms. A membership is omitted if its database or lookup does not
+/// exist.
 pub async fn confirm(cx: &Cx, user: &EndUser, claimed: BTreeSet<Membership>) -> Result<BTreeSet<Membership>> {
     if claimed.is_empty() {
         return Ok(claimed);

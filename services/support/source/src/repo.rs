@@ -50,7 +50,7 @@ pub fn declare(service: Service) -> Service {
 }
 
 /// Returns whether the caller may use the account's linked GitHub credentials. This is restricted because a deployment
-/// can publish any code that they give access to.
+/// can publish any code that the credentials give access to.
 pub fn may_use_links(cx: &Cx, caller: &Context) -> bool {
     Settings::default().authorize(cx, caller, &["github:read"]).is_ok()
 }
@@ -139,7 +139,7 @@ impl Repo {
     }
 }
 
-/// Replaces an error's text, which may quote a redirect. GitHub puts a token into that URL.
+/// Replaces an error's text, because it may quote the URL of a redirect, and GitHub puts a token into that URL.
 fn without_url(error: Error) -> Error {
     match error.code {
         _ if error.is(&ANSWER_TOO_LARGE) => {

@@ -96,7 +96,7 @@ mod tests {
     use super::fold;
 
     #[test]
-    fn spellings_of_the_same_word_fold_to_one() {
+    fn different_spellings_of_a_word_fold_to_the_same_text() {
         for (text, folded) in [
             ("Crème BRÛLÉE", "creme brulee"),
             ("Ma\u{308}rz März", "marz marz"),

@@ -169,7 +169,7 @@ fn rejected_requests_change_nothing() {
 }
 
 #[test]
-fn work_and_size_are_bounded() {
+fn queries_records_and_indexes_over_their_limits_are_rejected() {
     let text: String = (0..1001).map(|n| format!("w{n} ")).collect();
     let s = holding(json!({"a": {"t": text}}));
     s.refuses::<SearchRequest>(json!({"index": "i", "query": "t == 'w*'"}), TOO_BROAD, "1000 words");

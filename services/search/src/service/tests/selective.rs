@@ -36,7 +36,7 @@ fn both_ways(sandbox: &Sandbox, request: &Value, user: Option<&str>) -> [(Search
     })
 }
 
-/// Checks every count against the postings, and returns how many words have one.
+/// Checks each word's stored posting count against its postings, and returns how many words have a stored count.
 fn check_counts(sandbox: &Sandbox) -> usize {
     sandbox.view("i", |view| {
         let counts = view.scan(&COUNTS).take(1000).unwrap();
@@ -89,7 +89,7 @@ fn condition(random: &mut SmallRng, depth: u32) -> String {
 }
 
 #[test]
-fn shortcuts_change_no_result_and_counts_stay_exact() {
+fn search_optimisations_change_no_result_and_posting_counts_stay_exact() {
     for seed in 0..3 {
         let (sandbox, mut random) = (Sandbox::new(service()), SmallRng::seed_from_u64(seed));
         let random = &mut random;
@@ -131,7 +131,7 @@ fn shortcuts_change_no_result_and_counts_stay_exact() {
 
 /// Before format 5, an older node could change a word's postings without updating its count.
 #[test]
-fn words_get_counts_only_once_format_5_is_active() {
+fn posting_counts_are_stored_only_once_format_5_is_active() {
     let sandbox = Sandbox::new(service());
     sandbox.set_format(Format::V4);
     (0..200).for_each(|n| index(&sandbox, n, json!({"t": "cat"})));

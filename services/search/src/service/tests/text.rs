@@ -159,7 +159,7 @@ fn a_record_too_large_to_reindex_is_still_found() {
 
 #[test]
 fn a_write_that_format_3_accepts_is_not_rejected_for_too_many_terms() {
-    // Each name is one legacy term, and four standard terms.
+    // A word such as `a7_b7_c7` is one term for the legacy analyzer, and four terms for the standard analyzer.
     let text: String = (0..500).map(|n| format!("a{n}_b{n}_c{n} ")).collect();
     let records: Value = (0..11).map(|n| json!({"id": format!("{n:x}"), "data": {"t": text}})).collect();
     let sandbox = Sandbox::new(service());
@@ -170,7 +170,7 @@ fn a_write_that_format_3_accepts_is_not_rejected_for_too_many_terms() {
 }
 
 #[test]
-fn writes_and_a_new_language_during_reindexing_lose_nothing() {
+fn records_stay_searchable_through_writes_and_a_language_change_during_reindexing() {
     let sandbox = Sandbox::new(service());
     let put = |id: char, text: &str| {
         let request = json!({"index": "i", "id": id, "data": {"t": text}, "replace": true});

@@ -1,4 +1,4 @@
-//! Tests that neither rows nor debug output reveal a secret, and that a moved row cannot be decrypted.
+//! Tests that neither rows nor debug output reveal a secret, and that a row moved to another key cannot be decrypted.
 
 use super::*;
 use sdk::runtime::{Delta, Op, Order, Rows, Run, Scope};
@@ -85,7 +85,7 @@ fn stored() -> (bytes::Bytes, bytes::Bytes) {
 }
 
 #[test]
-fn a_moved_row_cannot_be_decrypted() {
+fn a_row_moved_to_another_account_or_key_cannot_be_decrypted() {
     let (key, value) = stored();
     let place = |account: &str, entity: &str| {
         sdk::runtime::keys::RowKey::entity(account, "secret", "secret", entity).into_bytes()

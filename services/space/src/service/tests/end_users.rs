@@ -103,7 +103,7 @@ fn without_rules_end_users_have_no_access() {
 }
 
 #[test]
-fn a_name_cannot_leave_its_folder_or_reach_the_rules() {
+fn names_that_escape_their_folder_or_address_the_stored_rules_are_rejected() {
     let space = with_rules();
     create(&space, "private/bob/a", b"secret", "").unwrap();
     for name in ["private/ann/../bob/a", "private/ann/..\\bob\\a", "private/ann//a"] {
@@ -136,7 +136,7 @@ fn a_listing_returns_only_names_under_its_prefix_for_any_cursor() {
 }
 
 #[test]
-fn an_object_is_public_only_where_anybody_may_read() {
+fn end_users_can_make_an_object_public_only_in_a_folder_that_anybody_may_read() {
     let (space, ann) = (with_rules(), user("ann"));
     create(&space, "source/a", b"old", "").unwrap();
     let (source, visibility) = (|| "source/a".to_string(), || "public".to_string());

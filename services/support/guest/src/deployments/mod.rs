@@ -21,7 +21,7 @@ use sdk::blob::Blobs;
 use sdk::{Bytes, Read, Result, Row, Stored, Table, Time, Tx};
 use wire::endpoint::{decode, encode};
 
-/// The content of the versions, and the uploads.
+/// The content of the guest's versions, and of uploads that are not deployed yet.
 pub static CONTENT: Blobs<u32> = Blobs::new("pieces", "uploads");
 /// What the guest has printed.
 pub static LOG: Log = Table::new("log");
@@ -34,7 +34,7 @@ pub static ID: Row<Entry> = Row::new("id").expiring();
 pub const VERSIONS_KEPT: usize = 5;
 const SETTINGS_LABEL: &str = "settings";
 
-/// The fields that every record has.
+/// The fields that every guest's record has, whichever service defines the record.
 pub struct Fields<'a> {
     /// The version in use, or 0 if there is none.
     pub version: &'a mut i32,
@@ -111,7 +111,7 @@ pub trait Deployed: Stored {
             return Err(BUSY.because(detail));
         }
         if record.fields().revision != revision {
-            return Err(BUSY.because(format!("another change of the {} came first", Self::NOUN)));
+            return Err(BUSY.because(format!("the {} was changed by a concurrent request", Self::NOUN)));
         }
         Ok(record)
     }
@@ -146,7 +146,8 @@ pub trait Deployed: Stored {
         Ok(())
     }
 
-    /// Deletes the versions that failed and the oldest ones, except the base version.
+    /// Deletes failed versions and all but the newest [`VERSIONS_KEPT`] usable ones. It always keeps the
+    /// [base version](Fields::base_version).
     fn prune(&mut self, tx: &mut Tx) -> Result<()> {
         let (base, mut usable) = (self.fields().base_version(), 0);
         let (kept, dropped): (Vec<_>, Vec<_>) = Self::versions(tx)?.into_iter().partition(|(number, version)| {

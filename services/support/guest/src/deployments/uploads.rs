@@ -56,7 +56,7 @@ pub fn take<D: Deployed>(tx: &mut Tx, upload: &str) -> Result<Blob> {
     Some(end(tx, UPLOADS, upload)?).filter(|blob| blob.bytes > 0).ok_or_else(missing)
 }
 
-/// Ends an upload under any key and returns its content.
+/// Ends the upload `name` that is stored under `key` in [`CONTENT`], and returns its content.
 pub fn end(tx: &mut Tx, key: u32, name: &str) -> Result<Blob> {
     let upload = tx.upload(&CONTENT, &key, name, 0, &[])?;
     tx.end_upload(&CONTENT, &key, name, &upload, None).map(|()| upload.blob)

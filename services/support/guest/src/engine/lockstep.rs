@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use wire::Error;
 
-/// The host's side. See [`Host::lockstep`](super::Host::lockstep).
+/// The host's side of running a script under a virtual clock. See [`Host::lockstep`](super::Host::lockstep).
 pub trait Lockstep: Send + Sync {
     fn start(&self) -> Start;
-    /// Returns when the script may continue.
+    /// Reports that the script is waiting. The future completes when the script may continue.
     fn pause(&self, pause: Pause) -> BoxFuture<'_, Resume>;
 }
 
@@ -25,7 +25,7 @@ pub struct Start {
     pub seed: [u8; 32],
 }
 
-/// What a script has done since it last ran.
+/// What a script has done since it was started or last resumed.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Pause {
     /// The new requests, each with a number that identifies its reply.

@@ -22,7 +22,7 @@ pub const STREAM_BYTES_MAX: usize = 128 << 20;
 /// chooses the numbers of its other streams.
 pub const VISITOR_STREAM: u32 = 0;
 
-/// The node's engine, as a resource.
+/// The node's guest engine, in the form in which it is registered in the node's `Resources`.
 #[derive(Clone)]
 pub struct SharedEngine(pub Arc<dyn Engine>);
 
@@ -32,7 +32,7 @@ impl std::fmt::Debug for SharedEngine {
     }
 }
 
-/// Runs guests. Every invocation starts from the same state, so nothing survives it.
+/// Runs guests. Every invocation starts from the same state, so no state carries over between invocations.
 pub trait Engine: Send + Sync {
     /// Runs one invocation. It compiles the program first unless this node has it cached. Dropping the future stops the
     /// guest, but not the compiler.
@@ -55,8 +55,8 @@ pub trait Host: Send + Sync {
     fn lockstep(&self) -> Option<&dyn Lockstep> {
         None
     }
-    /// Starts an operation on a stream. As with [`Host::call`], the engine calls this in the guest's order. The default
-    /// supports only fetches whose bodies are not streamed.
+    /// Starts an operation on a stream. As with [`Host::call`], the engine calls this in the order in which the guest
+    /// started the operations. The default supports only fetches whose bodies are not streamed.
     fn stream(&self, _stream: u32, call: StreamCall) -> BoxFuture<'_, Result<StreamReply, Error>> {
         Box::pin(async move {
             match call {
@@ -95,7 +95,7 @@ pub enum StreamCall {
     Write(Bytes),
     /// Completes the outgoing body.
     End,
-    /// Abandons the stream. The engine drops its other operations.
+    /// Closes the stream. The engine cancels the operations that are still running on it.
     Close,
 }
 

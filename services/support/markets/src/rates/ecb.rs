@@ -6,7 +6,7 @@ use service_support_common::day::Day;
 use service_support_common::embedded;
 use std::sync::LazyLock;
 
-/// A header with the codes, followed by a line for each working day in ascending order.
+/// The lines of the data file: a header with the currency codes, and then one line per working day, oldest first.
 static LINES: LazyLock<Vec<&str>> =
     LazyLock::new(|| embedded::text(include_bytes!("../../data/ecb.zst")).lines().collect());
 

@@ -121,7 +121,7 @@ pub async fn on(cx: &Cx, day: Day) -> Result<Table> {
     if day < FIRST_DAY {
         return Err(no_rates());
     }
-    // Some central banks publish a few days late.
+    // Some central banks publish a few days late, so a day's rates count as final only after a week.
     let is_final = day.plus(7) < Day::at(cx.node_context().now());
     let request = request().query("date", day).cache(if is_final { 30 * DAY } else { HOUR }, 30 * DAY);
     let failure = match fetch(cx, request).await? {

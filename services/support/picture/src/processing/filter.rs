@@ -74,7 +74,7 @@ fn add(sum: &mut [f32; 4], pixel: [f32; 4], by: f32) {
 
 fn taps(old: u32, new: u32, radius: f64, kernel: &dyn Fn(f64) -> f64) -> Vec<Taps> {
     let ratio = f64::from(old) / f64::from(new);
-    // Shrinking widens the kernel, so that every old pixel counts.
+    // When shrinking, widen the kernel so that every source pixel contributes to the result.
     let scale = ratio.max(1.0);
     let of = |n: u32| {
         let center = (f64::from(n) + 0.5) * ratio;

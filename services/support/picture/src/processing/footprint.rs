@@ -20,12 +20,12 @@ pub struct Footprint {
     file_bytes: u64,
     /// Bytes for each pixel that the decoder returns.
     decoded: u64,
-    /// Bytes for each pixel that the decoder needs besides, while it runs.
+    /// The additional bytes per pixel that the decoder needs while it runs.
     scratch: u64,
 }
 
 impl Footprint {
-    /// Reads the headers. It refuses the files that [`crate::Decoded::new`] refuses by their headers.
+    /// Reads the file's headers, and applies the same header checks as [`crate::Decoded::new`].
     pub fn of(file: &[u8]) -> Result<Footprint> {
         let header = checked_header(file)?;
         let (decoded, scratch) = match header.format {
@@ -55,14 +55,15 @@ impl Footprint {
         let steps = [
             self.to_decode(),
             self.decoded * pixels(self.size) + converted,
-            // Turning, cropping and resizing each make a second picture.
+            // Rotating, cropping and resizing each allocate a second picture.
             picture + picture.max(PICTURE * pixels(result)),
             ENCODING * pixels(result),
         ];
         steps.into_iter().max().unwrap_or_default()
     }
 
-    /// Waits until `bytes` of the node's memory are free, or fails if it never has that much. Call it in `cx.compute`.
+    /// Reserves `bytes` of the node's memory, waiting until they are free. It fails if `bytes` exceeds the whole
+    /// budget. Call it in `cx.compute`.
     pub fn reserve(&self, memory: &WorkMemory, bytes: u64) -> Result<Reservation> {
         memory.reserve(bytes).ok_or_else(|| {
             let ((width, height), needed, limit) = (self.size, bytes.div_ceil(1 << 20), memory.work_bytes() >> 20);

@@ -132,7 +132,8 @@ fn jpeg_buffer_bytes(frame: &[u8], first_scan: &[u8]) -> u64 {
     if !is_progressive && frame.get(9) == first_scan.first() {
         return 0;
     }
-    // The second of a channel's three bytes says how many samples it has across and down, relative to the others.
+    // The frame header has three bytes per channel. The second holds the channel's horizontal and vertical sampling
+    // factors.
     let samples = frame.iter().skip(11).step_by(3).map(|factors| u64::from(factors >> 4) * u64::from(factors & 15));
     (4 * samples.clone().sum::<u64>()).div_ceil(samples.max().unwrap_or(0).max(1))
 }

@@ -125,7 +125,7 @@ fn gif(file: &[u8]) -> Option<Vec<u8>> {
     loop {
         let (first_block, is_needed) = match rest {
             [b',', ..] => (11 + header::gif_palette_bytes(*rest.get(9)?), true),
-            // The timing of a frame, and the number of repeats.
+            // Keep only the extensions that hold a frame's timing or the animation's loop count.
             [b'!', label, body @ ..] => (2, *label == 0xf9 || body.starts_with(b"\x0bNETSCAPE2.0")),
             _ => break,
         };

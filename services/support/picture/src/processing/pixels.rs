@@ -7,7 +7,7 @@ use base64::engine::{DecodePaddingMode, Engine};
 use image::{DynamicImage, RgbaImage};
 use sdk::Result;
 
-/// This admits the photos of 64-megapixel phones, which have 9,280 × 6,944 pixels at most.
+/// The most pixels in a picture. This is enough for the photos of 64-megapixel phones, which are at most 9,280 × 6,944.
 const PIXELS_MAX: u64 = 65_000_000;
 /// The longest side of a JPEG. It also bounds the memory that is used per row or column.
 const SIDE_MAX: u32 = 65_535;
@@ -50,7 +50,7 @@ impl Picture {
     }
 
     pub fn turn(self, orientation: Orientation) -> Picture {
-        let pixels = RgbaImage::from_raw(self.width, self.height, self.rgba).expect("four bytes a pixel");
+        let pixels = RgbaImage::from_raw(self.width, self.height, self.rgba).expect("rgba has four bytes per pixel");
         let mut image = DynamicImage::ImageRgba8(pixels);
         image.apply_orientation(orientation);
         Picture::of(image)

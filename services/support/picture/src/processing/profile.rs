@@ -50,12 +50,12 @@ impl Profile {
 impl Conversion {
     fn apply(&self, pixels: &mut [[u8; 4]]) {
         let source = match self.is_gray {
-            // A greyscale profile in a colour picture is a mistake of the program that wrote the file.
+            // Ignore a greyscale profile in a colour picture. It is a mistake of the program that wrote the file.
             true if pixels.iter().any(|[red, green, blue, _]| red != green || green != blue) => return,
             true => pixels.iter().flat_map(|[gray, .., alpha]| [*gray, *alpha]).collect(),
             false => pixels.as_flattened().to_vec(),
         };
-        self.transform.transform(&source, pixels.as_flattened_mut()).expect("both buffers hold the same pixels");
+        self.transform.transform(&source, pixels.as_flattened_mut()).expect("the buffers have equal pixel counts");
     }
 
     /// Returns whether the profile differs from sRGB. Converting from one of the many variants of sRGB would only add

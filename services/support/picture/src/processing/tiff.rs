@@ -53,7 +53,7 @@ pub fn header(file: &[u8], number: ReadNumber) -> Option<Header<'_>> {
         match field.tag {
             WIDTH | TILE_WIDTH => header.claim(value?, 0),
             HEIGHT | TILE_HEIGHT => header.claim(0, value?),
-            // With JPEG compression each strip is a file of its own, which could have any size.
+            // Reject JPEG compression, because each strip is then a JPEG file of its own, which could have any size.
             COMPRESSION if matches!(value?, 6 | 7) => return None,
             SAMPLES_PER_PIXEL if value? > 5 => return None,
             SAMPLES_PER_PIXEL => samples = value?,

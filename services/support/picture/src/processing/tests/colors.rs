@@ -36,7 +36,7 @@ fn the_parts_of_a_jpeg_profile_are_joined_by_number_and_a_damaged_profile_is_ign
 }
 
 #[test]
-fn a_palette_row_may_end_inside_a_byte() {
+fn a_palette_tiff_whose_rows_end_in_the_middle_of_a_byte_is_decoded() {
     let expected = Picture::from_fn(21, 2, &|x, _| Color(if x < 16 { 0xff0000 } else { 0x00ff00 }).rgba());
     for name in ["palette1.tiff", "palette2.tiff"] {
         assert_eq!(Picture::decode(&file(name)).expect(name), (expected.clone(), "tiff"), "{name}");

@@ -13,7 +13,7 @@ fn forged(name: &str, mark: &[u8], offset: usize, lie: &[u8]) -> Vec<u8> {
 
 #[test]
 fn decompression_bombs_are_rejected_from_their_headers() {
-    // 8,224 squared is 68 megapixels.
+    // A width and height of 0x2020 (8,224) make 68 megapixels, which is over the limit.
     let square = &[0x20; 4];
     for (what, file) in [
         ("png", forged("sideways.png", b"IHDR", 4, &[0, 0, 0x20, 0x20, 0, 0, 0x20, 0x20])),

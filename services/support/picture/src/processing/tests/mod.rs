@@ -50,7 +50,7 @@ fn every_format_is_read_upright_and_written_without_its_orientation() {
 }
 
 #[test]
-fn the_footprint_covers_the_decoded_pixels_and_a_decoders_buffers() {
+fn the_memory_estimate_covers_the_decoded_pixels_and_the_decoders_buffers() {
     let per_pixel = |name| {
         let (file, footprint) = (file(name), Footprint::of(&file(name)).expect(name));
         (footprint.to_decode() - 2 * file.len() as u64) / u64::from(footprint.size.0 * footprint.size.1)
@@ -84,7 +84,7 @@ fn the_colour_of_transparent_pixels_does_not_show_in_the_result() {
 }
 
 #[test]
-fn reducing_takes_the_mean_of_each_block_and_turns_the_result_upright() {
+fn downscaling_averages_each_block_of_pixels_and_applies_the_orientation() {
     let pixel = |x: u32, y: u32| if x == 3 { [9, 9, 9, 0] } else { [10 * x as u8, 20 * y as u8, 7, 255] };
     let png = Picture::from_fn(5, 2, &pixel).encode(Format::Png, QUALITY).unwrap();
     let reduced = Decoded::new(&png).unwrap().into_picture(2).0;
