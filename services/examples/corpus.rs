@@ -69,6 +69,6 @@ fn score_sentiment(file: &str) -> Result<()> {
         positive += u32::from(is_positive);
         right += u32::from(is_positive == (found.score == 1.0));
     }
-    println!("{file}: {right} of {all} are right ({positive} are positive)");
+    println!("{file}: {right} of {all} reviews were classified correctly ({positive} are labelled positive)");
     Ok(())
 }

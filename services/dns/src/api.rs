@@ -19,7 +19,8 @@ pub const INVALID_DOMAIN: Reason = Reason::bad_request("invalid_domain");
 /// The domain is not registered.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
-/// The handler reports an empty name, so that the error has the id `dns.resolve` like the others.
+/// This bound allows an empty name. The handler rejects it instead, so that the error has the id `dns.resolve` like the
+/// other errors of `Query`.
 const NAME: Bound = Bound::bytes(0, 1024);
 const TYPE: Bound = Bound::bytes(0, 16);
 const DOMAIN: Bound = Bound::bytes(1, 1024).missing(MISSING_DOMAIN, "missing domain");

@@ -58,7 +58,7 @@ api_types! {
     /// It is sent at most once for each request id. The reply comes when the first attempt has ended, or after 5
     /// seconds. A provider that is temporarily unavailable is tried again for about 15 hours.
     pub struct SendRequest {
-        /// The sender's name. The sender's address is the operator's.
+        /// The sender's name. The sender's address is set by the operator.
         #[schemars(transform = FROM.on())]
         pub from: String,
         /// The recipient, as `joe@example.com` or `Joe Blogs <joe@example.com>`. The other addresses have the same forms.
@@ -82,7 +82,7 @@ api_types! {
         /// Further recipients, which no other recipient sees.
         #[schemars(transform = COPIES.on())]
         pub bcc: Vec<String>,
-        /// Attached files. They may have 1,000 KiB together with the bodies.
+        /// The attached files. The files and the bodies may total at most 1,000 KiB.
         #[schemars(transform = Bound::items(0, 10).on())]
         pub attachments: Vec<Attachment>,
     }
@@ -102,7 +102,7 @@ api_types! {
 
     /// The mail is accepted for delivery.
     pub struct SendResponse {
-        /// The id for `Status`.
+        /// The mail's id, which you can pass to `Status`.
         pub id: String,
         /// `sent` if the provider has the mail, `queued` if it is still being tried, or `stored` if it is in the
         /// development outbox.

@@ -23,9 +23,9 @@ pub const INVALID_ADDRESS: Reason = Reason::bad_request("invalid_address");
 pub const INVALID_HASH: Reason = Reason::bad_request("invalid_hash");
 /// The transaction is missing, too large, or not hex.
 pub const INVALID_HEX: Reason = Reason::bad_request("invalid_hex");
-/// The node does not know the transaction.
+/// The Ethereum node does not know the transaction.
 pub const TRANSACTION_NOT_FOUND: Reason = Reason::not_found("transaction_not_found");
-/// The node has rejected the transaction. The detail has its reason.
+/// The Ethereum node has rejected the transaction. The detail gives its reason.
 pub const TRANSACTION_REJECTED: Reason = Reason::bad_request("transaction_rejected");
 
 const ADDRESS: Bound =
@@ -66,7 +66,7 @@ api_types! {
         pub hex: String,
     }
 
-    /// The node has the transaction, which may not be mined yet.
+    /// The Ethereum node has the transaction, which may not be mined yet.
     pub struct BroadcastResponse {
         /// The transaction's hash.
         pub hash: String,
@@ -107,7 +107,7 @@ api_types! {
         pub tx_index: String,
         /// The amount sent, in wei.
         pub value: String,
-        /// The type of its format.
+        /// The transaction type, which determines its format.
         pub r#type: String,
         /// The id of its chain.
         pub chain_id: String,

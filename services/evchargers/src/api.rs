@@ -57,7 +57,7 @@ api_types! {
     pub struct SearchResponse {
         /// The sites.
         pub pois: Vec<Poi>,
-        /// The file of the data set.
+        /// The name of the data set's file.
         pub source: String,
         /// When the data set was added.
         pub updated: Time,
@@ -82,15 +82,15 @@ api_types! {
         pub operators: Vec<Operator>,
         /// The states of sites and connectors.
         pub status_types: Vec<StatusType>,
-        /// The states of records.
+        /// The review states of submitted records.
         pub submission_status_types: Vec<SubmissionStatusType>,
         /// The kinds of access.
         pub usage_types: Vec<UsageType>,
         /// The kinds of comment.
         pub user_comment_types: Vec<UserCommentType>,
-        /// The results of visits.
+        /// The outcomes that drivers can report after visiting a site.
         pub checkin_status_types: Vec<CheckinStatusType>,
-        /// The file of the data set.
+        /// The name of the data set's file.
         pub source: String,
         /// When the data set was added.
         pub updated: Time,

@@ -151,13 +151,13 @@ wire::api_types! {
         pub website: String,
         /// A description.
         pub comments: String,
-        /// How its records arrive.
+        /// How the source's records get into Open Charge Map.
         pub data_provider_status_type: DataProviderStatusType,
         /// The licence of its records.
         pub license: String,
     }
 
-    /// How the records of a source arrive.
+    /// How the records of a source get into Open Charge Map.
     pub struct DataProviderStatusType {
         /// The id at Open Charge Map.
         pub id: String,
@@ -199,7 +199,7 @@ wire::api_types! {
         pub is_operational: bool,
     }
 
-    /// The state of a record.
+    /// The review state of a submitted record.
     pub struct SubmissionStatusType {
         /// The id at Open Charge Map.
         pub id: String,
@@ -231,7 +231,7 @@ wire::api_types! {
         pub title: String,
     }
 
-    /// The result of a visit.
+    /// An outcome that a driver can report after visiting a site.
     pub struct CheckinStatusType {
         /// The id at Open Charge Map.
         pub id: String,

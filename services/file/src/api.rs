@@ -20,7 +20,7 @@ endpoints! { file:
     internal Query Serve(ServeRequest) -> Served, key project;
 }
 
-/// The largest file that Save and Read carry, in bytes.
+/// The largest file that Save accepts and Read returns, in bytes.
 pub const CONTENT_BYTES_MAX: usize = 1 << 20;
 /// The largest file, in bytes.
 pub const FILE_BYTES_MAX: u64 = 5 << 30;
@@ -131,7 +131,7 @@ pub struct ReadResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// The project. The empty name is a project like any other.
+    /// The project. An empty name is valid, and names a project like any other.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
     /// The folder to list, such as /docs. The default is "/", the whole project.

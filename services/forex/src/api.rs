@@ -24,7 +24,7 @@ api_types! {
         pub symbol: String,
     }
 
-    /// A quote with the reference rate on both sides.
+    /// A quote whose bid and ask are both the reference rate.
     pub struct QuoteResponse {
         /// The pair as six upper-case letters.
         pub symbol: String,

@@ -15,7 +15,7 @@ pub const INVALID_FIELD: Reason = Reason::bad_request("invalid_field");
 api_types! {
     /// Search for animated GIFs.
     pub struct SearchRequest {
-        /// The words to search for. Without surrounding blanks they may have 50 characters.
+        /// The words to search for: at most 50 characters, not counting surrounding whitespace.
         #[schemars(transform = Bound::chars(1, 200).missing(MISSING_QUERY, "Missing query field").on())]
         pub query: String,
         /// The most GIFs to return, 25 by default.

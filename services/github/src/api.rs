@@ -22,7 +22,7 @@ pub static API: Setting =
 
 /// The id of the link that holds an account's own access token.
 pub const TOKEN_LINK: &str = "token";
-/// The most repositories of one link, and the most branches of one repository, that are read.
+/// The most items that are read from a list at GitHub, such as a link's repositories or a repository's branches.
 pub const LISTED_MAX: usize = 1000;
 const ENTITY: &str = "links";
 

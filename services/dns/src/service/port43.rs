@@ -83,7 +83,7 @@ fn registration(reply: &str) -> Result<WhoisResponse> {
     } else if !response.status.is_empty() {
         Ok(response)
     } else if lower.contains("limit") && lower.contains("exceeded") {
-        Err(PROVIDER_LIMITED.refuse("the registry limits our queries").retry_after_ms(60_000))
+        Err(PROVIDER_LIMITED.refuse("the registry's rate limit was exceeded").retry_after_ms(60_000))
     } else {
         Err(PROVIDER_FAILED.refuse("the registry's WHOIS reply cannot be read"))
     }

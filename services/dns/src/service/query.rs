@@ -66,7 +66,7 @@ fn record_type(text: &str) -> Option<RecordType> {
         Ok(number) => number.into(),
         Err(_) => text.parse().ok()?,
     };
-    // These are not records: the reserved type, OPT, and the transactions from TKEY to AXFR.
+    // Reject the types that are not records: the reserved type 0, OPT, and the meta types from TKEY to AXFR.
     Some(kind).filter(|kind| !matches!(u16::from(*kind), 0 | 41 | 249..=252))
 }
 
@@ -105,8 +105,8 @@ fn cache_seconds(message: &Message) -> u32 {
     message.answers.iter().map(|record| record.ttl).chain(negative).min().unwrap_or(0).min(CACHE_SECONDS_MAX)
 }
 
-/// Writes a record's value as in a zone file. The library's own text shows names in Unicode, joins the strings of TXT,
-/// and lacks the DNSSEC types.
+/// Formats a record's value as in a zone file. The DNS library's own formatting is not enough: it shows names in
+/// Unicode, joins the strings of a TXT record, and lacks the DNSSEC types.
 fn presentation(data: &RData) -> String {
     let generic = |bytes: &[u8]| format!("\\# {} {}", bytes.len(), HEXUPPER.encode(bytes)).trim_end().to_string();
     let word = |high: &u8, low: &u8| u16::from_be_bytes([*high, *low]);
@@ -133,7 +133,7 @@ fn presentation(data: &RData) -> String {
         _ => {
             let mut text = String::new();
             match write!(text, "{data}") {
-                // The library ends each list in the parameters of these types with a comma.
+                // The DNS library prints a trailing comma after each list in the parameters of HTTPS and SVCB records.
                 Ok(()) if matches!(data, RData::HTTPS(_) | RData::SVCB(_)) => {
                     text.replace(", ", " ").trim_end_matches(',').into()
                 }

@@ -28,7 +28,7 @@ struct Bootstrap {
 pub async fn server(cx: &Cx, domain: &str) -> Result<Option<String>> {
     let bootstrap = RDAP.get("/dns.json").cache(7 * DAY, 90 * DAY).json::<Bootstrap>(cx).await;
     // A missing list of servers must not be reported as an unregistered domain.
-    let missing = || PROVIDER_FAILED.refuse("there is no dns.json at dns.rdap_bootstrap");
+    let missing = || PROVIDER_FAILED.refuse("the URL in the setting dns.rdap_bootstrap has no dns.json");
     let services = bootstrap.map_err(|error| if error.code == 404 { missing() } else { error })?.value.services;
     let covers = |suffix: &&String| domain.strip_suffix(suffix.as_str()).is_some_and(|rest| rest.ends_with('.'));
     let matches = services.iter().filter_map(|(suffixes, urls)| Some((suffixes.iter().find(covers)?.len(), urls)));
@@ -50,7 +50,7 @@ fn registration(domain: &Value) -> Result<WhoisResponse> {
         return Err(not_found());
     }
     if domain["ldhName"].is_null() && domain["objectClassName"] != "domain" {
-        return Err(PROVIDER_FAILED.refuse("the registry's reply is not a domain"));
+        return Err(PROVIDER_FAILED.refuse("the registry's reply does not describe a domain"));
     }
     let event = |action: &str| text(&find(&domain["events"], |event| event["eventAction"] == action)["eventDate"]);
     let registrar = entity(domain, "registrar");

@@ -49,10 +49,10 @@ pub fn sendable(text: &str) -> Result<String, &'static str> {
     lettre::Address::new(local, domain).ok().filter(|_| is_plain).map(|address| address.to_string()).ok_or(FORM)
 }
 
-/// Reads a recipient as people write one, and returns it as `ADDRESS` or `NAME <ADDRESS>`. The address is [`sendable`],
-/// and the name is plain text without quoting.
+/// Parses a recipient leniently, and returns it as `ADDRESS` or `NAME <ADDRESS>`. The address is [`sendable`], and the
+/// name is plain text without quoting.
 pub fn recipient(text: &str) -> Result<String, &'static str> {
-    // Copied addresses come with invisible characters, and with the separator of the list that they were in.
+    // A pasted address often includes invisible characters, or the separator of the list that it was copied from.
     let is_padding =
         |c: char| c.is_whitespace() || matches!(c, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{feff}');
     let text = text.trim_start_matches(is_padding).trim_end_matches(|c| is_padding(c) || c == ',' || c == ';');
@@ -89,7 +89,7 @@ fn with_unquoted_name(text: &str) -> Option<(String, String)> {
     (!name.contains(['@', '<', '>'])).then(|| (name.into(), address.into()))
 }
 
-/// Returns the name, which may be empty, and the address of a result of [`recipient`].
+/// Splits a mailbox that [`recipient`] returned into its name, which may be empty, and its address.
 pub fn split(mailbox: &str) -> (&str, &str) {
     mailbox.strip_suffix('>').and_then(|mailbox| mailbox.rsplit_once(" <")).unwrap_or(("", mailbox))
 }

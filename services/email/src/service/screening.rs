@@ -17,7 +17,7 @@ pub static SPAM_CHECK: Setting = Setting::flag(
 .default("false")
 .upgraded_default("true");
 
-/// The score from which a mail is refused, in tenths of a point.
+/// Spam that reaches this score without the [`COMMERCIAL_RULES`] is refused. The unit is a tenth of a point.
 const THRESHOLD: i64 = 50;
 /// The rules of `spam` that ordinary transactional mail also matches.
 const COMMERCIAL_RULES: &[&str] = &[
@@ -35,7 +35,8 @@ const SCAM_TERMS: &str = "100 free,100 guaranteed,act now,barrister,be your own 
     guaranteed income,hot singles,inheritance,jackpot,lose weight,lottery,make money,million dollars,miracle,next of kin,\
     no credit check,no prescription,not spam,risk free,urgent response,viagra,winner,work from home,you have been selected,\
     you have won";
-/// One such term can occur in an honest mail, as in the receipt of a pharmacy or the result of an auction.
+/// The number of scam terms that make a mail suspicious. A single term can occur in a legitimate mail, such as a
+/// pharmacy's receipt or the result of an auction.
 const SCAM_TERMS_MIN: usize = 2;
 
 pub async fn refuse_spam(cx: &Cx, mail: &SendRequest) -> Result<()> {

@@ -105,12 +105,12 @@ pub async fn check(cx: &Cx, account: Account<'_>) -> Result<String> {
         scopes: Vec<String>,
     }
     if let Account::Flags { .. } = account {
-        return Ok("mail goes to the server of this node's --mail flags, which was not tried".into());
+        return Ok("mail goes to the server set by this node's --mail flags; this check did not contact it".into());
     }
     let Scopes { scopes } = SENDGRID.get("/v3/scopes").json(cx).await?.value;
     if !scopes.iter().any(|scope| scope == "mail.send") {
         let detail = "the key in email.key lacks the permission Mail Send";
         return Err(PROVIDER_UNAUTHORIZED.refuse(detail));
     }
-    Ok("sendgrid accepted the key, which may send mail".into())
+    Ok("sendgrid accepted the key, and the key has permission to send mail".into())
 }

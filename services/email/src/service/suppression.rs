@@ -20,7 +20,7 @@ pub fn unsuppress(tx: &mut Tx, req: UnsuppressRequest) -> Result<UnsuppressRespo
 pub fn screen(view: &View, req: ScreenRequest) -> Result<UnsuppressResponse> {
     for address in req.addresses {
         if view.get_at(&ADDRESSES, &comparable(&address))?.is_some() {
-            let detail = format!("recipient suppressed: {address} has bounced, and email.Unsuppress allows it again");
+            let detail = format!("recipient suppressed: mail to {address} bounced; call email.Unsuppress to allow it");
             return Err(SUPPRESSED.because(detail));
         }
     }

@@ -7,7 +7,8 @@ use std::sync::LazyLock;
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
-/// Unicode's names as aliases. GitHub's short codes take precedence over them.
+/// Each emoji by its Unicode name, which also serves as an alias. GitHub's short codes take precedence over these
+/// names.
 static NAMED: LazyLock<BTreeMap<String, &Emoji>> =
     LazyLock::new(|| all().map(|emoji| (snake_case(emoji), emoji)).collect());
 

@@ -11,7 +11,7 @@ use service_support_markets::ethereum::{self, RPC_URL, answer, call, result};
 use wire::Outcome;
 
 /// Binds the request id to a transaction hash without writing a row. The runtime stores the call under the request id,
-/// and so rejects that id with another hash.
+/// and so rejects a later call that has the same id but a different hash.
 pub fn claim(_: &mut Tx, _: ClaimRequest) -> Result<ClaimResponse> {
     Ok(ClaimResponse {})
 }
@@ -27,13 +27,13 @@ pub async fn broadcast(cx: Cx, request: BroadcastRequest) -> Result<BroadcastRes
     let sent = call("eth_sendRawTransaction", json!([ethereum::hex(&signed)])).decode(&cx, answer::<String>).await;
     let error = match sent.map(|reply| reply.value) {
         Ok(Ok(accepted)) if accepted.eq_ignore_ascii_case(&hash) => return Ok(BroadcastResponse { hash }),
-        Ok(Ok(_)) => unknown(PROVIDER_FAILED.refuse("the node answered with another hash"), &hash),
+        Ok(Ok(_)) => unknown(PROVIDER_FAILED.refuse("the Ethereum node returned a different hash"), &hash),
         Ok(Err(refusal)) => TRANSACTION_REJECTED.because(without_key(&refusal.message, &url)),
         Err(error) if error.outcome == Outcome::NotRun => return Err(error),
         Err(error) => unknown(error, &hash),
     };
-    // Ethereum nodes also reject a transaction that they already have. Their messages differ, so look the transaction
-    // up.
+    // Ethereum nodes also reject a transaction that they already have. Their error messages vary, so look the
+    // transaction up to detect that case.
     let known = call("eth_getTransactionByHash", json!([hash])).safe().decode(&cx, result::<Option<IgnoredAny>>).await;
     match known.map(|reply| reply.value) {
         Ok(Some(_)) => Ok(BroadcastResponse { hash }),

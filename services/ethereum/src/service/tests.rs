@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use service_support_markets::examples::{response, sandbox};
 use wire::Outcome;
 
-/// Returns a sandbox whose node gives one answer to a broadcast and another to every other call.
+/// Returns a sandbox whose fake Ethereum node gives one answer to a broadcast and another to every other call.
 fn node(to_broadcast: Result<Fetched>, to_others: Result<Fetched>) -> Sandbox {
     let sandbox = sandbox(service());
     sandbox.configure("ethereum.rpc_url", "https://node.example.com/v3/SECRETSECRET");

@@ -99,7 +99,7 @@ fn text(value: &Value) -> String {
     value.as_str().map(String::from).or(value.as_number().map(ToString::to_string)).unwrap_or_default()
 }
 
-/// Reads an id from its own field, or from the object that a verbose reply has in its place.
+/// Reads an id from `field`, or else from the nested `object` that Open Charge Map's verbose format has instead.
 fn id(record: &Value, field: &str, object: &str) -> u32 {
     text(&record[field]).parse().or_else(|_| text(&record[object]["ID"]).parse()).unwrap_or(0)
 }

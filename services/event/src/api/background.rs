@@ -1,4 +1,4 @@
-//! The internal requests of formats 4 and 5. Timers and jobs send most of them.
+//! The internal requests that formats 4 and 5 added. Timers and jobs send most of them.
 
 use super::*;
 
@@ -17,7 +17,7 @@ wire::api_types! {
         pub prefetch: i32,
     }
 
-    /// Counts the events that a consumer holds.
+    /// Counts the unfinished events that are assigned to a consumer.
     pub struct HoldingRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
@@ -30,7 +30,7 @@ wire::api_types! {
         pub member: String,
     }
 
-    /// What a consumer holds.
+    /// The number of unfinished events that are assigned to a consumer.
     pub struct HoldingResponse {
         /// The number of events.
         pub events: i32,
@@ -63,7 +63,8 @@ wire::api_types! {
         /// The sequence number of the topic's next event, from the reply to the consumer's last `Next`.
         #[schemars(transform = SEQ.on())]
         pub next: u64,
-        /// How often the group's events had become available again, from the reply to the consumer's last `Next`.
+        /// The group's `freed` counter from the reply to the consumer's last `Next`. It increases whenever events
+        /// become available again.
         #[schemars(transform = SEQ.on())]
         pub freed: u64,
     }
@@ -186,7 +187,7 @@ wire::api_types! {
         /// What went wrong.
         #[schemars(transform = Bound::bytes(0, 2 * DETAIL_BYTES_MAX).on())]
         pub why: String,
-        /// The seconds for which the webhook asked not to be called again.
+        /// The seconds to wait before the next attempt, from the webhook's `Retry-After` header.
         #[schemars(transform = OFFSET.on())]
         pub retry_after: u32,
     }

@@ -59,14 +59,14 @@ wire::api_types! {
         pub after: String,
         /// Whether an existing group restarts at `offset` or `after` instead of its stored position.
         pub reset: bool,
-        /// Whether a group's event is finished only by `Ack`, instead of when it is taken.
+        /// Whether an event in a group must be acknowledged with `Ack`. Otherwise it is finished on delivery.
         pub manual_ack: bool,
         /// With `manual_ack`, how many seconds a consumer has for an event before the attempt fails. The time starts
         /// when the consumer finishes the previous event. The default is 30.
         #[schemars(transform = WAIT.on())]
         pub ack_wait: i64,
-        /// Within a group, the most unfinished events that this consumer holds. Use 1 with `manual_ack` for slow jobs, so
-        /// that none waits for a busy worker while another worker is idle.
+        /// Within a group, the most unfinished events that this consumer holds. Use 1 with `manual_ack` for slow jobs,
+        /// so that no job waits for a busy worker while another worker is idle.
         #[schemars(transform = PREFETCH.on())]
         pub prefetch: i32,
     }
@@ -105,7 +105,7 @@ wire::api_types! {
         /// The milliseconds until the next attempt, in place of the group's back-off. 0 means at once.
         #[schemars(transform = RETRY_DELAY.on())]
         pub delay_ms: Option<i32>,
-        /// What went wrong. A dead letter shows the text of its last attempt as `detail`.
+        /// What went wrong. If the event becomes a dead letter, the reason of its last attempt is shown as `detail`.
         #[schemars(transform = DETAIL.on())]
         pub reason: String,
         /// The attempt that failed. If it is set, an event that has moved on to another attempt is left alone.

@@ -58,7 +58,7 @@ pub struct StateRequest {
     /// The name of the group.
     #[schemars(transform = NAME.on())]
     pub group: String,
-    /// Whether the consumer already holds the most events that are allowed, so that it does not wait for new ones.
+    /// Whether the consumer already holds as many events as it may. If so, it does not wait for new events.
     pub full: bool,
 }
 
@@ -67,7 +67,7 @@ pub struct StateRequest {
 pub struct StateResponse {
     /// The sequence number of the topic's next event.
     pub next: u64,
-    /// How often events of the group have become available again.
+    /// A counter that increases whenever events of the group become available again.
     pub freed: u64,
 }
 
@@ -106,7 +106,7 @@ pub struct NextRequest {
     /// The id of the consumer.
     #[schemars(transform = ID.on())]
     pub member: String,
-    /// The sequence numbers of the events that the consumer's client has taken.
+    /// The sequence numbers of the events that the consumer's client has received.
     #[schemars(transform = SEQS.on())]
     pub done: Vec<u64>,
     /// The sequence numbers of the events that are in flight to the client.
@@ -115,7 +115,7 @@ pub struct NextRequest {
     /// How many more events the consumer can accept.
     #[schemars(transform = OFFSET.on())]
     pub want: u32,
-    /// The seconds allowed for an `Ack`. 0 means that an event is finished when it is taken.
+    /// The seconds allowed for an `Ack`. 0 means that an event is finished as soon as the client receives it.
     #[schemars(transform = OFFSET.on())]
     pub ack_wait: u32,
 }
@@ -135,7 +135,7 @@ pub struct NextResponse {
     pub full: bool,
 }
 
-/// Removes a consumer that left or whose lease expired, and releases the events that it had not taken.
+/// Removes a consumer that left or whose lease expired, and releases the events that its client had not received.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LeaveRequest {
@@ -148,7 +148,7 @@ pub struct LeaveRequest {
     /// The id of the consumer.
     #[schemars(transform = ID.on())]
     pub member: String,
-    /// The sequence numbers of the events that the consumer's client has taken.
+    /// The sequence numbers of the events that the consumer's client has received.
     #[schemars(transform = SEQS.on())]
     pub done: Vec<u64>,
 }

@@ -84,7 +84,7 @@ pub const MESSAGE_TOO_LARGE: Reason = Reason::too_large("message_too_large");
 pub const BAD_ID: Reason = Reason::bad_request("bad_event_id");
 /// Both `after` and `offset` are set, but a consumer can start at only one position.
 pub const TWO_STARTS: Reason = Reason::bad_request("two_starts");
-/// Only a group can have its events acknowledged.
+/// The call needs a consumer group. For example, only the events of a group can be acknowledged.
 pub const NO_GROUP: Reason = Reason::bad_request("no_group");
 /// The group already has the most consumers that are allowed.
 pub const GROUP_FULL: Reason = Reason::too_many("group_full");
@@ -205,7 +205,7 @@ pub struct ConsumeRequest {
     pub after: String,
     /// Whether an existing group restarts at `offset` or `after` instead of its stored position.
     pub reset: bool,
-    /// Whether a group's event is finished only by `Ack`, instead of when it is taken.
+    /// Whether an event in a group must be acknowledged with `Ack`. Otherwise it is finished on delivery.
     pub manual_ack: bool,
     /// With `manual_ack`, how many seconds a consumer has to acknowledge an event before it goes to another consumer.
     /// The time starts when the consumer finishes the previous event. The default is 30.

@@ -16,14 +16,14 @@ wire::api_types! {
         /// The name of the group.
         #[schemars(transform = GROUP.on())]
         pub group: String,
-        /// How many attempts an event gets before it becomes a dead letter. A new group has 5.
+        /// How many attempts an event gets before it becomes a dead letter. The default for a new group is 5.
         #[schemars(transform = Bound::range(1, 1000).on())]
         pub max_attempts: Option<i32>,
         /// The milliseconds between an event's first failure and its second attempt. The back-off doubles with each
-        /// further failure. A new group has 1,000.
+        /// further failure. The default for a new group is 1,000.
         #[schemars(transform = RETRY_DELAY.on())]
         pub backoff_ms: Option<i32>,
-        /// The longest back-off in milliseconds. A new group has an hour.
+        /// The longest back-off in milliseconds. The default for a new group is one hour.
         #[schemars(transform = RETRY_DELAY.on())]
         pub max_backoff_ms: Option<i32>,
     }

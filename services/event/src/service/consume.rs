@@ -83,18 +83,18 @@ struct Member {
     prefetch: i32,
     /// The events in flight to the client, in order.
     held: VecDeque<u64>,
-    /// The events that the client has taken and that have not been reported to the group.
+    /// The events that the client has received and that have not been reported to the group.
     done: Vec<u64>,
-    /// How many items the client had taken at the last check.
+    /// How many stream items the client had received at the last check.
     seen: u64,
-    /// Whether the consumer reads [offers](super::offers).
+    /// Whether events may be assigned to the consumer as they are published. These are called [offers](super::offers).
     reads_offers: bool,
     /// The sequence number of the last offer that the consumer has read.
     offered: u64,
 }
 
-/// Streams one consumer's share of a group. The group advances when the client has taken an event, not when it was
-/// sent.
+/// Streams one consumer's share of a group's events. The group advances when the client has received an event, not when
+/// the event is sent.
 async fn consume_in_group<T: Item>(cx: Cx, req: ConsumeRequest, prefetch: i32, mut out: Sink<T>) -> Result<()> {
     let ConsumeRequest { topic, group, offset, after, reset, manual_ack, ack_wait } = req;
     let member = format!("{:032x}", u128::from_le_bytes(cx.node_context().random()));
@@ -141,8 +141,8 @@ impl Member {
                 }
             }
             let change = self.wait_for_change(&state, full);
-            // With manual acknowledgement, reporting that the client took an event is worth a separate commit only if
-            // that frees capacity.
+            // With manual acknowledgement, reporting that the client received an event costs a separate commit. Wake up
+            // to report it only if that makes room for more events.
             let waited = match self.ack_wait > 0 && self.held.len() < GIVEN_MAX {
                 true => out.unless_closed(change).await.map_or(Waited::Closed, Waited::Done),
                 false => out.wait(change).await,
@@ -155,7 +155,8 @@ impl Member {
         }
     }
 
-    /// Sends the events that are offered to the consumer, until it has to call `Next` again.
+    /// Sends the events that are assigned to the consumer as they are published (offers), until the consumer has to
+    /// call `Next` again.
     async fn send_offers<T: Item>(&mut self, state: &StateResponse, out: &mut Sink<T>) -> Result<Result<(), Closed>> {
         let (node, nothing) = (self.cx.node_context().clone(), OfferResponse::default());
         let mut call_at = node.now().plus(LEASE / 3);
@@ -174,12 +175,13 @@ impl Member {
                 return Ok(Err(Closed));
             };
             let Some(OfferResponse { event: Some(event), seq, .. }) = reply.map_err(as_own)? else { break };
-            // Only a consumer that holds nothing gets an offer, so the earlier events need no report.
+            // Only a consumer with no unfinished events gets an offer. Its earlier events therefore no longer have to
+            // be reported as received.
             self.record_taken(out);
             self.done.clear();
             self.held.push_back(seq);
             self.offered = seq;
-            // The next call confirms the offer, so it must come before the event's deadline.
+            // The next call to `Next` confirms that the offer arrived, so make it before the event's deadline.
             call_at = call_at.min(node.now().plus(Duration::from_secs(self.ack_wait.into()) / 2));
             if self.send_event(T::new(event, 1), out).await?.is_err() {
                 return Ok(Err(Closed));
@@ -233,7 +235,7 @@ impl Member {
         out.send_beside(event, lease).await
     }
 
-    /// Records the events that the client has taken since the last check.
+    /// Records the events that the client has received since the last check.
     fn record_taken<T: Item>(&mut self, out: &mut Sink<T>) {
         let taken = out.taken();
         let new = (taken - self.seen) as usize;
@@ -245,7 +247,7 @@ impl Member {
     async fn wait_for_change(&self, state: &StateResponse, full: bool) -> Result<()> {
         let time = LEASE / 3;
         if full && self.ack_wait == 0 {
-            // Capacity is freed only when the client takes an event, so there is no need to watch the topic.
+            // The consumer has no room for more events until its client receives one, so it need not watch the topic.
             self.cx.sleep(time).await;
             return Ok(());
         }

@@ -74,7 +74,7 @@ impl GroupTx<'_, '_> {
 pub fn list(view: &View, req: DeadLettersRequest) -> Result<DeadLettersResponse> {
     let limit = if req.limit <= 0 { 100 } else { req.limit as usize };
     let mut scan = if req.group.is_empty() { view.scan(&DEAD) } else { view.scan(&DEAD).only(&req.group) };
-    // Ignore a cursor from a group that sorts before this one, because it would widen the scan.
+    // Ignore a cursor from a group that sorts before the requested group, because it would widen the scan.
     if let Some(last) = DEAD.parse_cursor(&req.cursor)?.filter(|(group, _)| *group >= req.group) {
         scan = scan.after(&last);
     }

@@ -68,7 +68,8 @@ fn topics(service: Service) -> Service {
         )
 }
 
-/// The stream comes last, because on a real node the replies after it would depend on when it is closed.
+/// Adds the examples of the work queue. The `Consume` stream comes last, because on a real node the replies of later
+/// examples would depend on when the stream is closed.
 fn work_queue(service: Service) -> Service {
     let (topic, group) = (|| "jobs".to_string(), || "workers".to_string());
     let (first, later) =

@@ -31,12 +31,13 @@ const MEMBERS_MAX: u32 = 1000;
 pub static GROUPS: Table<String, Progress> = Table::new("groups").version(2);
 /// The held events, by group and consumer.
 pub static HELD: Table<(String, String), Held> = Table::new("held").version(2);
-/// The free events, by group and sequence number.
+/// The *free* events, by group and sequence number. The group has read these events and can deliver them, but no
+/// consumer holds them.
 pub static FREE: Table<(String, u64), Open> = Table::new("free");
-/// The events that can be acknowledged, by group and id. The value is the consumer, which is empty for a free event,
-/// and the sequence number.
+/// The events that can be acknowledged, by group and id. The value is the id of the consumer that holds the event
+/// (empty if there is none), and the event's sequence number.
 pub static AWAITED: Table<(String, u128), (String, u64)> = Table::new("awaited");
-/// By group and key, the consumer that holds events with that key, and how many it holds.
+/// For each group and ordering key, the consumer that holds events with that key, and how many it holds.
 pub static KEYS: Table<(String, String), (String, u32)> = Table::new("keys");
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,7 +63,7 @@ pub struct Open {
     pub key: String,
     /// The number of failed deliveries.
     pub tries: u32,
-    /// The seconds allowed for an `Ack`. 0 means that the event is finished when it is taken.
+    /// The seconds allowed for an `Ack`. 0 means that the event is finished as soon as the client receives it.
     pub ack_wait: u32,
     /// Whether the consumer's client has received the event.
     pub taken: bool,
@@ -85,7 +86,8 @@ impl Open {
 pub struct Held {
     /// The events, oldest first.
     pub open: Vec<Open>,
-    /// The deadline of the oldest event. The consumer's timer fires then or earlier, and is set again if it was early.
+    /// The acknowledgement deadline of the oldest event. The consumer's timer fires then or earlier, and is set again
+    /// if it fired early.
     pub late: Option<Time>,
 }
 
@@ -96,14 +98,14 @@ pub struct GroupTx<'t, 'a> {
     pub group: String,
     pub progress: Progress,
     pub log: Log,
-    /// The group's queue state. It has the default value, and no stored row, until the group is configured or an
-    /// attempt fails in format 4.
+    /// The group's retry policy, webhook and failure counts. They have their default values, and no stored row, until
+    /// the group is configured or an attempt fails in format 4.
     pub queue: Queue,
     /// The stored value of `progress`.
     stored: Option<Progress>,
     /// The stored value of `queue`.
     stored_queue: Queue,
-    /// The stored and the current events of each consumer that has been loaded.
+    /// The events held by each consumer that has been loaded: first as they are stored, and then as they are now.
     held: BTreeMap<String, (Held, Held)>,
 }
 
@@ -148,8 +150,8 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         Ok(StateResponse { next: self.log.next, freed: self.progress.freed })
     }
 
-    /// Resets the group to continue after the event `before`. All open events are dropped, even those that a consumer
-    /// holds, because each will be read again or is now skipped.
+    /// Resets the group to continue after the event `before`. All unfinished events are dropped, even those that a
+    /// consumer holds, because each will be read again or is now skipped.
     pub fn restart(&mut self, before: u64) {
         if self.progress.free + self.progress.given + self.queue.waiting > 0 {
             self.drop_open();
@@ -159,7 +161,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         self.progress.freed += 1;
     }
 
-    /// Drops all open events. Their timers still fire, but have no effect.
+    /// Drops all events that the group has read but not finished. Their timers still fire, but have no effect.
     pub fn drop_open(&mut self) {
         self.clear(&HELD);
         self.clear(&FREE);
@@ -170,7 +172,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         (self.progress.free, self.progress.given, self.queue.waiting) = (0, 0, 0);
     }
 
-    /// Deletes the group's rows of a table.
+    /// Deletes this group's rows from `table`.
     pub fn clear<K: TableKey + Default, V: Stored>(&mut self, table: &Table<(String, K), V>) {
         // No other name sorts between the group's name and `following`, so the range covers only this group.
         let (group, following) = (self.group.clone(), format!("{}\0", self.group));
@@ -198,7 +200,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         Ok(&mut self.held.get_mut(member).expect("the entry was inserted above").1)
     }
 
-    /// Returns the free events, oldest first.
+    /// Returns the events that are ready for delivery and that no consumer holds, oldest first.
     pub fn unheld(&self, limit: usize) -> Result<Vec<Open>> {
         let found = match limit.min(self.progress.free as usize) {
             0 => vec![],
@@ -207,8 +209,8 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         Ok(found.into_iter().map(|(_, open)| open).collect())
     }
 
-    /// Returns the event `seq` if `member` holds it. An empty `member` searches the free events instead, and [`NOBODY`]
-    /// searches the waiting events.
+    /// Returns the event `seq` if `member` holds it. An empty `member` searches the unassigned events in [`FREE`]
+    /// instead, and [`NOBODY`] searches the events that are waiting for a retry.
     pub fn find(&mut self, member: &str, seq: u64) -> Result<Option<Open>> {
         match member {
             "" if self.progress.free == 0 => Ok(None),
@@ -236,7 +238,8 @@ impl<'t, 'a> GroupTx<'t, 'a> {
     }
 
     /// Removes an event from its consumer, and releases the event's key if the consumer holds no other event with that
-    /// key. An empty `member` removes a free event instead, and [`NOBODY`] removes a waiting event.
+    /// key. An empty `member` removes an unassigned event instead, and [`NOBODY`] removes one that is waiting for a
+    /// retry.
     pub fn release(&mut self, member: &str, open: &Open) -> Result<()> {
         if open.ack_wait > 0 {
             self.tx.delete_at(&AWAITED, &(self.group.clone(), open.id))?;
@@ -279,7 +282,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         match self.tx.get_at(&KEYS, &key)? {
             Some((holder, events)) if events > 1 => self.tx.put_at(&KEYS, &key, &(holder, events - 1)),
             Some(_) => {
-                // Free events may be waiting for this key.
+                // Wake the consumers, because unassigned events may have been blocked by this key.
                 self.progress.freed += u64::from(self.progress.free > 0);
                 self.tx.delete_at(&KEYS, &key)
             }
@@ -287,14 +290,14 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         }
     }
 
-    /// Frees an event for another consumer. Until one receives it, a late `Ack` still counts.
+    /// Makes an event available to other consumers. Until one of them receives it, a late `Ack` still finishes it.
     pub fn free(&mut self, member: &str, open: Open) -> Result<()> {
         self.release(member, &open)?;
         self.progress.freed += 1;
         self.store_free(Open { taken: false, ..open })
     }
 
-    /// Stores an event as free.
+    /// Stores an event as unassigned and ready for delivery.
     pub fn store_free(&mut self, open: Open) -> Result<()> {
         self.await_ack("", &open)?;
         self.progress.free += 1;
@@ -336,7 +339,8 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         let held = self.held(member)?;
         let place = held.open.partition_point(|other| other.seq < open.seq);
         if place == 0 {
-            // The deadline starts anew for the new oldest event, unless it has been extended further.
+            // This event is now the oldest, so the deadline restarts, unless it was already extended beyond the usual
+            // time.
             held.late = held.late.filter(|late| *late > usual_deadline && !held.open.is_empty());
         }
         held.open.insert(place, open);

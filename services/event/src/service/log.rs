@@ -118,8 +118,8 @@ pub fn event_bytes(message: &JsonObject, key: &str) -> u64 {
 }
 
 impl Event {
-    /// Returns the [`moment`] (the time bits) of an id generated when this event was appended. This value never
-    /// decreases along the log, unlike the time in a delayed event's own id.
+    /// Returns the time at which this event was appended, encoded like the time bits of an id (see [`moment`]). This
+    /// value never decreases along the log, unlike the time in a delayed event's own id.
     fn moment(&self) -> u128 {
         let ns = u128::try_from(self.at.0).unwrap_or(0);
         (ns / 1_000_000) << 16 | 7 << 12 | ((ns % 1_000_000) * 4096 / 1_000_000)
@@ -181,7 +181,8 @@ pub fn place(view: &View, req: PlaceRequest) -> Result<PlaceResponse> {
     Ok(PlaceResponse { after: view.get_or_default(&JUMPS)?.position(start(view, req.offset, &req.after)?) })
 }
 
-/// Returns events whose positions are consecutive.
+/// Returns the events after a position. The reply ends where a restore made the positions jump, so that the positions
+/// of its events are consecutive.
 pub fn after(view: &View, req: AfterRequest) -> Result<AfterResponse> {
     let jumps = view.get_or_default(&JUMPS)?;
     let (mut last, mut before) = (0, jumps.seq(req.after));

@@ -15,10 +15,11 @@ use crate::api::*;
 use sdk::prelude::*;
 use std::collections::BTreeSet;
 
-/// The most recipients of a topic, which bounds the work of publishing. Further consumers ask for their events.
+/// The most consumers of a topic that can register for offers, which bounds the work of publishing. Further consumers
+/// fetch their events with `Next`.
 pub const RECIPIENTS_MAX: usize = 16;
 
-/// The topic's recipients. The one whose last offer is the oldest comes first.
+/// The consumers that have registered for offers. The one that has gone longest without an offer comes first.
 pub static RECIPIENTS: Row<Vec<Recipient>> = Row::new("recipients");
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -26,7 +27,7 @@ pub struct Recipient {
     group: String,
     member: String,
     ack_wait: u32,
-    /// The sequence number of the event that was last offered, until the consumer's next call.
+    /// The sequence number of the event that was last offered. It is cleared by the consumer's next call.
     unconfirmed: Option<u64>,
 }
 
@@ -34,7 +35,8 @@ fn position(recipients: &[Recipient], group: &str, member: &str) -> Option<usize
     recipients.iter().position(|recipient| recipient.group == group && recipient.member == member)
 }
 
-/// Makes a consumer a recipient if the topic has room for one, or confirms its last offer if it is one already.
+/// Registers a consumer for offers if the topic has room for it. If it is registered already, this confirms that its
+/// last offer arrived.
 pub fn register(tx: &mut Tx, group: &str, member: &str, ack_wait: u32) -> Result<()> {
     let mut recipients = tx.get_or_default(&RECIPIENTS)?;
     match position(&recipients, group, member) {
@@ -78,7 +80,8 @@ pub fn offer(tx: &mut Tx, newest: &Open) -> Result<()> {
 }
 
 impl GroupTx<'_, '_> {
-    /// Returns the position of the group's first idle recipient, unless the event has to wait or must report a gap.
+    /// Returns the index of the group's first idle consumer in `recipients`. Returns `None` if the event must wait for
+    /// an earlier event or for its key, or if the next delivery must report deleted events.
     fn choose_recipient(&mut self, recipients: &[Recipient], event: &Open) -> Result<Option<usize>> {
         if self.progress.next != event.seq || self.progress.free > 0 || self.progress.gap {
             return Ok(None);

@@ -20,20 +20,22 @@ impl Jumps {
         self.0.iter().rfind(|(first, _)| *first <= seq).map_or(seq, |(first, position)| position + (seq - first))
     }
 
-    /// Returns the sequence number of the last event at or before a position, which may be that of a lost event.
+    /// Returns the sequence number of the last event at or before `position`. The position may belong to an event that
+    /// was lost in a restore.
     pub fn seq(&self, position: u64) -> u64 {
         let (earlier, later) = self.0.split_at(self.0.partition_point(|(_, jumped_to)| *jumped_to <= position));
         let seq = earlier.last().map_or(position, |(first, jumped_to)| first + (position - jumped_to));
         later.first().map_or(seq, |(first, _)| seq.min(first - 1))
     }
 
-    /// Returns the sequence number at which the positions next jump after the event `seq`.
+    /// Returns the sequence number of the first event after `seq` whose position skips ahead because of a restore.
     pub fn next_after(&self, seq: u64) -> u64 {
         self.0.iter().map(|(first, _)| *first).find(|first| *first > seq).unwrap_or(u64::MAX)
     }
 }
 
-/// Makes sure that the event `next`, which is about to be appended, does not get the position of a lost one.
+/// Makes sure that the event `next`, which is about to be appended, does not get the position of an event that was lost
+/// in a restore.
 pub fn skip_lost(tx: &mut Tx, next: u64) -> Result<()> {
     let history = u64::try_from(tx.history()?).unwrap_or(0);
     if history <= next || !tx.is_active(Format::V5) {

@@ -9,7 +9,7 @@ use super::webhook::Webhook;
 use crate::api::*;
 use sdk::prelude::*;
 
-/// The state that format 4 adds to each row of [`GROUPS`].
+/// Each group's retry policy, webhook and failure counts. Format 4 added this table beside [`GROUPS`].
 pub static QUEUES: Table<String, Queue> = Table::new("queues");
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -45,7 +45,7 @@ pub fn configure(tx: &mut Tx, req: ConfigureGroupRequest) -> Result<ConfigureGro
     let backoff_ms = req.backoff_ms.map_or(old.backoff_ms, i32::unsigned_abs);
     let max_backoff_ms = req.max_backoff_ms.map_or(old.max_backoff_ms, i32::unsigned_abs);
     if backoff_ms > max_backoff_ms {
-        return Err(BAD_DELAY.because(format!("backoff_ms: {backoff_ms} is over max_backoff_ms, {max_backoff_ms}")));
+        return Err(BAD_DELAY.because(format!("backoff_ms: {backoff_ms} exceeds max_backoff_ms ({max_backoff_ms})")));
     }
     let max_attempts = req.max_attempts.map_or(old.max_attempts, i32::unsigned_abs);
     work.queue.policy = Some(Policy { max_attempts, backoff_ms, max_backoff_ms });

@@ -15,7 +15,7 @@ use sdk::Format;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// The placeholder that is used as the consumer id of a waiting event.
+/// The placeholder that is used as the consumer id of an event that is waiting for a retry.
 pub const NOBODY: &str = "~waiting";
 
 const DAY_SECS: u64 = 86_400;
@@ -24,7 +24,7 @@ const COPY_NEEDED: Duration = Duration::from_secs(dead::KEPT_FOR.as_secs() + 7 *
 /// A copy lasts a little longer than needed, so that further failures rarely have to write it again.
 const COPY_KEPT: Duration = Duration::from_secs(COPY_NEEDED.as_secs() + DAY_SECS);
 
-/// The waiting events, by group and sequence number.
+/// The events that are waiting for a retry, by group and sequence number.
 pub static WAITING: Table<(String, u64), Waiting> = Table::new("waiting");
 /// The copies of events that have failed, by group and sequence number.
 pub static COPIES: Table<(String, u64), Event> = Table::new("copies").large().expiring();
@@ -80,8 +80,8 @@ impl GroupTx<'_, '_> {
     /// Counts a failed attempt of an event that `member` holds, and schedules the next one or gives up.
     pub fn failed(&mut self, member: &str, mut open: Open, failure: Failure) -> Result<()> {
         open.tries += 1;
-        // A new leader may not know yet that format 4 is active. Only format 4 writes queue state, so a group with such
-        // state proves that it is.
+        // A new leader may not know yet that format 4 is active. Only format 4 writes `queue`, so a value other than
+        // the default proves that the format is active.
         if !self.tx.is_active(Format::V4) && self.queue == Queue::default() {
             return self.failed_in_format_3(member, open);
         }
@@ -129,8 +129,8 @@ impl GroupTx<'_, '_> {
         self.tx.cancel_timer(&retry_timer(&self.group, seq))
     }
 
-    /// Sets a timer that copies the event immediately. The copy is made in a separate command, because one command
-    /// could not hold the copies of all events that a `Nack` may name.
+    /// Sets a timer, due immediately, that stores a copy of the event. The copy is made in a separate command, because
+    /// one command could not write the copies of all events that a `Nack` may name.
     fn keep_copy(&mut self, seq: u64) -> Result<()> {
         let (topic, group, now) = (self.topic.clone(), self.group.clone(), self.tx.now());
         if self.tx.due_at(&COPIES, &(group.clone(), seq))?.is_some_and(|until| until >= now.plus(COPY_NEEDED)) {

@@ -11,8 +11,8 @@ use crate::api::*;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// The most free events that may wait for their key or for a consumer. Beyond this limit, the group reads no new
-/// events.
+/// The most events that a group may have read but not assigned, because they wait for their key or for a consumer.
+/// Beyond this limit, the group reads no new events.
 const FREE_MAX: usize = 1000;
 
 pub fn state(view: &View, req: StateRequest) -> Result<StateResponse> {
@@ -30,7 +30,7 @@ pub fn holding(view: &View, req: HoldingRequest) -> Result<HoldingResponse> {
 pub fn join(tx: &mut Tx, req: JoinRequest) -> Result<StateResponse> {
     let mut work = GroupTx::on_any(tx, &req.topic, &req.group)?;
     if work.queue.webhook.is_some() {
-        return Err(GROUP_HAS_WEBHOOK.because("this group delivers to a webhook: use another group, or delete it"));
+        return Err(GROUP_HAS_WEBHOOK.because("this group has a webhook: delete the webhook or use another group"));
     }
     work.start_at(req.offset, &req.after, req.reset)?;
     work.renew(&req.member)?;
@@ -41,7 +41,7 @@ pub fn next(tx: &mut Tx, req: NextRequest) -> Result<NextResponse> {
     Ok(next_v2(tx, NextV2Request::default().topic(req.topic.clone()).next(req))?.next)
 }
 
-/// Finishes the events that the consumer reports as taken, frees those that never reached it, and gives it more.
+/// Records the events that the consumer reports as received, releases those that never reached it, and assigns it more.
 pub fn next_v2(tx: &mut Tx, req: NextV2Request) -> Result<NextV2Response> {
     let NextRequest { topic, group, member, done, held, want, ack_wait } = req.next;
     match (req.reads_offers, want) {
@@ -70,8 +70,8 @@ pub fn next_v2(tx: &mut Tx, req: NextV2Request) -> Result<NextV2Response> {
     let (more, full) = (given.is_full() && given.events.len() < want, waiting + given.events.len() >= capacity);
     let state = work.end()?;
     if full && req.prefetch > 0 {
-        // The consumer now waits until it holds fewer events. Stop its offers, because it would not notice the free
-        // capacity if an offer used it up at once.
+        // The consumer now waits for its number of unfinished events to drop. Stop assigning it events as they are
+        // published, or the number could drop and rise again before the consumer notices.
         offers::unregister(tx, &group, &member)?;
     }
     let next = NextResponse { events: given.events, seqs: given.seqs, state, more, full };
@@ -124,7 +124,8 @@ impl GroupTx<'_, '_> {
         Ok(given)
     }
 
-    /// Finishes events that were freed when a consumer's lease expired, but that the consumer now reports as taken.
+    /// Finishes events that were released when a consumer's lease expired, but that the consumer now reports as
+    /// received.
     fn done_late(&mut self, done: &[u64]) -> Result<()> {
         for seq in done {
             if let Some(open) = self.find("", *seq)?.filter(|open| open.ack_wait == 0) {
@@ -134,13 +135,14 @@ impl GroupTx<'_, '_> {
         Ok(())
     }
 
-    /// Marks an event as taken. It still needs an acknowledgement.
+    /// Marks an event as received by the client. It still needs an acknowledgement.
     fn taken(&mut self, member: &str, seq: u64) -> Result<()> {
         self.held(member)?.open.iter_mut().for_each(|open| open.taken |= open.seq == seq);
         Ok(())
     }
 
-    /// Delivers free events, oldest first, and returns how many were examined.
+    /// Delivers events that the group has already read but that no consumer holds, oldest first. Returns how many were
+    /// examined.
     fn deliver_free(&mut self, member: &str, ack_wait: u32, given: &mut Delivery) -> Result<usize> {
         let free = if given.is_full() { vec![] } else { self.unheld(FREE_MAX)? };
         let count = free.len();
@@ -174,7 +176,8 @@ impl GroupTx<'_, '_> {
             let seq = self.progress.next;
             self.progress.next += 1;
             let Some(event) = self.tx.get_at(&EVENTS, &seq)? else { continue };
-            // After a reset, the group reads its dead letters again.
+            // After a reset, the group may read an event that is already a dead letter. Remove that dead letter,
+            // because the event is delivered again.
             self.take_dead_letter(seq)?;
             let open = Open::new(seq, &event);
             if self.is_key_blocked(member, &open.key, ack_wait)? {
@@ -213,7 +216,8 @@ pub fn leave(tx: &mut Tx, req: LeaveRequest) -> Result<LeaveResponse> {
     Ok(LeaveResponse {})
 }
 
-/// Calls `act` with the holder of each event that can be acknowledged, and returns how often it returned `true`.
+/// Calls `act` with each of the events `ids` that still awaits an acknowledgement, and with the consumer that holds it.
+/// Returns how often `act` returned `true`.
 fn settle(
     tx: &mut Tx,
     topic: &str,
@@ -289,7 +293,8 @@ pub fn late(tx: &mut Tx, req: LateRequest) -> Result<LeaveResponse> {
     let held = work.held(&req.member)?;
     let mut all = if held.late.is_some_and(|late| late <= now) { held.open.clone() } else { vec![] };
     let failures = match all.first() {
-        // An unconfirmed offer may never have reached the consumer, so it does not count as a failed attempt.
+        // An event that was assigned as it was published (an offer) may never have reached the consumer. Unless the
+        // consumer has confirmed it, the timeout does not count as a failed attempt.
         Some(oldest) => usize::from(offers::unregister(work.tx, &req.group, &req.member)? != Some(oldest.seq)),
         None => 0,
     };
@@ -306,7 +311,8 @@ pub fn late(tx: &mut Tx, req: LateRequest) -> Result<LeaveResponse> {
     Ok(LeaveResponse {})
 }
 
-/// Deletes the groups that have no consumers, open events, dead letters or settings. Returns whether none remains.
+/// Deletes the groups that have no consumers, unfinished events, dead letters or settings. Returns `true` if no group
+/// remains.
 pub fn drop_idle(tx: &mut Tx) -> Result<bool> {
     let mut others = false;
     for (name, progress) in tx.scan(&GROUPS).take(usize::MAX)? {

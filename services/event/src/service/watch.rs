@@ -26,7 +26,8 @@ mod function {
     const _: fn() -> Vec<wire::Endpoint> = endpoints;
 }
 
-/// A copy of the `workflow` service's `Wake` request, which cannot be imported for the same reason.
+/// A copy of the `workflow` service's `Wake` request, which cannot be imported because that service depends on this
+/// one.
 mod workflow {
     wire::endpoints! { workflow:
         internal Command Wake(WakeRequest) -> super::LeaveResponse, key name;

@@ -8,7 +8,7 @@ pub struct File(pub String);
 
 /// A folder. It contains every path with `first ≤ path < end`.
 pub struct Folder {
-    /// The path as a file name, unless it was given with a trailing slash.
+    /// The same path read as the path of a file. It is `None` if the path was given with a trailing slash.
     pub name: Option<String>,
     pub first: String,
     pub end: String,

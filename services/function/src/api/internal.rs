@@ -201,7 +201,7 @@ api_types! {
         /// The position after the events that were handled.
         #[schemars(transform = NUMBER.on())]
         pub to: u64,
-        /// Whether the function could not be started for the next event.
+        /// Whether the delivery stopped because the function could not be started for the next event.
         pub is_blocked: bool,
         /// The message of the next event, if the function failed on it.
         #[schemars(transform = MESSAGE.on())]

@@ -191,8 +191,8 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
-        /// Whether the public URL responds as soon as the response is ready, while `waitUntil` goes on. `Call` and the
-        /// triggers always wait.
+        /// Whether the public URL responds as soon as the response is ready, while the work passed to `waitUntil`
+        /// continues. `Call` and the triggers always wait for that work.
         pub respond_early: bool,
     }
 
@@ -357,7 +357,7 @@ api_types! {
         pub runtimes: Vec<String>,
     }
 
-    /// Holds a name for a year, so that no other account gets it as its id.
+    /// Reserves a name for a year, so that no other account can use it as the id in a function's URL.
     ///
     /// Repeat the call to extend the time.
     pub struct ReserveRequest {

@@ -1,4 +1,4 @@
-//! The endpoints of public ids.
+//! The endpoints that manage public ids. A public id names a function in its URL, and is unique across accounts.
 
 use crate::api::*;
 use sdk::prelude::*;
@@ -8,7 +8,8 @@ use service_support_guest::deployments::ID;
 use service_support_guest::directory::{self, Claimed, check_name, normal};
 use service_support_guest::http::Owned;
 
-/// The server answers this path itself, because a function takes any method and sets its own headers.
+/// The route of public URLs. The HTTP server has its own handler for it, because a function takes any method and sets
+/// its own headers.
 const PUBLIC: Route = Route::shared("fn");
 
 pub fn url(rows: &impl Read, id: &str) -> String {

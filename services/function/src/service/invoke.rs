@@ -129,7 +129,8 @@ pub async fn check(cx: &Cx, context: &Context, loaded: &Loaded) -> Result<()> {
 
 async fn read_code(cx: &Cx, loaded: &Loaded) -> Result<Vec<u8>> {
     let (name, digest) = (&loaded.function.name, &loaded.code.digest);
-    // Only some attempts read the code, so these queries must not count towards the request ids of later commands.
+    // Only some attempts read the code. Number these queries separately, so that later commands get the same request
+    // ids in every attempt.
     let cx = cx.under(&format!(" code {name} {digest}"));
     loaded.code.read(&cx, |at| ReadCodeRequest { name: name.clone(), digest: digest.clone(), at }).await
 }

@@ -39,7 +39,7 @@ fn choose(mut files: Files, entrypoint: &str, language: Language) -> Result<Vec<
     };
     path.and_then(|path| files.remove(&path)).filter(|code| !code.is_empty()).ok_or_else(|| {
         BAD_SOURCE.because(format!(
-            "repo: the folder needs {}, or a function.toml whose module names a file",
+            "repo: the folder must contain one of {}, or a function.toml whose `module` names the file to run",
             named.join(", ")
         ))
     })

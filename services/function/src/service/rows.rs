@@ -29,7 +29,7 @@ pub struct Record {
 pub struct StoredVersion {
     /// The code, which remains stored in [`UPLOADS`]. Versions that differ only in their settings share it.
     pub code: Blob,
-    /// The sealed settings, whose environment may hold secrets.
+    /// The settings. They are encrypted, because the environment variables may hold secrets.
     pub settings: Bytes,
     pub origin: Origin,
     pub created: Time,

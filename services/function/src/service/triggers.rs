@@ -23,10 +23,10 @@ use wire::Outcome;
 
 /// The name of the schedule's timer and job.
 const SCHEDULE: &str = "schedule";
-/// The name of the topic's timer and job.
+/// The name of the timer and the job that deliver the topic's events.
 const EVENTS: &str = "events";
-/// The name of the timer that periodically renews the function's watch on its topic. The topic can lose its list of
-/// watchers in an import, or when its Raft group is lost.
+/// The name of the timer that periodically registers the function again as a watcher of its topic. The topic can lose
+/// its list of watchers in an import, or when the data of its Raft group is lost.
 const REWATCH: &str = "rewatch";
 const REWATCH_AFTER: Duration = Duration::from_secs(3600);
 /// The most events that one job delivers.
@@ -106,7 +106,8 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
 
 pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeRequest) -> Result<()> {
     let batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
-    // The events of a batch have consecutive positions, but older ones may have expired.
+    // The events of a batch have consecutive positions, so count back from the last one. The batch may not start right
+    // at `after`, because older events may have expired.
     let start = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
     let mut progress = AdvanceRequest { name, topic, from: after, to: start, ..AdvanceRequest::default() };
     if !batch.events.is_empty() {

@@ -44,8 +44,8 @@ pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<Done> {
     let (name, number) = (req.name, record.add_version(tx, &version, req.request_id, &note)?);
     tx.send(BindRequest { id: req.id, name: name.clone(), account: req.account, is_used: true })?.or_parked();
     if record.shown.version == 0 {
-        // Show the triggers now. If this first version fails to compile, the next `Update` starts from the values in
-        // `shown`.
+        // Copy the triggers into the function's description now. If this first version fails to compile, the next
+        // `Update` starts from the values in that description.
         let Triggers { schedule, topic, private, .. } = req.triggers.clone();
         (record.shown.schedule, record.shown.topic, record.shown.private) = (schedule, topic, private);
     }
@@ -93,7 +93,7 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
 }
 
 pub fn append(tx: &mut Tx, req: AppendRequest) -> Result<Done> {
-    // Only the router retries this call, so its stored reply can expire sooner than the reply to a client's call.
+    // Only the node's router retries this call, never a client, so its stored reply can expire sooner than usual.
     tx.keep_reply_until(tx.now().plus(std::time::Duration::from_secs(600)));
     Record::append_log(tx, req.lines).map(|()| Done {})
 }

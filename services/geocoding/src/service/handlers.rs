@@ -22,8 +22,8 @@ pub async fn lookup(cx: Cx, request: LookupRequest) -> Result<LookupResponse> {
     let known = built_in(&request);
     let response =
         respond(nominatim::find(&cx, &text).await, || known.as_ref().map(|known| (known.place, known.kind)))?;
-    // Drop an approximate built-in match if Nominatim answered. Unlike the built-in data, Nominatim can use the street
-    // and postcode to tell apart places with the same name.
+    // If Nominatim answered, list no alternatives from an approximate built-in match. Unlike the built-in data,
+    // Nominatim can use the street and postcode to tell apart places with the same name.
     let known = known.filter(|known| !known.is_approximate || response.source == BUILT_IN);
     let chosen = LatLng(response.location.latitude, response.location.longitude);
     Ok(response.alternatives(known.map(|known| alternatives(&known, chosen)).unwrap_or_default()))
@@ -39,7 +39,7 @@ pub async fn reverse(cx: Cx, request: ReverseRequest) -> Result<LookupResponse> 
 /// Looks the request up in the built-in data, which has no streets.
 fn built_in(request: &LookupRequest) -> Option<Match> {
     let text = if request.city.trim().is_empty() { &request.address } else { &request.city };
-    // In this field `CA` means Canada, and never California.
+    // In the `country` field, `CA` means Canada and never California.
     let country =
         places::resolve(&request.country).filter(|found| found.kind == Kind::Country).map(|found| found.place);
     let country_name = country.map_or(request.country.as_str(), |country| country.name);
@@ -61,7 +61,7 @@ fn respond(
     built_in: impl FnOnce() -> Option<(Place<'static>, Kind)>,
 ) -> Result<LookupResponse> {
     let no_results = || with_id("NO_RESULTS", NO_RESULTS.because("Unable to geocode address, no results found"));
-    let no_city = || OUTBOUND_OFF.refuse("no built-in city matches, and --outbound off forbids asking geocoding.api");
+    let no_city = || OUTBOUND_OFF.refuse("no built-in city matches, and --outbound off prevents calls to Nominatim");
     match reply {
         Ok(reply) => {
             let response = from_feature(&reply.value.ok_or_else(no_results)?);

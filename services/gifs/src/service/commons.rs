@@ -41,7 +41,8 @@ struct Info {
 
 pub fn request(cx: &Cx, req: &SearchRequest) -> Result<ProviderRequest> {
     let terms = required(&wiki::terms(&req.query), MISSING_QUERY, "the query must have at least one word")?;
-    // A wiki without the CirrusSearch extension would treat the filter as a search word, and find nothing.
+    // Only Wikimedia sites get the `filemime:` filter. A wiki without the CirrusSearch extension would treat it as a
+    // search word, and find nothing.
     let has_filter = host(&cx.settings().require(&API)?).is_some_and(|host| host.ends_with(".wikimedia.org"));
     let terms = if has_filter { terms + " filemime:image/gif" } else { terms };
     Ok(wiki::search(&COMMONS, &terms, req.limit)

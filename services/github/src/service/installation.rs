@@ -98,7 +98,7 @@ fn jwt(cx: &Cx) -> Result<String> {
     let parts = [json!({ "alg": "RS256", "typ": "JWT" }), json!({ "iat": now - 60, "exp": now + 540, "iss": id })];
     let signed = parts.map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
     let mut signature = vec![0; key.public().modulus_len()];
-    // This padding uses no random numbers, so the result is deterministic.
+    // ring requires a random generator, but PKCS #1 v1.5 padding does not use it, so the signature is deterministic.
     let random = ring::rand::SystemRandom::new();
     key.sign(&RSA_PKCS1_SHA256, &random, signed.as_bytes(), &mut signature).map_err(|_| PEM.missing())?;
     Ok(format!("{signed}.{}", BASE64_URL_SAFE_NO_PAD.encode(signature)))

@@ -13,7 +13,7 @@ const LABEL: &str = "link";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct StoredLink {
     shown: Installation,
-    /// The sealed [`Link`].
+    /// The encrypted [`Link`].
     sealed: Bytes,
 }
 

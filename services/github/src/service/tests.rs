@@ -49,7 +49,7 @@ fn a_collaborator_reaches_only_the_repositories_that_they_could_read() {
 }
 
 #[test]
-fn a_token_is_sealed_stays_in_its_account_and_is_not_repeated_in_errors() {
+fn a_token_is_stored_encrypted_is_private_to_its_account_and_never_appears_in_errors() {
     let sandbox = sandbox();
     sandbox.call(AuthorizeRequest::default().token(" very-secret\r\n".into())).unwrap();
     let stored = sandbox.view("links", |view| sdk::Read::get_at(view, &links::LINKS, &TOKEN_LINK.to_string()));

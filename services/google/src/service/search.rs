@@ -37,7 +37,8 @@ const STALE: Duration = Duration::from_secs(23 * 3600);
 type Decoder = fn(&Fetched) -> Result<Vec<SearchResult>>;
 
 pub async fn search(cx: Cx, req: SearchRequest) -> Result<SearchResponse> {
-    // SearXNG takes a word that starts with one of these as a command to choose an engine, a timeout or a redirect.
+    // Remove a leading `!`, `?`, `:` or `<` from each word. SearXNG takes such a word as a command to choose an engine,
+    // a timeout or a redirect.
     let words: Vec<&str> =
         req.query.split_whitespace().map(|word| word.trim_start_matches(['!', '?', ':', '<'])).collect();
     let query = required(&words.join(" "), MISSING_QUERY, "missing query")?;
@@ -97,9 +98,9 @@ fn decode_searxng(response: &Fetched) -> Result<Vec<SearchResult>> {
     }
     let hits: Hits = from_json(SEARXNG.name(), &response.body)?;
     if hits.results.is_empty() && !hits.unresponsive_engines.is_empty() {
-        return Err(PROVIDER_DOWN.refuse("searxng has no results, and some of its search engines did not answer it"));
+        return Err(PROVIDER_DOWN.refuse("searxng found no results, and some of its search engines did not respond"));
     }
-    // SearXNG has removed the markup already, so a `<` in its text is a character of the page.
+    // SearXNG has removed the markup already, so a `<` in its text is literal and does not start a tag.
     Ok(results(hits, collapse))
 }
 

@@ -52,7 +52,7 @@ pub struct RecurringHoliday {
 
 #[derive(Deserialize)]
 pub struct Week {
-    /// The weekdays that are off, with the date from which each rule applies.
+    /// The days of the week that form the weekend, with the date from which each such rule applies.
     weekends: Vec<(Day, Vec<u8>)>,
     /// The weekend days that are working days, to make up for an extra day off next to a holiday. They are sorted.
     worked: Vec<Day>,

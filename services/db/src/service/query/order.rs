@@ -10,7 +10,7 @@ use crate::service::record::keys::{self, KEYS_MAX, Key};
 use sdk::Result;
 use service_support_query::sort_key::{Direction, SortKey};
 
-/// Converts the `order_by` and `order` of a request to the form that its steps use.
+/// Converts the `order_by` and `order` of a request to the canonical form, in which the last key ascends.
 pub fn requested(order_by: &str, order: &str) -> Result<(String, String)> {
     let mut is_descending = Direction::named(order)? == Direction::Descending;
     let mut list = vec![];

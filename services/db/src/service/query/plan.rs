@@ -1,10 +1,10 @@
-//! The query planner: it lists the ways in which a part can find the matches of a query.
+//! The query planner: it lists the ways in which one part of a table can find the matches of a query.
 //!
 //! A plan may include rows that do not match, because every row is tested, but it must never leave out a match. There
 //! are no statistics. To choose among several plans, the planner counts each plan's index entries up to a limit.
 //!
-//! A step names its plan by an id, and another node may take the next step. Plans that earlier releases do not know are
-//! therefore chosen only once format 5 is active.
+//! A query runs in steps, and passes the id of its plan from each step to the next, which may run on another node.
+//! Plans that earlier releases do not know are therefore chosen only once format 5 is active.
 
 use super::ranges::{Ranges, Reach, Run};
 use super::{Comparison, Query, Test, values};
@@ -22,12 +22,12 @@ use std::collections::BTreeSet;
 /// To choose among several indexes, the planner counts at least this many entries of each.
 pub const PROBE_ROWS: usize = 256;
 
-/// The id of a plan that reads an index's extra records is the id of the index's own plan, combined with the [`Extra`]
-/// shifted left by this many bits.
+/// The bit position of the [`Extra`] in a plan's id. It is set in the plan for the records that cannot be found by
+/// their value in an index. The lower bits hold the id of the index's main plan.
 const EXTRA_SHIFT: u32 = 48;
 
-/// The plans of one index differ in a number that is shifted left by this many bits: the rank of a search word, or one
-/// of the kinds below.
+/// The bit position of the number that distinguishes the ids of one index's plans. That number is the rank of a search
+/// word, or one of the kinds below.
 const KIND_SHIFT: u32 = 40;
 const MERGE: i64 = 1 << KIND_SHIFT;
 const UNION: i64 = 2 << KIND_SHIFT;
@@ -35,7 +35,7 @@ const MERGED_UNION: i64 = 3 << KIND_SHIFT;
 
 /// The planner compares the postings of this many of a search's words.
 const TERMS_MAX: usize = 8;
-/// The most spans of a plan that combines the alternatives of an `or`.
+/// The most key ranges that a plan may read when it combines the alternatives of an `or`.
 const UNION_SPANS_MAX: usize = 8192;
 
 /// The query, sort order and search that a plan must serve.
@@ -57,28 +57,31 @@ pub struct Plan {
     pub sequence: Sequence,
     /// The key of the only entry that the spans can hold, if it is known. Reading it costs much less than a scan.
     pub only_entry: Option<SortKey>,
-    /// The records that a second plan must read. It is set only in the first step of a query.
+    /// The records that the index cannot find by value, and that a second plan must therefore read. It is set only in
+    /// the first step of a query.
     pub extra: Extra,
-    /// The search index and the word, if the spans are of a word's postings.
+    /// The search index and the word, if the plan reads the postings of a search word.
     pub term: Option<(FieldIndex, Term)>,
-    /// The indexes of the spans, if a record can have several entries in them.
+    /// The indexes that the plan reads, if it can find several entries for one record. They are used to skip
+    /// duplicates.
     pub repeats: Vec<FieldIndex>,
-    /// Whether every entry is a match, so that counting needs no records.
+    /// Whether every index entry in the spans is a match, so that a count does not have to read the records.
     pub is_exact: bool,
-    /// The conditions that narrow the spans. The planner uses them to drop a plan if another is narrowed by all of them
-    /// too.
+    /// The conditions that narrow the spans. The planner can drop this plan if another plan uses all of these
+    /// conditions too.
     limited: BTreeSet<String>,
     reach: Reach,
 }
 
 /// How the spans of a plan are read.
 pub enum Sequence {
-    /// One after the other. They are sorted and do not overlap.
+    /// The spans are read one after the other. They are sorted by key and do not overlap.
     Unordered,
-    /// One after the other, in the requested order. Each row's key is this prefix followed by the record's position in
-    /// that order.
+    /// The spans are read one after the other, which yields the requested order. Each row's key is this prefix followed
+    /// by the record's position in that order.
     Ordered(SortKey),
-    /// Merged into the requested order. Each row's key is its span's own prefix followed by the record's position.
+    /// The spans are merged into the requested order. Each row's key is its span's own prefix followed by the record's
+    /// position.
     Merged(Vec<SortKey>),
 }
 
@@ -136,7 +139,7 @@ pub fn resumed(rows: &impl Read, part: &Part, goal: &Goal, id: i64) -> Result<Pl
             index.map(|index| for_extra(index, id, extra, goal))
         }
     };
-    plan.ok_or_else(|| INDEX_DROPPED.because("the query's index was dropped while it ran: try again"))
+    plan.ok_or_else(|| INDEX_DROPPED.because("an index was dropped while the query was using it: try again"))
 }
 
 /// Among the plans that read only part of an index, returns the position of the one with the fewest entries, if it has
@@ -162,7 +165,7 @@ pub fn cheapest(rows: &impl Read, mut plans: Vec<Plan>) -> Result<Plan> {
     Ok(plans.swap_remove(best.unwrap_or(0)))
 }
 
-/// Combines the id of an index's plan with the extra records to read.
+/// Returns the id of the plan that reads the [`Extra`] records of an index. `id` is the id of that index's main plan.
 pub fn join_id(id: i64, extra: Extra) -> i64 {
     id + ((extra as i64) << EXTRA_SHIFT)
 }
@@ -196,7 +199,8 @@ fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<P
         }
         let runs = goal.order.filter(|_| !first.is_ordered()).and_then(|order| ranges.runs(order));
         let second = runs.map(|runs| Plan::merged(first.id + MERGE, first.index.clone(), runs, first.reach));
-        // A single-field index also stores its extra records under "missing", so reading the whole index finds them.
+        // A single-field index also stores the `Extra` records under the value "missing", so a plan that reads the
+        // whole index already finds them.
         let lacks_extra = is_first_step && (first.is_narrow() || keys::is_compound(&ranges.layout));
         let extra = if lacks_extra { arrays::extra(rows, index)? } else { Extra::Nothing };
         plans.extend([first].into_iter().chain(second).map(|plan| Plan { extra, limited: ranges.limited(), ..plan }));
@@ -221,7 +225,8 @@ fn by_creation(goal: &Goal, prefix: SortKey) -> Sequence {
 /// The plan that reads the ranges of one index one after the other.
 fn sequential(ranges: &Ranges, goal: &Goal) -> Plan {
     let index = ranges.index;
-    // The number of a lookup's values can change between two steps, which must not change what a plan's id means.
+    // A rule's lookup can return a different number of values in the query's next step, and the plan's id must still
+    // mean the same plan. A query with a lookup therefore never counts as having a single value.
     let has_lookup = |part: &Query| matches!(part, Expr::Is(Comparison { test: Test::Among(_), .. }));
     let is_one_value = ranges.points() == Some(1) && goal.search.is_none() && !goal.query.contains(&has_lookup);
     let run = ranges.runs(&[]).filter(|_| is_one_value && goal.order.is_none_or(<[Key]>::is_empty));
@@ -313,7 +318,7 @@ fn union<'a>(at: usize, ranges: &[Ranges<'a>], order: Option<&[Key]>) -> Option<
     (plan.spans.len() <= UNION_SPANS_MAX).then_some((Plan { limited, ..plan }, used))
 }
 
-/// The plan that reads the `extra` records of an index, of which the index's own plan reads none.
+/// Returns the plan that reads the [`Extra`] records of an index, which the index's main plan cannot find by value.
 fn for_extra(index: &FieldIndex, id: i64, extra: Extra, goal: &Goal) -> Plan {
     let (prefix, sequence) = match extra {
         Extra::Missing => (index.by_value().then(&SortKey::of(None)), Sequence::Unordered),

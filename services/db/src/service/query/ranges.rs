@@ -7,7 +7,8 @@ use crate::service::record::keys::Key;
 use service_support_query::sort_key::{Direction, SortKey, Span};
 use std::collections::BTreeSet;
 
-/// The values of a further key are not used if they would make more ranges than this.
+/// The limit on the number of index ranges. The next key of a compound index is not used to narrow the ranges if its
+/// values would multiply them beyond this limit.
 const RANGES_MAX: usize = 4096;
 
 /// A rough measure of how much a plan reads: single values, ranges or all rows.
@@ -29,7 +30,7 @@ pub struct Ranges<'a> {
     pub layout: Vec<Key>,
     /// Every combination of values for the leading keys, which the query restricts to lists of exact values.
     starts: Vec<Vec<SortKey>>,
-    /// The number of those keys.
+    /// The number of leading keys that the query restricts to exact values.
     fixed: usize,
     /// The ranges of the next key, if the query limits it.
     next: Option<Vec<Span>>,
@@ -72,7 +73,7 @@ impl<'a> Ranges<'a> {
         }
     }
 
-    /// The keys whose values the ranges limit.
+    /// Returns the index's keys that the query restricts and that therefore narrow the ranges.
     pub fn limited(&self) -> BTreeSet<String> {
         let keys = self.layout.iter().take(self.fixed + usize::from(self.next.is_some()));
         keys.map(|key| Key { is_descending: false, ..key.clone() }.text()).collect()
@@ -83,7 +84,7 @@ impl<'a> Ranges<'a> {
         (self.fixed == self.layout.len()).then_some(self.starts.len())
     }
 
-    /// The value of an index of one key, if the query allows just one.
+    /// Returns the value to look up, if the index has a single key and the query allows only one value for it.
     pub fn only_value(&self) -> Option<&SortKey> {
         match (&self.starts[..], self.layout.len()) {
             ([start], 1) => start.first(),
@@ -119,7 +120,7 @@ impl<'a> Ranges<'a> {
         (self.points().is_some() && !self.index.unique).then(|| self.starts.iter().map(run).collect())
     }
 
-    /// Returns the ranges with the values of their first `before` keys as the prefix.
+    /// Returns one run for each range. A run's prefix holds the values of the index's first `before` keys.
     fn by_value(&self, before: usize) -> Vec<Run> {
         let mut runs = vec![];
         for start in &self.starts {

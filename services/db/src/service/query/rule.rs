@@ -18,7 +18,7 @@ use service_support_query::syntax::{self, Expr, Mixing, Params, Parsed, is_scala
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The value of `$user.email` while a rule is parsed. It shows which comparisons must ignore case.
+/// The placeholder for `$user.email` while a rule is parsed. It marks the comparisons that must ignore case.
 const ADDRESS: &str = "\0address";
 /// The parser's parameters hold the user's email address and the names of the lookups under these keys. The leading
 /// space keeps a rule from referring to them.
@@ -94,7 +94,7 @@ fn lookup(input: &mut &str, params: &Params) -> Parsed<Option<String>> {
     Ok(None)
 }
 
-/// Makes every comparison strict, and compares with the user's `address` in lower case.
+/// Turns off type conversion in every comparison. Comparisons with the user's email `address` are made in lower case.
 fn strict(query: Query, address: &Value) -> Query {
     let mut convert = |Comparison { mut field, mut test, .. }: Comparison| {
         let values = match &mut test {
@@ -160,11 +160,13 @@ pub fn bind(query: Query, values: &mut dyn FnMut(&str) -> Result<Keys>) -> Resul
     Ok(query::simplify(replaced(query, &mut convert)))
 }
 
-/// Returns whether a record matches a rule that is not bound. `probe` says whether a lookup has a value.
+/// Returns whether a record matches a rule, without loading all values of the rule's lookups. `probe` says whether a
+/// lookup contains a given value.
 pub fn allows(query: &Query, document: &Document, probe: &mut dyn FnMut(&str, &Value) -> Result<bool>) -> Result<bool> {
     let mut tested = BTreeMap::new();
     collect(query, document.object(), &mut tested);
-    // Binding only the values that the record asks about gives the same result as binding all of them.
+    // Give each lookup only the values that the rule tests for this record. The result is the same as with all of the
+    // lookup's values.
     let mut found = |name: &str| {
         let mut values = tested.remove(name).unwrap_or_default();
         values.insert(SortKey::of(Some(&Value::Null)), Value::Null);

@@ -1,5 +1,5 @@
-//! One step of a query in one part. A step reads a bounded number of rows from one snapshot, so that no scan holds a
-//! thread for long.
+//! One step of a query in one part of a table. A step reads a bounded number of rows from one snapshot, so that no scan
+//! holds a thread for long.
 
 use super::groups::Groups;
 use super::plan::{self, Goal, PROBE_ROWS, Plan};
@@ -23,7 +23,8 @@ use wire::exact;
 /// The most rows that one step reads. Tests use few, so that small tables take many steps.
 const STEP_ROWS: usize = if cfg!(test) { 7 } else { 10_000 };
 const STEP_BYTES: usize = 4 << 20;
-/// The most rows that a first step reads in the requested order before it turns to the filter's index.
+/// The most rows that a query's first step tries reading in the requested order before it switches to the filter's
+/// index.
 const TRIAL_ROWS: usize = 10_000;
 /// Splitting and scoring a word is about as much work as reading this many bytes.
 const TOKEN_BYTES: usize = 32;
@@ -68,12 +69,13 @@ fn run(view: &View, req: StepRequest, mut bindings: Bindings) -> Result<Stepped>
     let has_others = req.way == 0 && state.is_spread() && query != NEVER;
     let others = if has_others { others(view, &state, &query)? } else { vec![] };
     if is_own_rule && !others.is_empty() {
-        return Err(RULES_CHANGED.because("other parts need the table's read rule: look it up"));
+        return Err(RULES_CHANGED.because("the query spans several parts: resend it with the table's read rule"));
     }
     Ok(Stepped { others, scan_rows: state.head.scan_rows, ..execute(view, &state.own, &req, &query, &bindings.text)? })
 }
 
-/// The other parts to query. A query that names ids goes only to the parts that hold them.
+/// Returns the other parts of the table that must be queried. A query that names ids goes only to the parts that hold
+/// them.
 fn others(view: &View, state: &TableState, query: &Query) -> Result<Vec<Other>> {
     let Some(Values::Points(ids)) = values::of_field(query, "id") else { return Ok(state.others()) };
     let mut parts = BTreeSet::new();
@@ -83,7 +85,7 @@ fn others(view: &View, state: &TableState, query: &Query) -> Result<Vec<Other>> 
     Ok(parts.into_iter().map(|part| state.other(part)).collect())
 }
 
-/// Takes a step through the records that match `query` and, in a search, have the words of `text`.
+/// Runs one step of a query: a bounded scan for records that match `query` and, in a search, have the words of `text`.
 pub fn execute(rows: &impl Read, part: &Part, req: &StepRequest, query: &Query, text: &str) -> Result<Stepped> {
     measured(rows, part, req, query, text).map(|(stepped, _)| stepped)
 }
@@ -118,10 +120,10 @@ pub fn measured(
 }
 
 impl Task<'_> {
-    /// Returns the plan to follow, or the result if trying a plan has already produced it.
+    /// Returns the plan to follow, or the step's result if a trial run of a plan has already finished the query.
     ///
-    /// If many records match, reading in the requested order soon fills the page. If few do, or if they all come late,
-    /// the filter's index is better. Both are therefore tried in turn, with a growing number of rows.
+    /// If many records match, reading in the requested order soon fills the page. If few match, or if they all sort
+    /// near the end, the filter's index is better. Both are therefore tried in turn, with a growing number of rows.
     fn choose(
         &self,
         rows: &impl Read,
@@ -161,7 +163,7 @@ impl<'a> Step<'a> {
         Step { task, plan, first: BTreeMap::new(), groups: Groups::default(), bytes: 0, out }
     }
 
-    /// Reads on from where earlier pages and steps ended, until the step has examined `limit` rows.
+    /// Continues reading where earlier pages and steps ended, until the step has examined `limit` rows.
     fn read(&mut self, rows: &impl Read, limit: usize) -> Result<()> {
         let (Task { req, direction, .. }, plan) = (self.task, self.plan);
         let given = |key: Bytes| (!key.0.is_empty()).then_some(SortKey(key.0));
@@ -180,7 +182,8 @@ impl<'a> Step<'a> {
             self.out.resume = Bytes(found.key.0);
             Ok(ControlFlow::Break(()))
         })?;
-        // A following step would compare the same entries again, so only the last step counts them.
+        // `compared` counts the entries that a merge read ahead. The next step would read them again, so only the last
+        // step adds them to `examined`.
         if self.out.resume.0.is_empty() {
             self.out.plan.examined += compared as i32;
         }
@@ -202,7 +205,8 @@ impl<'a> Step<'a> {
             self.out.totals.count += 1;
             return Ok(());
         }
-        // In the order of creation, the entry alone shows whether a record is past the page, which saves reading it.
+        // If the results are sorted by creation, the index entry alone shows whether a record falls outside the page,
+        // so the record need not be read.
         if req.order_by.is_empty() && !self.has_room_for(&place(found.created).directed(*direction)) {
             return Ok(());
         }

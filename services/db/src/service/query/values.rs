@@ -47,10 +47,11 @@ fn equal_to(values: &[Value], is_strict: bool) -> Values {
     points.with(values.iter().flat_map(Span::also_equal_to).collect())
 }
 
-/// Returns values of `items(field)` of which a matching record has at least one. `None` means that it may have none.
+/// Returns a set of values such that every matching record has at least one of them in `items(field)`, or `None` if the
+/// query implies no such set.
 pub fn of_items(query: &Query, field: &str) -> Option<BTreeSet<SortKey>> {
     match query {
-        // Each part may be satisfied by a different item, so their values must not be intersected.
+        // Each condition may be satisfied by a different array item, so the conditions' values must not be intersected.
         Expr::All(parts) => parts.iter().filter_map(|part| of_items(part, field)).min_by_key(BTreeSet::len),
         Expr::Any(parts) => parts.iter().map(|part| of_items(part, field)).reduce(|a, b| Some(&a? | &b?))?,
         Expr::AnyItem(path, inner) => of_items(inner, field.strip_prefix(path.as_str())?.strip_prefix('.')?),

@@ -14,7 +14,7 @@ use std::ops::ControlFlow;
 const RECORDS_AT_ONCE: usize = 32;
 const ENTRIES_AT_ONCE: usize = 128;
 
-/// A row of a plan.
+/// A row that a query plan has read: an index entry or a record.
 pub struct Found {
     /// Where a later walk continues: the row's key or, if spans are merged, that key without its prefix.
     pub key: SortKey,
@@ -33,7 +33,7 @@ impl Found {
         }
     }
 
-    /// Reads the record. It is absent if it was deleted and has yet to leave the search index.
+    /// Reads the record. Returns `None` if it was deleted but has not been removed from the search index yet.
     pub fn record(&mut self, rows: &impl Read, plan: &Plan) -> Result<Option<Record>> {
         match (self.record.take(), &plan.term) {
             (Some(record), _) => Ok(Some(record)),
@@ -42,7 +42,8 @@ impl Found {
         }
     }
 
-    /// Whether the plan has a lower entry for the same record. Only the lowest one counts.
+    /// Whether the plan also reads an index entry with a lower key for the same record. Only the lowest entry counts,
+    /// so that the record is returned once.
     pub fn is_repeat(&self, plan: &Plan, document: &Document, id: &str) -> bool {
         plan.repeats.iter().any(|index| {
             let values = definition::values(&definition::layout(&index.field), document, id).unwrap_or_default();
@@ -62,7 +63,7 @@ pub fn key_at(plan: &Plan, position: SortKey) -> Option<SortKey> {
 }
 
 /// Calls `visit` for each row after `last` until it returns a break. `expected` is the likely number of rows. Returns
-/// the number of further entries that a merge had to compare.
+/// the number of entries that a merge read ahead for comparison but did not visit.
 pub fn walk(
     rows: &impl Read,
     plan: &Plan,

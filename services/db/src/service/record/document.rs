@@ -15,7 +15,7 @@ pub struct Document {
     pub data: Map<String, Value>,
 }
 
-/// What the fields of a condition refer to: a record, or inside `any(…)` one item of an array.
+/// The object in which a condition looks up its fields. It is a record, or one item of an array inside `any(…)`.
 #[derive(Clone, Copy)]
 pub struct Object<'a> {
     /// The id, if the object is a record.

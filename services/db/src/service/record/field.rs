@@ -25,8 +25,8 @@ const INSTANT_BIAS_NS: i128 = 10_i128.pow(20);
 
 /// Returns the canonical text of a field that is given on its own, as in `orderBy`.
 ///
-/// Nothing can follow such a field, so its names may contain spaces without quotes. `age desc` is still refused,
-/// because it is far more likely to be a sort direction than a name.
+/// No other syntax follows such a field, so its names may contain spaces without quotes. `age desc` is still refused,
+/// because it is far more likely to be a field with a sort direction than a name.
 pub fn canonical(text: &str) -> Result<String> {
     let lower = text.to_ascii_lowercase();
     let is_plausible = !lower.starts_with(' ') && ![" ", " asc", " desc"].iter().any(|end| lower.ends_with(end));

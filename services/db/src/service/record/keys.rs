@@ -73,14 +73,14 @@ pub fn text(keys: &[Key]) -> String {
     keys.iter().map(Key::text).collect::<Vec<_>>().join(",")
 }
 
-/// Reverses every key if the last one descends, and returns whether it did.
+/// Reverses the direction of every key if the last key is descending, and returns whether it did.
 pub fn end_ascending(keys: &mut [Key]) -> bool {
     let is_reversed = keys.last().is_some_and(|last| last.is_descending);
     keys.iter_mut().for_each(|key| key.is_descending ^= is_reversed);
     is_reversed
 }
 
-/// Whether a list has several keys or the items of an array.
+/// Whether a list has several keys or an `items()` key.
 pub fn is_compound(keys: &[Key]) -> bool {
     keys.len() > 1 || keys.iter().any(|key| key.has_items)
 }

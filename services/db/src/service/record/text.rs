@@ -19,12 +19,13 @@ pub struct Term {
     pub is_prefix: bool,
 }
 
-/// The text of a search. The terms of each phrase must be adjacent, as those of `e.g` or of a Chinese word are.
+/// The parsed text of a search. A phrase is a word that splits into several terms, such as `e.g` or a Chinese word. Its
+/// terms must be adjacent in the record.
 pub struct Wanted {
     phrases: Vec<Vec<Term>>,
 }
 
-/// The folded words of a record's searched fields.
+/// The normalised words of a record's searched fields.
 pub struct Text {
     /// The position of each string's field in the list of searched fields, and the string's words.
     strings: Vec<(usize, Vec<String>)>,

@@ -1,7 +1,7 @@
-//! Commits writes at the head of a table.
+//! Commits writes at the head of a table. A large table is split into parts, and the first part is its head.
 //!
-//! The head decides every write, including those to records in other parts. Parts therefore never refuse a write, and a
-//! batch is atomic.
+//! The head accepts or rejects every write, including those to records in other parts. The other parts therefore never
+//! refuse a write, and a batch is atomic.
 
 use super::head::{STUBS, Stub, TableState};
 use super::part::{self, Record};
@@ -14,12 +14,12 @@ use service_support_common::versions;
 use service_support_query::sort_key::SortKey;
 use std::collections::BTreeMap;
 
-/// The number of parts besides the head.
+/// The number of parts over which a large table spreads its records, in addition to its first part (the head).
 const PARTS: u64 = 16;
-/// A head of this size accepts no new records, even if it has few records.
+/// Once a table's first part (the head) has this many bytes, new records go to other parts, whatever its record count.
 const SPLIT_BYTES: u64 = 1 << 30;
-/// The size limit of a batch. It keeps the writes and all their index entries within what one command of a part may
-/// change.
+/// The size limit of a batch. It keeps the writes and all their index entries within the limit on how much one command
+/// may write.
 const BATCH_BYTES_MAX: usize = 1 << 20;
 
 /// Where a record is.
@@ -35,7 +35,7 @@ struct Commit<'a> {
     guard: Option<&'a Guard>,
     /// The recorder of replaced records, if the table keeps a history.
     recorder: Option<Recorder>,
-    /// The changes whose old records the other parts must add to their histories.
+    /// The changes to records in the table's other parts, by part. Each part must add the old records to its history.
     replaced: BTreeMap<u8, Vec<Logged>>,
     bytes: usize,
     patches: BTreeMap<u8, Vec<Patch>>,
@@ -188,15 +188,15 @@ impl Commit<'_> {
         Ok(version)
     }
 
-    /// Returns whether the head accepts new records. It always does if the table has a unique index, because that index
-    /// must see all records.
+    /// Returns whether the table's first part (the head) accepts new records. It always does if the table has a unique
+    /// index, because that index must see all records.
     fn has_room(&self) -> bool {
         let TableState { head, own, .. } = &self.state;
         (own.count < head.split_rows && own.bytes < SPLIT_BYTES)
             || own.indexes.iter().any(|index| index.unique && !index.has_failed())
     }
 
-    /// Returns the size that the record will have.
+    /// Queues a write to a record in another part of the table, and returns the size that the record will have.
     fn store_remote(&mut self, tx: &mut Tx, mut stub: Stub, patch: Patch) -> Result<usize> {
         stub.sizes.retain(|name, _| !patch.unset.contains(name));
         for (name, value) in &patch.set.0 {

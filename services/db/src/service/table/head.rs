@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub static HEAD: Row<Head> = Row::new("head");
-/// A stub for each record in another part, by id.
+/// A summary of each record that is stored in another part of the table, by id.
 pub static STUBS: Table<SortKey, Stub> = Table::new("stubs").large();
 /// The operation and record id of recent changes. It is a ring buffer, so nothing has to be deleted.
 pub static CHANGES: Table<i64, (String, String)> = Table::new("changes");
@@ -19,8 +19,8 @@ pub static CHANGES: Table<i64, (String, String)> = Table::new("changes");
 /// Tests keep few changes, so that the ring buffer wraps around.
 pub const CHANGES_KEPT: i64 = if cfg!(test) { 300 } else { 10_000 };
 const SPLIT_ROWS: i64 = 1_000_000;
-/// How long a dropped table stays marked as dropped. This is longer than a handler can be retried with a table id that
-/// it looked up, because a job's calls are kept for seven days.
+/// How long a dropped table stays marked as dropped. A retried handler may still use a table id that it looked up
+/// earlier, so this must exceed the seven days for which the replies to a job's calls are kept.
 pub const DROPPED_FOR: Duration = Duration::from_secs(8 * 86_400);
 
 #[derive(Serialize, Deserialize)]
@@ -53,7 +53,7 @@ impl Default for Head {
     }
 }
 
-/// The state stored in a head: the state of the whole table, and the state of the head's own part.
+/// The state stored in a table's first part (the head): the state of the whole table, and that of the part itself.
 pub struct TableState {
     pub head: Head,
     pub own: Part,
@@ -208,7 +208,7 @@ pub fn set_search(tx: &mut Tx, SetSearchRequest { table, index }: SetSearchReque
     Ok(Done {})
 }
 
-/// Deletes a part of a dropped table. A head passes the request on to its other parts.
+/// Deletes one part of a dropped table. The first part (the head) forwards the request to the table's other parts.
 pub fn end(tx: &mut Tx, _: EndRequest) -> Result<Done> {
     let state = TableState::load(tx)?;
     for part in state.parts() {

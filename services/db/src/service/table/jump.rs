@@ -1,8 +1,9 @@
 //! The jump in a table's versions after a restore, a rebuild or an import.
 //!
 //! Callers may hold versions of changes that were lost. The table's next version therefore lies above the
-//! [history number](Read::history), and the versions in between never exist. A watcher whose position is among them is
-//! refused, and one whose position survived continues across the jump.
+//! [history number](Read::history), which is the time of the restore. The versions in between are never used. A watcher
+//! cannot resume from a skipped version. It can resume from a version that the restore kept, and then continues across
+//! the jump.
 
 use sdk::Format;
 use sdk::prelude::*;
@@ -12,7 +13,7 @@ pub static JUMP: Row<Jump> = Row::new("jump");
 /// A table's latest jump. The default is no jump.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Jump {
-    /// The first version after the previous jump. Earlier positions are refused.
+    /// The first version after the previous jump. A watcher cannot resume from an earlier version.
     since: i64,
     /// The last version before the jump.
     from: i64,
@@ -20,8 +21,8 @@ pub struct Jump {
     to: i64,
 }
 
-/// Returns the version that the next change follows, in a table whose last version is `last`. The length of a jump is a
-/// multiple of `ring`, so that the change log's ring buffer stays in order.
+/// Skips the versions that a restore may have lost, and returns the table's new version, which is `last` if there is
+/// nothing to skip. The length of a jump is a multiple of `ring`, so that the change log's ring buffer stays in order.
 pub fn past_lost_versions(tx: &mut Tx, last: i64, ring: i64) -> Result<i64> {
     let history = tx.history()?;
     if last >= history {

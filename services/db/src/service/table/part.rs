@@ -20,7 +20,7 @@ pub static DROPPED: Row<()> = Row::new("dropped").expiring();
 pub struct Part {
     pub count: i64,
     pub bytes: u64,
-    /// The sequence number of the last message from the head.
+    /// The sequence number of the last message from the table's first part (the head), which forwards all writes.
     pub mark: i64,
     pub indexes: Vec<FieldIndex>,
 }
@@ -55,7 +55,7 @@ pub fn object(json: &str) -> Result<Map<String, Value>> {
     exact::parse_object(json).map_err(|why| STORAGE.refuse(format!("a stored record cannot be decoded: {why}")))
 }
 
-/// Returns the id by which requests name the part that `rows` belong to.
+/// Returns the id of the table part that `rows` belong to, as it is written in requests.
 pub fn key(rows: &impl Read) -> String {
     format!("{}{}", rows.key(), rows.section_name())
 }

@@ -15,7 +15,7 @@ fn ids_of(sandbox: &Sandbox, user: &str, request: Value) -> String {
     page.records.iter().map(|record| record.0["id"].as_str().unwrap()).collect()
 }
 
-/// The errors of every endpoint that is open to end users.
+/// Calls every endpoint that is open to end users on `table`, and returns the errors.
 fn refusals(s: &Sandbox, table: &str) -> Vec<sdk::Error> {
     let writes = json!([{"op": "upsert", "record": {"id": "b"}}, {"op": "delete", "id": "a"}]);
     let request = json!({"table": table, "id": "b", "record": {"n": 1}, "field": "n", "text": "x", "writes": writes});
@@ -44,7 +44,7 @@ fn a_table_without_rules_looks_like_one_that_does_not_exist() {
 }
 
 #[test]
-fn an_aggregate_that_release_0_1_1_forwards_is_answered_under_the_read_rule() {
+fn an_aggregate_forwarded_by_a_0_1_1_node_obeys_the_read_rule() {
     let request = AggregateV2Request::default().field("n".into());
     let forwarded = crate::service::handlers::earlier::UserAggregateRequest { user: end_user("ann"), request };
     let sandbox = holding(0, json!([{"owner": "ann", "n": 1}, {"owner": "bob", "n": 2}]));
@@ -101,7 +101,7 @@ fn no_comparison_with_the_user_matches_for_an_anonymous_caller() {
 }
 
 #[test]
-fn a_query_cannot_escape_the_rule() {
+fn a_query_cannot_bypass_the_read_rule() {
     let s = owned(1);
     for query in ["true", "owner == 'bob' or owner != 'bob'", "owner == $user", "not false"] {
         assert_eq!(ids_of(&s, "ann", json!({"query": query, "params": {"user": "bob"}})), "ac");
@@ -114,7 +114,7 @@ fn a_query_cannot_escape_the_rule() {
 }
 
 #[test]
-fn a_read_by_id_obeys_the_current_rule_in_the_head_and_in_other_parts() {
+fn a_read_by_id_obeys_the_current_rule_in_every_part_of_a_table() {
     for split_rows in [0, 1] {
         let s = owned(split_rows);
         let found = |user| ["a", "b", "c", "missing"].map(|id| ids_of(&s, user, json!({"id": id}))).concat();
@@ -167,7 +167,7 @@ fn the_planner_uses_an_index_on_the_field_of_the_rule() {
 }
 
 #[test]
-fn a_verdict_holds_only_for_its_version_and_its_rules() {
+fn an_access_check_must_be_repeated_if_the_record_or_the_rules_have_changed() {
     let s = owned(1);
     let table = s.call(inner::PinRequest::default()).unwrap().table;
     let rules = s.call(ReadRulesRequest::default()).unwrap();
@@ -182,7 +182,7 @@ fn a_verdict_holds_only_for_its_version_and_its_rules() {
 }
 
 #[test]
-fn a_part_that_lags_cannot_allow_a_write() {
+fn a_write_is_not_authorised_by_a_stale_record_in_a_lagging_table_part() {
     let s = owned(1);
     s.hold_messages();
     s.ask::<UpdateRequest>(json!({"id": "c", "record": {"owner": "bob"}})).unwrap_err();

@@ -107,7 +107,8 @@ impl Model {
         json!({"op": self.pick(&["create", "update", "upsert", "upsert", "delete"]), "record": record, "unset": unset})
     }
 
-    /// Returns the records after the writes, or why they are refused. No user means an ordinary token.
+    /// Returns the records after the writes, or why the writes are refused. If `user` is `None`, the caller has an
+    /// ordinary token and the rules do not apply.
     fn expected(&self, user: Option<&str>, writes: &[Value]) -> Result<Records, Reason> {
         let [_, create, update, delete] = self.rules.map(|rule| move |record: &Value| rule.1(user.unwrap(), record));
         let mut records = self.records.clone();
@@ -258,7 +259,8 @@ fn watch(sandbox: &Sandbox, shared: &Arc<Mutex<Model>>) {
     let user = end_user(user);
     let changes = if model.rules[0].0.is_empty() { 0 } else { changes };
     drop(model);
-    // A rejected stream leaves its queued changes unused. This flag keeps them from running during a later stream.
+    // The changes queued below do not run if the watch is rejected. This flag keeps them from running during a later
+    // stream.
     let is_open = Arc::new(Mutex::new(true));
     for _ in 0..changes {
         let (shared, is_open) = (shared.clone(), is_open.clone());

@@ -70,7 +70,7 @@ fn paths_go_through_arrays() {
 }
 
 #[test]
-fn an_index_of_format_3_finds_arrays_and_then_skips_records_without_the_field() {
+fn after_an_upgrade_a_format_3_index_finds_values_in_arrays_without_a_full_scan() {
     let s = Sandbox::new(service());
     s.set_format(Format::V3);
     s.ask::<CreateIndexRequest>(json!({"field": "o.p"})).unwrap();
@@ -194,7 +194,7 @@ fn records_with_arrays_never_make_an_indexed_query_exceed_its_row_limit() {
 }
 
 #[test]
-fn indexed_queries_match_a_full_scan_during_the_array_scan_and_concurrent_writes() {
+fn queries_match_a_full_scan_while_an_old_index_is_upgraded_for_arrays_during_writes() {
     let shape = |n: usize| match n % 5 {
         0 => json!({"p": n % 3}),
         1 => json!([{"p": n % 3}, {"p": 2}]),

@@ -46,7 +46,7 @@ fn records_enter_and_leave_a_query_both_live_and_after_resuming() {
 }
 
 #[test]
-fn a_watcher_waits_for_its_table_to_exist_and_a_plain_watcher_gets_only_changes() {
+fn a_watch_can_start_before_its_table_exists_and_by_default_sends_only_changes() {
     let s = Sandbox::new(service());
     assert!(s.items(WatchRequest::default()).unwrap_err().is(&NO_TABLE));
     assert!(watch(&s, None, json!({"after": 1})).unwrap_err().is(&CHANGES_GONE));
@@ -80,8 +80,8 @@ fn dropping_a_table_empties_the_result_and_old_versions_do_not_apply_to_a_new_ta
 
 #[test]
 fn changes_while_the_existing_records_are_read_are_not_lost() {
-    // The head's records are read at once. The read then waits for a part that lags, so the writes below happen while
-    // the existing records are being read.
+    // The records in the table's first part are read at once. The read then waits for another part that lags, so the
+    // writes below happen while the existing records are being read.
     let s = holding(1, json!([{"id": "a", "n": 1}, {"id": "b", "n": 1}]));
     s.hold_messages();
     s.ask::<UpdateRequest>(json!({"id": "b", "record": {"n": 2}})).unwrap_err();
@@ -108,7 +108,7 @@ fn a_new_read_rule_takes_effect_on_open_streams_and_on_those_that_resume() {
 }
 
 #[test]
-fn a_replay_does_not_show_an_end_user_edited_or_deleted_content() {
+fn a_resumed_watch_does_not_show_an_end_user_overwritten_or_deleted_content() {
     let s = holding(0, json!([{"id": "first"}]));
     set_rules(&s, "public == true");
     for (id, n, public) in [("a", 1, true), ("a", 2, true), ("b", 3, true), ("b", 4, false), ("c", 5, false)] {
@@ -116,7 +116,7 @@ fn a_replay_does_not_show_an_end_user_edited_or_deleted_content() {
     }
     delete(&s, "c");
     assert_eq!(heard(&s, Some(""), json!({"after": 2, "records": true})), ["3 create a2", "4 update a2", "6 delete b"]);
-    // A query must not be a way to guess that content.
+    // A watch with a query must not let the user guess the overwritten or deleted values.
     let guess = |n: i64| heard(&s, Some(""), json!({"after": 2, "query": format!("n == {n}")}));
     assert!([1, 3, 4, 5].into_iter().all(|n| guess(n) == guess(99)));
 }
@@ -135,7 +135,7 @@ fn a_watcher_of_a_busy_table_can_resume() {
 }
 
 #[test]
-fn without_the_old_record_only_a_watcher_that_may_read_everything_gets_the_id() {
+fn after_the_history_expires_only_an_unrestricted_watcher_gets_the_id_of_a_deleted_record() {
     let s = holding(0, json!([{"id": "a", "owner": "ann"}, {"id": "b", "owner": "bob"}]));
     set_rules(&s, "owner == $user");
     delete(&s, "b");
@@ -146,7 +146,7 @@ fn without_the_old_record_only_a_watcher_that_may_read_everything_gets_the_id() 
 }
 
 #[test]
-fn a_history_is_kept_only_for_watchers_and_is_bounded() {
+fn replaced_records_are_kept_only_for_watchers_and_up_to_a_size_limit() {
     let s = holding(0, json!([{"id": "a", "text": "x".repeat(100_000)}]));
     let table = s.call(inner::PinRequest::default()).unwrap().table;
     let kept_after_writes = || {

@@ -19,7 +19,8 @@ use sdk::{EndUser, Sandbox};
 use serde_json::{Value, json};
 use service_support_query::by_json::{ByJson, nested};
 
-/// Returns a sandbox whose default table has these records. The head holds `split_rows` of them, or all if that is 0.
+/// Returns a sandbox whose default table has these records. The table's first part holds `split_rows` of them, or all
+/// if that is 0.
 fn holding(split_rows: i64, records: Value) -> Sandbox {
     let sandbox = Sandbox::new(service());
     sandbox.call(ConfigureTableRequest { split_rows, ..Default::default() }).unwrap();

@@ -40,8 +40,8 @@ fn check_plans(sandbox: &Sandbox, limit: i32, plans: &[(&str, &str, &str, i32)])
 fn a_page_on_a_matching_index_examines_one_page_of_rows() {
     let count = std::env::var("DB_RECORDS").map_or(600, |count| count.parse().unwrap());
     let sandbox = tasks(count, &["team,due", "team,status,due desc", "team", "shared", "items(tags),due"]);
-    // A page of five reads one more row, which shows that there is a next page. A merge has also read the next entry of
-    // each other range.
+    // A query for five records reads a sixth row, which shows that there is a next page. A plan that merges index
+    // ranges also reads the next entry of each other range.
     check_plans(
         &sandbox,
         5,
@@ -61,7 +61,7 @@ fn a_page_on_a_matching_index_examines_one_page_of_rows() {
 }
 
 #[test]
-fn a_broad_filter_is_read_in_the_requested_order_unless_its_matches_come_late() {
+fn a_query_with_many_matches_is_read_in_the_requested_order_unless_they_sort_last() {
     let sandbox = tasks(600, &["status", "n"]);
     check_plans(
         &sandbox,
@@ -154,12 +154,12 @@ fn new_index_and_query_features_are_refused_until_format_5_is_active() {
         assert!(s.call_json(endpoint, request.clone()).unwrap_err().is(&UPGRADE_PENDING), "{request}");
     }
     assert_eq!(s.dump(), before);
-    // An older node could not continue a merge.
+    // The planner must not merge index ranges yet, because an older node could not continue such a plan.
     check_plans(&s, 25, &[("team in ['g1', 'g2']", "", "team", 20), ("team == 'g1' or shared == true", "", "", 100)]);
 }
 
 #[test]
-fn a_batch_with_many_items_is_sent_to_a_part_in_several_messages() {
+fn a_batch_with_indexed_arrays_is_sent_to_a_table_part_in_several_messages() {
     let s = holding(1, json!([{"id": "first"}]));
     index(&s, "items(tags)");
     let rows = s.row_count();
@@ -170,7 +170,7 @@ fn a_batch_with_many_items_is_sent_to_a_part_in_several_messages() {
     assert_eq!(s.ask::<BatchRequest>(json!({"writes": writes.collect::<Value>()})).unwrap_err().reason, "settling");
     assert_eq!(s.waiting().len(), 3);
     s.release_messages().unwrap();
-    // The record with too many items has one entry, and every query tests it.
+    // The record with 5,000 tags has too many to index. It gets a single index entry, and every query tests it.
     assert!(s.row_count() < rows + 1000);
     let count = |query| s.ask::<CountRequest>(json!({"query": query})).unwrap().count;
     assert_eq!((count("tags contains 4999"), count("tags contains 1 or tags contains 2")), (1, 40));

@@ -29,7 +29,7 @@ fn a_version_lost_in_a_restore_matches_no_record() {
 }
 
 #[test]
-fn a_watcher_is_refused_at_a_lost_position_and_continues_from_one_that_survived() {
+fn after_a_restore_a_watcher_can_resume_from_a_restored_version_but_not_a_lost_one() {
     let s = holding(0, json!([{"id": "a"}, {"id": "b"}]));
     s.set_history(RESTORED);
     assert!(watch(&s, 3).unwrap_err().is(&CHANGES_GONE));
@@ -39,14 +39,14 @@ fn a_watcher_is_refused_at_a_lost_position_and_continues_from_one_that_survived(
     assert_eq!(watch(&s, 1).unwrap(), [2, first, first + 1]);
     assert_eq!(watch(&s, first).unwrap(), [first + 1]);
 
-    // The log wraps around as if there had been no jump.
+    // The change log's ring buffer wraps around as if the restore had skipped no versions.
     (2..head::CHANGES_KEPT).for_each(|_| _ = update(&s, 0).unwrap());
     assert!(watch(&s, 1).unwrap_err().is(&CHANGES_GONE));
     assert!(watch(&s, 2).unwrap().into_iter().eq(first..first + head::CHANGES_KEPT));
 }
 
 #[test]
-fn after_two_restores_a_watcher_is_refused_at_positions_lost_in_either() {
+fn after_two_restores_a_watcher_cannot_resume_from_a_version_lost_in_either() {
     let s = holding(0, json!([{"id": "a"}]));
     s.set_history(RESTORED);
     let first = update(&s, 0).unwrap();
@@ -57,7 +57,7 @@ fn after_two_restores_a_watcher_is_refused_at_positions_lost_in_either() {
 }
 
 #[test]
-fn versions_also_jump_while_old_nodes_remain() {
+fn lost_versions_are_skipped_after_a_restore_even_before_format_5() {
     let s = holding(0, json!([{"id": "a"}]));
     s.set_format(sdk::Format::V4);
     s.set_history(RESTORED);

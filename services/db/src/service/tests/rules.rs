@@ -1,4 +1,4 @@
-//! Tests of the rules for records and tables, in the head and in other parts.
+//! Tests of how records and tables behave, in tables with one part and with several.
 
 use super::*;
 use wire::error::reasons::{BAD_FIELD, SETTLING};
@@ -144,7 +144,7 @@ fn duplicate_and_nested_paths_are_removed_from_the_selected_fields() {
 }
 
 #[test]
-fn each_contains_test_counts_towards_the_work_limit_of_a_step() {
+fn each_contains_condition_counts_towards_the_work_limit_of_a_query_step() {
     let filling = "x".repeat(100_000);
     let s = holding(0, json!([{"s": filling}, {"s": filling}]));
     let part = s.call(inner::PinRequest::default()).unwrap().table;

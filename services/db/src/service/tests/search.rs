@@ -13,7 +13,7 @@ fn finish_indexing(sandbox: &Sandbox) {
     finish_builds(sandbox);
 }
 
-/// Runs a search and returns the concatenated ids of all its pages.
+/// Runs a search and returns the concatenated ids of the records on all its pages.
 fn found(sandbox: &Sandbox, text: &str) -> String {
     let (mut request, mut ids) = (SearchRequest::default().text(text.into()).limit(2), vec![]);
     loop {

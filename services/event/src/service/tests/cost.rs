@@ -60,8 +60,8 @@ fn cost(format: Format, pause: Duration) -> (u32, u32) {
     }
     let received = consume(&events, ConsumeRequest { group: group(), manual_ack: true, ..Default::default() });
     assert_eq!(values(&received.unwrap()), "x".repeat(RELAYED as usize));
-    // Exclude the consumer's `Leave` and its query after the counters were reset, because they are not part of any
-    // event's cost.
+    // Subtract one command and one query that belong to no event: the consumer's `Leave`, and the query that it makes
+    // after the counters are reset.
     let (commands, queries) = COUNTS.get();
     (commands - 1, queries - 1)
 }

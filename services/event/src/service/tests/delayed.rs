@@ -12,7 +12,7 @@ fn stored(events: &Sandbox) -> Vec<ConsumeResponse> {
 }
 
 #[test]
-fn events_enter_the_topic_when_they_are_due_under_the_ids_that_their_publishers_got() {
+fn delayed_events_enter_the_topic_when_due_and_keep_the_ids_that_publish_returned() {
     let events = events();
     let now = events.view("user", |view| view.now());
     let requests = [
@@ -46,7 +46,7 @@ fn a_stream_resumes_after_any_event_although_delayed_ones_were_appended_late() {
         events.call(delayed(&format!("late{n} "), 1 + n)).unwrap();
         events.call(delayed(&format!("later{n} "), 40 - n)).unwrap();
     }
-    // The clock passes many due times at once, as it does while a topic has no leader.
+    // Each jump of the clock makes many events due at once, as happens when a topic has had no leader for a while.
     for n in 0..3 {
         publish(&events, &format!("{n} "));
         events.advance(MS * 18);

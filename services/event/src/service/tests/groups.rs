@@ -23,7 +23,8 @@ fn a_group_resumes_from_its_last_position() {
     (0..40).for_each(|n| drop(publish(&events, &format!("{n} "))));
     let first = events.first_items(ConsumeRequest { topic: topic(), ..of_group() }, 5).unwrap();
     assert_eq!(values(&first), "0 1 2 3 4 ");
-    // The last event was not taken, because the client did not ask for another after it.
+    // The fifth event is delivered again. It does not count as received, because the client never asked for the next
+    // one.
     let rest = consume(&events, of_group()).unwrap();
     assert_eq!((rest.len(), value(&rest[0])), (36, "4 ".into()));
     assert_eq!(group_of(&events), Group { name: group(), ..Default::default() });
@@ -105,7 +106,7 @@ fn every_event_is_processed_in_key_order_even_when_consumers_are_lost() {
                     published += 1;
                 }
                 4 => {
-                    // The consumer leaves and reports what it has taken.
+                    // The consumer leaves and reports which events it has received.
                     let done: Vec<u64> = held.drain(..random.random_range(0..=held.len())).collect();
                     held.clear();
                     let (topic, group, member) = (topic(), group(), member.to_string());

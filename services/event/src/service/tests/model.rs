@@ -34,7 +34,7 @@ struct Model {
     now: u64,
     max_attempts: u32,
     backoff_ms: u64,
-    /// The jobs in the order in which they entered the topic. Delayed ones are moved to the end when they do.
+    /// The jobs in the order in which they entered the topic. A delayed job is moved to the end when it becomes due.
     jobs: Vec<Job>,
 }
 
@@ -112,7 +112,8 @@ impl Model {
         }
     }
 
-    /// Resets the group to the start. Its dead letters are replayed, which must not deliver them twice.
+    /// Resets the group to the start, and then replays its dead letters. Together these must not deliver an event
+    /// twice.
     fn reset(&mut self) {
         let join = JoinRequest {
             topic: topic(),

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 const ACK_WAIT: Duration = Duration::from_secs(2);
 
-/// A consumer that makes the calls of the stream one at a time.
+/// A consumer that makes the internal calls of the `Consume` stream one at a time, under the test's control.
 struct Consumer {
     events: Sandbox,
     /// The query with which the consumer waits for an offer.
@@ -106,7 +106,7 @@ fn every_group_gets_the_event_even_if_the_topic_has_reached_its_recipient_limit(
 }
 
 #[test]
-fn an_offer_never_overtakes_an_event_that_is_free_unread_or_has_the_same_key() {
+fn an_event_is_not_offered_while_an_earlier_one_is_undelivered_or_has_the_same_key() {
     let events = queue(5);
     let [mut a, mut b] = ["a", "b"].map(|member| Consumer::idle(&events, member));
     let first = publish_as(&events, "1", "k");
@@ -122,7 +122,7 @@ fn an_offer_never_overtakes_an_event_that_is_free_unread_or_has_the_same_key() {
 }
 
 #[test]
-fn an_event_that_must_report_a_gap_is_not_offered() {
+fn the_first_event_after_expired_events_is_not_offered_so_that_it_reports_the_gap() {
     let events = queue(5);
     Consumer::idle(&events, "lost");
     publish(&events, "a");
@@ -146,7 +146,7 @@ fn an_offer_to_a_lost_consumer_is_redelivered_without_counting_as_an_attempt() {
 }
 
 #[test]
-fn a_confirmed_offer_fails_at_its_deadline() {
+fn an_offered_event_that_is_received_but_not_acknowledged_counts_as_a_failed_attempt() {
     let events = queue(5);
     let mut consumer = Consumer::idle(&events, "a");
     publish(&events, "a");
@@ -201,7 +201,7 @@ fn worker() -> ConsumeRequest {
 }
 
 #[test]
-fn a_stream_sends_offers_retries_and_batches_in_order_and_reports_what_was_taken() {
+fn a_stream_sends_new_retried_and_batched_events_in_order_and_records_their_receipt() {
     let events = queue(5);
     let last = |events: &Sandbox| events.call(ReadRequest { topic: topic(), ..Default::default() }).unwrap().events;
     let ids = move |events: &Sandbox| last(events).into_iter().map(|event| event.id).collect::<Vec<_>>();

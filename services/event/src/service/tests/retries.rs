@@ -124,7 +124,7 @@ fn a_timeout_counts_towards_the_back_off() {
 }
 
 #[test]
-fn a_waiting_event_holds_back_only_its_own_key() {
+fn an_event_in_back_off_blocks_only_later_events_with_the_same_key() {
     let events = events();
     let first = publish_as(&events, "a", "x");
     take(&events);
@@ -230,7 +230,7 @@ fn a_group_starts_when_it_is_configured_unless_its_first_consumer_gives_an_offse
 }
 
 #[test]
-fn format_3_writes_no_new_rows_and_its_attempts_count_after_the_upgrade() {
+fn failed_attempts_in_format_3_write_no_format_4_rows_and_still_count_after_the_upgrade() {
     let events = events();
     events.set_format(Format::V3);
     let id = publish(&events, "a");

@@ -77,7 +77,7 @@ fn requests_are_still_signed_with_a_replaced_secret_for_one_day() {
 }
 
 #[test]
-fn failures_back_off_in_the_order_of_their_key_and_end_as_dead_letters() {
+fn a_failed_post_is_retried_before_later_events_with_its_key_until_it_becomes_a_dead_letter() {
     let events = events();
     configure(&events, 3, 100, 1000);
     events.call(webhook()).unwrap();
@@ -103,7 +103,7 @@ fn failures_back_off_in_the_order_of_their_key_and_end_as_dead_letters() {
 }
 
 #[test]
-fn a_webhook_continues_after_the_topic_has_lost_the_events_that_waited_for_a_key() {
+fn a_webhook_continues_after_events_that_were_blocked_by_their_key_have_expired() {
     let events = events();
     configure(&events, 3, 6 * 86_400_000, 6 * 86_400_000);
     events.call(webhook()).unwrap();

@@ -36,9 +36,9 @@ pub static HOOKED: Row<Vec<String>> = Row::new("hooked");
 pub struct Webhook {
     pub url: String,
     concurrency: u32,
-    /// The sealed signing key.
+    /// The encrypted signing key.
     key: Bytes,
-    /// The previous sealed signing key, and the time until which requests are also signed with it.
+    /// The previous signing key, encrypted, and the time until which requests are also signed with it.
     previous: Option<(Bytes, Time)>,
 }
 

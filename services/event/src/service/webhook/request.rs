@@ -19,7 +19,8 @@ const RETRY_AFTER_SECS_MAX: u64 = 86_400;
 /// client disconnects.
 const DRAINED_BYTES_MAX: usize = 64 << 10;
 
-/// The request is signed where the key is stored, so that the key never leaves its topic.
+/// Builds and signs a webhook request. This is a query of the topic, so that the signing key never leaves the entity
+/// that stores it.
 pub fn sign(view: &View, req: SignRequest) -> Result<SignResponse> {
     let PostRequest { topic, group, member, seq, attempt, gap } = req.post;
     let held = view.get_at(&HELD, &(group.clone(), member))?.unwrap_or_default();
@@ -60,7 +61,8 @@ pub async fn post(job: Job, post: PostRequest) -> Result<()> {
     let signed = cx.call(SignRequest { topic: post.topic.clone(), post: post.clone() }).await?;
     let mut result = PostedRequest { topic: post.topic.clone(), post, ..Default::default() };
     if signed.url.is_empty() {
-        // The report is ignored if the attempt is over.
+        // An empty URL means that the event was deleted or that the attempt is over. In the second case this result is
+        // ignored.
         result.why = "the event was deleted".into();
         return cx.call(result).await.map(drop);
     }

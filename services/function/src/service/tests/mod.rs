@@ -170,7 +170,7 @@ fn a_retried_change_is_applied_only_once() {
 }
 
 #[test]
-fn variables_are_merged_sealed_and_resolved() {
+fn environment_variables_are_merged_stored_encrypted_and_can_refer_to_secrets() {
     let (sandbox, gateway) = sandbox();
     let variables =
         |pairs: &[(&str, &str)]| pairs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();

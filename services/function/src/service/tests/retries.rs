@@ -14,7 +14,7 @@ fn retry(sandbox: &Sandbox, id: &str, request: Value) -> Result<Value> {
     Ok(sandbox.call(request)?.response.0.into())
 }
 
-/// The function responds with the number of its run and a text that must not be stored in the clear.
+/// The function responds with how often it has run, and with a text that must not be stored unencrypted.
 fn counting_runs() -> Sandbox {
     let (sandbox, runs) = (Sandbox::new(service()), AtomicU32::new(0));
     sandbox.provide(Arc::new(FakeGateway::default().shared()));
@@ -54,7 +54,7 @@ fn a_stored_response_is_encrypted_belongs_to_its_request_and_outlives_the_functi
 }
 
 #[test]
-fn nothing_is_stored_while_older_nodes_run() {
+fn responses_are_not_stored_before_format_5() {
     let sandbox = counting_runs();
     sandbox.set_format(Format::V4);
     let rows = sandbox.row_count();

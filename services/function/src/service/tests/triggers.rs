@@ -131,7 +131,7 @@ fn events_wait_while_the_account_is_suspended() {
 }
 
 #[test]
-fn a_failing_event_is_tried_five_times_and_then_set_aside() {
+fn a_failing_event_is_tried_five_times_and_then_moved_to_the_dead_letter_topic() {
     let mut both = Both::new();
     both.functions.call(script("a").topic("orders".into())).unwrap();
     both.publish(json!({"fail": true}));
@@ -152,8 +152,8 @@ fn an_event_is_retried_with_the_same_request_ids_after_its_node_dies() {
     let mut both = Both { functions: functions.beside(&events), events, delivered: (0, 0) };
     both.functions.call(script("a").topic("orders".into())).unwrap();
     both.publish(json!({"calls": ["Debit"]}));
-    // The node dies after five calls: the job starts, and reads the events, the stored response, the function and its
-    // code.
+    // The node dies after the job's first five calls. These start the job and read the events, the stored response, the
+    // function and its code.
     both.functions.lose_node_after(5);
     both.run(0);
     both.run(60);

@@ -123,7 +123,7 @@ fn delete_where_follows_cascades_of_any_size_and_never_leaves_a_dangling_referen
 }
 
 #[test]
-fn delete_where_stops_at_a_restricted_record() {
+fn delete_where_stops_at_a_record_that_a_restrict_reference_protects() {
     let s = projects();
     write(&s, [create("bills", "1", json!({"team": "a"})), create("bills", "2", json!({"task": "59"}))]);
     refused(delete_where(&s, "app/teams", "id == 'a'"), STILL_REFERENCED, "bills.team");
@@ -131,12 +131,12 @@ fn delete_where_stops_at_a_restricted_record() {
     delete_where(&s, "app/teams", "id == 'b'").unwrap();
     settle(&s);
     assert!(describe(&s).deletions[0].failure.contains("bills.task"));
-    // The restricted task is the last of twenty, and none of the others may be lost.
+    // A bill refers to the last of the team's twenty tasks, and none of the other nineteen may be deleted either.
     assert_eq!(counts(&s), [2, 3, 60, 2, 20]);
 }
 
 #[test]
-fn delete_where_ends_on_a_large_cycle_and_when_its_table_is_dropped() {
+fn delete_where_stops_at_a_large_reference_cycle_or_when_its_table_is_dropped() {
     let schema = json!({"tables": {"t": {"references": {"next": "t cascade"}}}});
     let s = with_schema(schema.clone());
     write(&s, (0..20).map(|n| create("t", n, json!({}))));

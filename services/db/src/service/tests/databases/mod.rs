@@ -30,7 +30,7 @@ fn describe(sandbox: &Sandbox) -> DescribeDatabaseResponse {
     sandbox.ask::<DescribeDatabaseRequest>(json!({"database": "app"})).unwrap()
 }
 
-/// Returns a user who has proved the address `ID@example.com`, or for an empty id a caller who is not signed in.
+/// Returns a user with the verified email address `ID@example.com`. An empty id gives a caller who is not signed in.
 fn person(id: &str) -> EndUser {
     end_user(id).proved_email(if id.is_empty() { String::new() } else { format!("{id}@example.com") })
 }

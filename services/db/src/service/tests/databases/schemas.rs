@@ -127,7 +127,7 @@ fn table_endpoints_work_on_a_table_of_a_database_and_edit_its_schema() {
 }
 
 #[test]
-fn nothing_is_created_on_first_use_or_before_format_5() {
+fn databases_and_their_tables_are_not_created_on_first_use_or_before_format_5() {
     let s = with_tables(json!({"t": {}}));
     let rows = s.row_count();
     for (table, reason) in

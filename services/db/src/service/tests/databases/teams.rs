@@ -141,7 +141,7 @@ fn only_a_user_who_proved_the_invited_email_address_can_accept_an_invitation() {
 }
 
 #[test]
-fn a_removed_member_loses_access_with_that_commit() {
+fn a_member_loses_access_as_soon_as_their_removal_commits() {
     let s = teams();
     let lookup = |value: &str| {
         let request = json!({"database": "app", "lookup": "joined", "user": "bob", "value": value});
@@ -165,7 +165,7 @@ fn ops(items: &[ChangeV2]) -> String {
 }
 
 #[test]
-fn a_watch_empties_when_its_member_is_removed_and_fills_when_he_joins() {
+fn a_watcher_loses_a_teams_records_on_leaving_it_and_gets_them_on_joining() {
     for (existing, start) in [(true, "truncate create1 sync"), (false, "sync")] {
         let s = teams();
         s.meanwhile(|s| write(s, ["1", "2"].map(|id| update("tasks", id, json!({"title": "seen"})))));

@@ -84,7 +84,7 @@ fn checks_detect_changed_missing_and_new_records() {
 }
 
 #[test]
-fn a_check_takes_the_cursor_of_a_read() {
+fn a_transaction_can_check_a_page_that_was_read_with_a_cursor() {
     let s = shop();
     write(&s, (0..4).map(|n| create("stock", n, json!({"left": n}))));
     let mut read = json!({"table": "app/stock", "orderBy": "left", "order": "desc", "limit": 2});
@@ -147,7 +147,7 @@ fn a_transaction_over_a_limit_reports_that_limit_and_writes_nothing() {
 }
 
 #[test]
-fn changes_are_published_in_their_commit() {
+fn change_events_are_published_in_the_same_commit_as_the_write() {
     let rules = json!({"create": "true"});
     let s = with_tables(
         json!({"teams": {}, "tasks": {"topic": "t", "rules": rules, "references": {"team": "teams cascade"}}}),
