@@ -80,6 +80,6 @@ impl Request {
 
 /// Encodes a message with its length.
 pub fn frame(message: &impl Serialize) -> Vec<u8> {
-    let body = wire::codec::encode(message).expect("a message is plain data");
+    let body = wire::codec::encode(message).expect("a protocol message can always be encoded");
     [&(body.len() as u32).to_le_bytes()[..], &body].concat()
 }

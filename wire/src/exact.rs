@@ -81,8 +81,9 @@ pub fn print(json: String) -> String {
     }
 }
 
-/// Rounds a parsed request's big integers where they cannot be preserved. Those in typed fields of `schema` are always
-/// rounded. All are rounded until format 4 is `active`, because an older node would mistake them for objects.
+/// Rounds a parsed request's big integers to doubles where they cannot be preserved. In typed fields of `schema` they
+/// are always rounded. Until format 4 is `active` they are rounded in free-form JSON too, because an older node would
+/// mistake them for objects.
 pub fn restrict(request: &mut Value, schema: &Coercer, active: Format) {
     if active >= Format::V4 { round_typed(request, schema, schema.root()) } else { round(request) }
 }

@@ -3,10 +3,10 @@
 //! | format | what it introduced |
 //! |---|---|
 //! | 1 | Nodes did not announce a format. Such nodes are refused with an error that says so. |
-//! | 2 | The handshake lists the sender's formats. Meta rows have a version byte and travel as rows. `Away` frames. |
-//! | 3 | The data key is wrapped under the cluster secret. Message batches between routers, and held replies. |
+//! | 2 | The handshake lists the sender's formats. The meta group's rows have a version byte and are sent as rows. `Away` frames announce a shutdown. |
+//! | 3 | The data key is wrapped under the cluster secret. Routers send messages in batches. Idempotency records can mark a reply as waiting for its saga. |
 //! | 4 | [Extensions](crate::extension) of released endpoints, and the rows and messages that they need. Idempotency records hash requests with XXH3. |
-//! | 5 | The stored replies of functions, tagged request ids, the voters in meta, clock heartbeats, audits, databases, actors, workflows, overwritten session records and the word counts of search. |
+//! | 5 | The stored replies of functions, request ids with a prefix for the kind of invoker, the meta group's record of each group's voters, clock heartbeats, audits, databases, actors, workflows, reusable rows for sessions' idempotency records, and the word counts of search. |
 //!
 //! A binary *knows* a range of formats ([`Formats::KNOWN`]). A cluster writes only its *active* format, which is a row
 //! of the meta group and is raised once every node knows a newer one. Until then each node can go back to its previous
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn every_format_of_the_first_release_stays_known() {
+    fn every_format_of_the_first_release_stays_supported() {
         assert!(Formats::KNOWN.has(Format(2)) && Formats::KNOWN.has(Format::V3));
         assert_eq!(Formats::KNOWN.common(formats("2-3")), Some(Format::V3));
     }

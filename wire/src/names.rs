@@ -1,4 +1,4 @@
-//! Comparing the names of fields and endpoints: splitting them into words, misspellings, and the names that other APIs use.
+//! Compares the names of fields and endpoints. It splits them into words, and recognises misspellings and synonyms.
 //!
 //! Every list here is a string of lower-case singular words, separated by spaces.
 
@@ -8,7 +8,7 @@ const COMPARED_BYTES_MAX: usize = 64;
 /// Words that decorate a name without changing what it refers to, as in `table_name` or `filter_by_tag`.
 const FILLERS: &str = "id uuid uid name key code by filter only with for str string text expr expression list the";
 
-/// The verbs that make an endpoint destructive without a declaration.
+/// An endpoint whose name has one of these verbs counts as destructive, even if it is not declared `destructive`.
 const DESTRUCTIVE: &str = "delete remove drop truncate clear purge erase destroy wipe flush forget prune revoke cancel";
 
 /// Each entry has the stem (see [`stem`]) of a target or filter field, and the synonyms that callers use for it.

@@ -54,7 +54,7 @@ mod tests {
     }
 
     #[test]
-    fn other_bytes_are_kept_but_are_not_text() {
+    fn bytes_in_no_unicode_encoding_are_left_unchanged_and_cannot_be_read_as_text() {
         for file in [&b"cl\xe9\n"[..], b"\xff\xfea\0b", b"\xff\xfe\0\xd8"] {
             assert_eq!(to_utf8(file), file);
             assert_eq!(read_from(file).unwrap_err().kind(), io::ErrorKind::InvalidData);

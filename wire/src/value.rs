@@ -213,7 +213,7 @@ mod tests {
             Json(serde_json::json!({"n": 9_007_199_254_740_993_i64, "l": [null, 1.5]})),
             r#"{"n":9007199254740993,"l":[null,1.5]}"#,
         );
-        let serde_json::Value::Object(map) = serde_json::json!({"z": {"n": 1.5}, "a": null}) else { panic!("a map") };
+        let serde_json::Value::Object(map) = serde_json::json!({"z": {"n": 1.5}, "a": null}) else { panic!("no map") };
         check(JsonObject(map), r#"{"z":{"n":1.5},"a":null}"#);
         check(JsonObject::default(), "{}");
         check(Bytes(vec![0, 255, 7]), r#""AP8H""#);

@@ -198,7 +198,7 @@ proptest! {
         let came = input.len();
         let (_, rest) = all_frames(input);
         if let Ok(rest) = rest {
-            prop_assert!(rest.capacity() <= 4 * came, "{} bytes of room for {came} that came", rest.capacity());
+            prop_assert!(rest.capacity() <= 4 * came, "allocated {} bytes for {came} received", rest.capacity());
         }
     }
 

@@ -48,7 +48,7 @@ pub const CHROMIUM: Package = Package {
     present: || on_path("chromium") || is_set("CHROMIUM"),
 };
 
-const PEER: &str = "is compared with Commons; Debian also starts an instance on the usual port, which is left alone";
+const PEER: &str = "is benchmarked against Commons; the instance that Debian starts on its usual port is left alone";
 pub const REDIS: Package = Package { name: "redis-server", why: PEER, present: || on_path("redis-server") };
 pub const IPROUTE: Package =
     Package { name: "iproute2", why: "sets up the network namespace of Restate", present: || on_path("ip") };

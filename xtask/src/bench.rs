@@ -12,12 +12,12 @@ const NEWER_PEERS: [(&str, &str, apt::Package); 2] =
     [("redis", "redis-server=8.8.0", apt::REDIS), ("postgresql", "postgresql=18.6", apt::POSTGRESQL)];
 
 pub fn run(args: &[String]) -> Result<()> {
-    // `--before` compares two builds of the node, and starts no peer.
+    // `--before` compares two builds of the node, so it needs none of the comparison systems.
     let peers = if args.iter().any(|arg| arg == "--before") { Vec::new() } else { install_peers()? };
     measure(args.to_vec(), peers)
 }
 
-/// Returns the directories of the peers that came from conda-forge and npm.
+/// Installs the comparison systems, and returns the directories of those that came from conda-forge and npm.
 fn install_peers() -> Result<Vec<PathBuf>> {
     let (mut directories, mut from_debian) =
         (Vec::new(), vec![apt::ETCD, apt::NATS, apt::NODE, apt::NPM, apt::IPROUTE]);

@@ -46,7 +46,7 @@ pub fn schemathesis_command(args: &[String]) -> Result<Command> {
 /// Regenerates the checked-in files that are derived from the services' types, by running the test that normally
 /// compares them.
 pub fn openapi(_: &[String]) -> Result<()> {
-    // Someone who is writing a service has the development build already.
+    // Use the dev profile, because someone who is writing a service has already built it.
     let args = ["test", "--quiet", "--profile", "dev", "--workspace", "--test", "catalogue", "derived"];
     run(cargo::with_rocksdb(Profile::Dev, &args)?.env("COMMONS_WRITE_DERIVED", "1").stdout(Stdio::null()))?;
     eprintln!("services/openapi.json, the client's examples and the services' pages are up to date; see `git diff`");

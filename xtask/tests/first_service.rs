@@ -43,7 +43,7 @@ fn the_first_service_walk_through_works_as_written() {
 
 /// Parses the section into steps, from each indented code block and the text before it.
 fn steps(text: &str) -> Vec<Step> {
-    let section = text.split(SECTION).nth(1).expect("the section is there").split("\n## ").next().unwrap();
+    let section = text.split(SECTION).nth(1).expect("the page has the section").split("\n## ").next().unwrap();
     let (mut steps, mut said, mut block) = (Vec::new(), String::new(), String::new());
     for line in section.lines().chain(["end"]) {
         // Inside the list, text is indented by three spaces and code blocks by seven. Outside it, text is not indented
@@ -130,7 +130,7 @@ impl Copy {
         let (program, args) = match words[..] {
             ["cargo", "xtask", ..] => (env!("CARGO_BIN_EXE_xtask"), &words[2..]),
             ["cargo", ..] => ("cargo", &words[1..]),
-            _ => panic!("not a command of the section: {command:?}"),
+            _ => panic!("the walk-through has a command that is not a cargo command: {command:?}"),
         };
         let mut command = Command::new(program);
         command.args(args).current_dir(&self.root).env("CARGO_TARGET_DIR", &self.target);
@@ -141,7 +141,7 @@ impl Copy {
                 command.env_remove(name);
             }
         }
-        // Set the variable as cargo does for `cargo xtask`.
+        // Set `CARGO_MANIFEST_DIR` as cargo does for `cargo xtask`.
         if program != "cargo" {
             command.env("CARGO_MANIFEST_DIR", self.root.join("xtask"));
         }

@@ -66,11 +66,11 @@ async fn the_doctor_reports_the_expired_certificate_of_another_node() -> Result<
     }
     node.kill()?;
     node.spawn()?;
-    let (address, token) = (cluster.nodes[0].listen().to_string(), cluster.nodes[0].token().context("a token")?);
+    let (address, token) = (cluster.nodes[0].listen().to_string(), cluster.nodes[0].token().context("no token")?);
     let reports = || async {
         let ran = commons(["doctor", "--node", &address, "--token", &token])?;
         Ok(ran.out.contains("error: the TLS certificate of n2 expired at 2020-01-01").then_some(ran.code))
     };
-    ensure!(wait::until("the finding", SOON, reports).await? == Some(1));
+    ensure!(wait::until("the doctor's certificate error", SOON, reports).await? == Some(1));
     Ok(())
 }

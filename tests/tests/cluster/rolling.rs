@@ -23,7 +23,7 @@ async fn restart(cluster: &mut Cluster, number: usize, up: &Up) -> Result<Durati
     let took = began.elapsed();
     ensure!(exit.code() == Some(0), "node {} ended with {}: {}", number + 1, exit.status, exit.said);
     let handed_over = exit.said.lines().find(|line| line.contains("this node no longer leads any group"));
-    let handed_over = handed_over.with_context(|| format!("it did not hand over what it led: {}", exit.said))?;
+    let handed_over = handed_over.with_context(|| format!("the node kept its leaderships: {}", exit.said))?;
     println!("{handed_over}");
     cluster.nodes[number].restart().await?;
     cluster.settled(SOON).await?;
@@ -74,7 +74,7 @@ async fn a_single_node_stops_promptly_and_keeps_its_acknowledged_writes() -> Res
         let reply = client.call(cache::GetRequest { key: "n".into() }).await?;
         Ok((!reply.value.is_empty()).then_some(()))
     };
-    wait::until("first write", SOON, begun).await?;
+    wait::until("the first write", SOON, begun).await?;
     let exit = node.stop().await?;
     ensure!(exit.code() == Some(0), "{}: {}", exit.status, exit.said);
     let counted = counting.await?;
@@ -82,7 +82,7 @@ async fn a_single_node_stops_promptly_and_keeps_its_acknowledged_writes() -> Res
     let held = node.caller().call("/v1/cache/Get", &json!({"key": "n"})).await?.done()?;
     let held: i64 = held["value"].as_str().unwrap_or_default().parse()?;
     // The last increment may have taken effect although its reply was lost.
-    ensure!(held == counted || held == counted + 1, "{counted} were answered, and it holds {held}");
+    ensure!(held == counted || held == counted + 1, "{counted} increments were acknowledged, but the count is {held}");
     node.check_no_panic()
 }
 
@@ -94,20 +94,20 @@ async fn a_node_can_be_stopped_during_startup_and_a_second_sigterm_stops_it_at_o
     cluster.nodes[1].kill()?;
     cluster.nodes[1].spawn()?;
     let node = &cluster.nodes[1];
-    wait::until("first word of the node", SOON, || async { Ok((!node.said().is_empty()).then_some(())) }).await?;
+    wait::until("the first log line", SOON, || async { Ok((!node.said().is_empty()).then_some(())) }).await?;
     let exit = cluster.nodes[1].stop().await?;
     ensure!(exit.code() == Some(0), "{}: {}", exit.status, exit.said);
     // Send SIGTERM twice while the other nodes are paused, so that none of them can take over the node's leaderships.
     cluster.nodes[1].restart().await?;
     cluster.settled(SOON).await?;
     let leads = || async { Ok((!cluster.led_by(1).await?.is_empty()).then_some(())) };
-    wait::until("something that it leads again", SOON, leads).await?;
+    wait::until("the restarted node to lead a group", SOON, leads).await?;
     for other in [0, 2] {
         cluster.nodes[other].signal("STOP")?;
     }
     cluster.nodes[1].signal("TERM")?;
     let node = &cluster.nodes[1];
-    wait::until("word that it stops", SOON, || async { Ok(node.said().contains("stopping").then_some(())) }).await?;
+    wait::until("the shutdown log", SOON, || async { Ok(node.said().contains("stopping").then_some(())) }).await?;
     cluster.nodes[1].signal("TERM")?;
     let exit = cluster.nodes[1].ended(SOON).await?;
     for other in [0, 2] {

@@ -21,7 +21,7 @@ async fn calls(cluster: &Cluster) -> Vec<usize> {
 }
 
 #[tokio::test]
-async fn a_client_calls_the_leaders_of_groups_that_its_first_node_does_not_hold() -> Result<()> {
+async fn a_client_calls_each_leader_directly_even_if_its_seed_node_has_no_replica_of_the_group() -> Result<()> {
     let cluster = Cluster::start(SIZE, None).await?;
     cluster.at_rest(SOON).await?;
     let client = cluster.client(0).await?;
@@ -31,8 +31,9 @@ async fn a_client_calls_the_leaders_of_groups_that_its_first_node_does_not_hold(
         let mut keys = (0..).map(|n: u32| n.to_string());
         keys.find(|key| wire::slot::owner(SIZE.groups, account, "cache", key).0 == group).unwrap_or_default()
     };
-    // The client learns the leaders and connects to them in the background, so the first rounds take extra hops.
-    wait::until("round in which each node gets one call for each group that it leads", SOON, || async {
+    // The client learns the leaders and connects to them in the background. Until it has, its calls are forwarded
+    // through other nodes.
+    wait::until("a round in which each node gets one call for each group that it leads", SOON, || async {
         let before = calls(&cluster).await;
         for group in 1..=u64::from(SIZE.groups) {
             client.call(SetRequest { key: key_in(group), value: "v".into(), ..SetRequest::default() }).await?;

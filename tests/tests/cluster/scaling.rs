@@ -13,7 +13,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 async fn a_service_runs_only_on_its_configured_nodes_and_can_be_called_through_any_node() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 1, groups: 4 }, None).await?;
     for services in ["none", "cache"] {
-        let setup = Setup::new(Verb::Start)?.token(&cluster.nodes[0].token().context("its token")?)?;
+        let setup = Setup::new(Verb::Start)?.token(&cluster.nodes[0].token().context("no token")?)?;
         let setup = setup.arg("--join").arg(cluster.nodes[0].listen().to_string());
         let setup = setup.arg("--secret-file").arg(cluster.nodes[0].path("secret"));
         cluster.nodes.push(setup.arg("--services").arg(services).start().await?);
@@ -41,7 +41,7 @@ async fn a_service_runs_only_on_its_configured_nodes_and_can_be_called_through_a
     let services = |node: usize| status["nodes"][node]["services"].clone();
     ensure!((services(0), services(1), services(2)) == (json!("all"), json!([]), json!(["cache"])), "{status}");
     // All nodes still hold replicas, whichever services they run.
-    ensure!(status["nodes"].as_array().context("nodes")?.iter().all(|node| node["replicas"] == 5), "{status}");
+    ensure!(status["nodes"].as_array().context("no nodes")?.iter().all(|node| node["replicas"] == 5), "{status}");
     // Kill the only node that runs the service.
     cluster.nodes[0].kill()?;
     let setup = Setup::new(Verb::Start)?.arg("--services").arg("cahce").spawn();
@@ -56,7 +56,7 @@ async fn a_node_of_weight_two_gets_twice_the_replicas() -> Result<()> {
     let second = Setup::new(Verb::Start)?.arg("--join").arg(first.listen().to_string());
     let second = second.arg("--secret-file").arg(first.path("secret")).arg("--weight").arg("2").start().await?;
     // The heavier node's share of the 13 replicas, including the meta group's, is 8.7.
-    tests::wait::until("the weights to show", SOON, || async {
+    tests::wait::until("replica counts that match the weights", SOON, || async {
         let status = first.status().await?;
         let replicas = |node: usize| status["nodes"][node]["replicas"].as_u64().unwrap_or_default();
         let moved = replicas(0) + replicas(1) == 13 && (8..=9).contains(&replicas(1));

@@ -82,7 +82,7 @@ async fn the_secret_is_rotated_under_load_without_losing_acknowledged_writes() -
     let after = secret("show", &nodes[0], &[]).await?.out;
     ensure!(before != after && told.out.contains("the cluster's secret is"), "{told:?}");
     for node in &nodes[1..] {
-        ensure!(secret("show", node, &[]).await?.out == after, "{} has another secret", node.listen());
+        ensure!(secret("show", node, &[]).await?.out == after, "{} has a different secret", node.listen());
     }
     // During the rotation window, a client with the old CA certificate can still connect, and the command prints both
     // certificates.
@@ -90,7 +90,7 @@ async fn the_secret_is_rotated_under_load_without_losing_acknowledged_writes() -
     let late = trusting(&nodes[2], &ca).await?;
     let read = late.call_json("cache", "Get", &json!({"key": "n"})).await?;
     let counted = counted.to_string();
-    ensure!(counted != "0" && read["value"] == *counted, "{read}, and {counted} were answered");
+    ensure!(counted != "0" && read["value"] == *counted, "expected a count of {counted} (not 0), got {read}");
     // The stored value is still readable, because rotation only rewraps the key that encrypts it (P19).
     let read = late.call_json("secret", "Get", &json!({"key": "k"})).await?;
     ensure!(read["value"] == kept["value"], "{read}");
@@ -107,7 +107,7 @@ async fn the_secret_is_rotated_under_load_without_losing_acknowledged_writes() -
     whole(&nodes).await?;
     let restarted = trusting(&nodes[1], &ca).await?;
     let read = restarted.call_json("cache", "Get", &json!({"key": "n"})).await?;
-    ensure!(read["value"] == *counted, "{read}, and {counted} were answered");
+    ensure!(read["value"] == *counted, "expected a count of {counted} (not 0), got {read}");
     let read = restarted.call_json("secret", "Get", &json!({"key": "k"})).await?;
     ensure!(read["value"] == kept["value"], "{read}");
     nodes.iter().try_for_each(Node::check_no_panic)
@@ -122,7 +122,7 @@ async fn a_node_that_missed_the_rotation_logs_the_command_that_recovers_it() -> 
     secret("rotate", &nodes[0], &["--node", &asked, "--window", "0"]).await?;
     // No node may hold the old secret once the command has returned.
     ensure!(nodes.iter().map(held_by).all(|held| held.lines().count() == 1 && held == held_by(&nodes[0])));
-    let refused = trusting(&nodes[0], &ca).await.err().context("the old certificate is still good")?;
+    let refused = trusting(&nodes[0], &ca).await.err().context("the old certificate is still accepted")?;
     ensure!(matches!(refused, client::Error::Untrusted { .. }), "{refused:?}");
     // Restore the third node's old files, as if it had been down during the rotation.
     nodes[2].stop().await?;
@@ -131,7 +131,7 @@ async fn a_node_that_missed_the_rotation_logs_the_command_that_recovers_it() -> 
     nodes[2].spawn()?;
     let node = &nodes[2];
     let told = || async { Ok(node.said().contains("commons secret set").then_some(())) };
-    wait::until("a word on what to do", Duration::from_secs(20), told).await?;
+    wait::until("the recovery command in the log", Duration::from_secs(20), told).await?;
     nodes[2].stop().await?;
     let text = secret("show", &nodes[0], &[]).await?.out;
     let data = nodes[2].data().display().to_string();
@@ -139,7 +139,7 @@ async fn a_node_that_missed_the_rotation_logs_the_command_that_recovers_it() -> 
     ensure!(set.code == Some(0), "{set:?}");
     nodes[2].restart().await?;
     whole(&nodes).await?;
-    wait::until("one secret on all nodes", SOON, || async {
+    wait::until("the same secret on all nodes", SOON, || async {
         Ok((fs::read_to_string(nodes[2].path("secret"))? == held_by(&nodes[0])).then_some(()))
     })
     .await?;

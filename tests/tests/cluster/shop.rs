@@ -16,7 +16,7 @@ const TEA: i64 = 30;
 fn shop(node: &Node, line: &str) -> Result<Command> {
     let mut shop = Command::new("setpriv");
     shop.args(["--pdeathsig", "KILL"]).arg(binary::program("shop")?).args(line.split(' ')).kill_on_drop(true);
-    shop.env("COMMONS_NODE", node.listen().to_string()).env("COMMONS_TOKEN", node.token().context("a token")?);
+    shop.env("COMMONS_NODE", node.listen().to_string()).env("COMMONS_TOKEN", node.token().context("no token")?);
     Ok(shop)
 }
 
@@ -47,8 +47,8 @@ async fn each_order_is_paid_once() -> Result<()> {
             run(&cluster.nodes[1], &format!("buy {session} order-{order} tea")).await?;
         }
         match order {
-            // Wait for a receipt to confirm that the shop works before its node is killed, and that it has failed over
-            // before the shop itself is killed.
+            // Waiting for a receipt confirms that the shop works. Order 0 does so before the shop's node is killed, and
+            // order 6 after the failover, before the shop itself is killed.
             0 | 6 => drop(receipt(order).await?),
             3 => cluster.nodes[0].kill()?,
             8 => {

@@ -60,7 +60,7 @@ async fn asked(listeners: &[Http], first: usize, path: &str, body: &Value, id: &
             _ => None,
         })
     });
-    answer.await.with_context(|| format!("{body} under {id}"))
+    answer.await.with_context(|| format!("sending {body} with the request id {id}"))
 }
 
 /// Makes random transfers until it is told to stop. Returns the acknowledged ones as (from, to, amount).
@@ -83,7 +83,7 @@ async fn transfer(
             Ok(_) => done.push((from, to, amount)),
             Err(reason) => {
                 let known = ["insufficient_credit", "invalid_account", "missing_ids"];
-                ensure!(known.iter().any(|known| reason.contains(known)), "{body}: refused as {reason}");
+                ensure!(known.iter().any(|known| reason.contains(known)), "{body}: unexpected refusal: {reason}");
                 ensure!(to == wallets || !reason.contains("invalid_account"), "{body}: {reason}");
             }
         }
@@ -91,8 +91,8 @@ async fn transfer(
     Ok(done)
 }
 
-/// Reads all transactions of every wallet, each wallet at a different time. The reads are concurrent, because otherwise
-/// the faults would be minutes apart.
+/// Reads all transactions of every wallet. The result is not a snapshot of one instant. The reads are concurrent,
+/// because sequential reads would delay the next fault by minutes.
 async fn read(cluster: &Cluster, first: usize, wallets: usize) -> Result<BTreeMap<String, Vec<Transaction>>> {
     let client = cluster.client(first).await?;
     let one = async |number| {
@@ -117,7 +117,7 @@ fn sums(of: &BTreeMap<String, Vec<Transaction>>) -> Result<Sums> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn transfers_while_nodes_are_killed_happen_once_and_add_up() -> Result<()> {
+async fn transfers_take_effect_once_and_preserve_the_total_while_nodes_are_killed() -> Result<()> {
     let Plan { wallets, clients, faults, cuts } = Plan::wanted();
     let network = cuts.then(|| Network::make(THREE.nodes)).transpose()?;
     let mut cluster = Cluster::start(THREE, network).await?;
@@ -130,9 +130,9 @@ async fn transfers_while_nodes_are_killed_happen_once_and_add_up() -> Result<()>
         asked(&listeners, number, "/v1/wallet/Create", &json!({"id": id}), &format!("c{number}"))
             .await?
             .ok()
-            .context("made")?;
+            .context("wallet.Create was refused")?;
         let body = json!({"id": id, "amount": START, "reference": "start", "visible": true});
-        asked(&listeners, number, "/v1/wallet/Credit", &body, &format!("f{number}")).await?.ok().context("filled")?;
+        asked(&listeners, number, "/v1/wallet/Credit", &body, &format!("f{number}")).await?.ok().context("refused")?;
     }
     let (stop, stopped) = tokio::sync::watch::channel(false);
     let start = |n| tokio::spawn(transfer(listeners.clone(), seed + n as u64, wallets, stopped.clone()));
@@ -147,14 +147,14 @@ async fn transfers_while_nodes_are_killed_happen_once_and_add_up() -> Result<()>
             None => cluster.nodes[victim].kill()?,
         }
         let seen = read(&cluster, other, wallets).await?;
-        ensure!(sums(&seen)?.total() == total, "seed {seed}: without node {}: {:?}", victim + 1, sums(&seen)?);
+        ensure!(sums(&seen)?.total() == total, "seed {seed}: node {} down, wrong sum: {:?}", victim + 1, sums(&seen)?);
         match cut {
             Some(network) => network.heal()?,
             None => cluster.nodes[victim].restart().await?,
         }
         cluster.settled(SOON).await?;
         let seen = read(&cluster, victim, wallets).await?;
-        ensure!(sums(&seen)?.total() == total, "seed {seed}: {:?}", sums(&seen)?);
+        ensure!(sums(&seen)?.total() == total, "seed {seed}: wrong total after the fault: {:?}", sums(&seen)?);
     }
     stop.send_replace(true);
     let mut want = vec![START; wallets];
@@ -170,10 +170,10 @@ async fn transfers_while_nodes_are_killed_happen_once_and_add_up() -> Result<()>
     ensure!(count > 0, "nothing was transferred");
     let seen = read(&cluster, 0, wallets).await?;
     let at_rest = sums(&seen)?;
-    ensure!(at_rest.at_rest() && at_rest.balances == total, "seed {seed}: at rest {at_rest:?}");
+    ensure!(at_rest.at_rest() && at_rest.balances == total, "seed {seed}: wrong final sums: {at_rest:?}");
     for (number, want) in want.into_iter().enumerate() {
         let have: i64 = seen[&wallet(number)].iter().map(|transaction| transaction.amount).sum();
-        ensure!(have == want, "seed {seed}: wallet {number} has {have}; by what its clients were told it is {want}");
+        ensure!(have == want, "seed {seed}: wallet {number} has {have}, but acknowledged transfers give {want}");
     }
     cluster.check_no_panic()
 }

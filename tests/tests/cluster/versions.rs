@@ -39,7 +39,7 @@ async fn upgrade(node: &mut Node, played: &str) -> Result<()> {
 
 /// Checks that every node uses this format and has recorded it in its data directory.
 async fn works_in(cluster: &Cluster, format: u32) -> Result<()> {
-    wait::until("one format on all nodes", SOON, || async {
+    wait::until("the expected format on all nodes", SOON, || async {
         for number in 0..cluster.nodes.len() {
             let identity = std::fs::read_to_string(cluster.nodes[number].path("identity"))?;
             let folder = identity.lines().nth(1) == Some(&format!("format {format}"));
@@ -56,7 +56,7 @@ async fn count(cluster: &Cluster, number: usize, expect: u32) -> Result<()> {
     let id = format!("count-{expect}");
     let reply = cluster.http(number).call_once("/v1/cache/Increment", &json!({"key": "n", "value": 1}), &id).await?;
     let reply = reply.done()?;
-    ensure!(reply["value"] == json!(expect.to_string()), "{reply}, and should be {expect}");
+    ensure!(reply["value"] == json!(expect.to_string()), "expected the value {expect}, got {reply}");
     Ok(())
 }
 
@@ -65,7 +65,7 @@ async fn says(node: &Node, words: &[&str]) -> Result<()> {
     let began = Instant::now();
     let said = || async { Ok(words.iter().all(|word| node.said().contains(word)).then_some(())) };
     let waited = wait::until(&format!("{words:?}"), SOON, said).await;
-    waited.with_context(|| format!("it says:\n{}", node.said()))?;
+    waited.with_context(|| format!("the node's log:\n{}", node.said()))?;
     println!("{words:?} after {:?}", began.elapsed());
     Ok(())
 }
@@ -134,7 +134,7 @@ async fn incompatible_releases_are_rejected_and_both_nodes_log_the_reason() -> R
     // A rejection is logged only once per address and reason, so the log shows the first attempt.
     let told = format!("its program is of another release: it knows formats {} to {now}", now - 1);
     says(&cluster.nodes[0], &[&told]).await?;
-    ensure!(listed().await? == 3, "somebody was let in");
+    ensure!(listed().await? == 3, "a node of an incompatible release was admitted");
     // A node of the next release may join.
     let mut next = joins(&release(now + 2))?;
     next.ready().await?;
@@ -159,7 +159,7 @@ async fn a_node_that_was_down_during_an_upgrade_is_rejected_with_the_older_binar
     cluster.nodes[2].kill()?;
     upgrade(&mut cluster.nodes[0], &new).await?;
     let raised = || async { Ok((cluster.status(0).await?["format"] == now + 1).then_some(())) };
-    wait::until("the newer format", SOON, raised).await?;
+    wait::until("the newer format to become active", SOON, raised).await?;
     cluster.nodes[2].setup.set_env(PLAYED, &old);
     cluster.nodes[2].spawn()?;
     let helps = format!("with a program that knows format {}", now + 1);

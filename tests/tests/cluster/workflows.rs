@@ -59,7 +59,7 @@ fn resident(pid: &str) -> u64 {
 
 /// Waits until a run of `trial` has `completed`, or is `waiting` in its sleep, and returns its state.
 async fn until(http: &Http, id: &str, status: &str) -> Result<Value> {
-    wait::until(&format!("status {status} of {id}"), SOON, || async {
+    wait::until(&format!("run {id} to have the status {status}"), SOON, || async {
         // A node is briefly unavailable after its clock has jumped.
         let run = http.call("/v1/workflow/Status", &json!({ "name": "trial", "id": id })).await?.json()?;
         let found = if status == "waiting" { &run["steps"][1]["status"] } else { &run["status"] };
@@ -71,7 +71,7 @@ async fn until(http: &Http, id: &str, status: &str) -> Result<Value> {
 async fn start(http: &Http, id: &str, input: Value) -> Result<()> {
     let request = json!({ "name": "trial", "id": id, "input": input });
     let is_started = || async { Ok(http.call("/v1/workflow/Start", &request).await?.done().ok().map(drop)) };
-    wait::until("start of a run", SOON, is_started).await
+    wait::until("the run to start", SOON, is_started).await
 }
 
 async fn balance(http: &Http) -> Result<Value> {
@@ -96,7 +96,7 @@ async fn a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restor
     let has_no_jobs = || async {
         Ok((http.call("/v1/_/Jobs", &json!({ "service": "actor" })).await?.done()?["jobs"] == json!([])).then_some(()))
     };
-    wait::until("end of all jobs", SOON, has_no_jobs).await?;
+    wait::until("all jobs to end", SOON, has_no_jobs).await?;
     let asleep = until(&http, "0", "waiting").await?;
     node.kill()?;
     node.restart().await?;
@@ -114,7 +114,7 @@ async fn a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restor
 
     clock.advance(30 * DAY - Duration::from_hours(1))?;
     for http in &accounts {
-        // This run shows that timers fire.
+        // A short run completes, which proves that timers fire and that the long runs are not merely stuck.
         start(http, "short", json!({ "time": "1ms" })).await?;
         until(http, "short", "completed").await?;
         assert_eq!(until(http, "0", "waiting").await?, asleep);
@@ -133,7 +133,7 @@ async fn a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restor
 #[tokio::test]
 async fn the_command_line_and_the_three_clients_use_a_workflow() -> Result<()> {
     let (node, environment) = (Setup::new(Verb::Start)?.arg("--groups=2").start().await?, Environment::new()?);
-    let clients = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?).join("clients");
+    let clients = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("not run by cargo")?).join("clients");
     let workflow = |line: &str| run(&node, &[vec!["workflow"], line.split(' ').collect()].concat());
     let file = clients.join("browser/review.ts").display().to_string();
     // This waits until the node has compiled its engine.
@@ -166,7 +166,7 @@ async fn the_command_line_and_the_three_clients_use_a_workflow() -> Result<()> {
     rejected.signal("verdict", false).await?;
     assert!(rejected.result::<Value>().await.is_err_and(|error| error.is(&RUN_FAILED)));
 
-    let (url, token) = (format!("http://{}", node.http()), node.token().context("a token")?);
+    let (url, token) = (format!("http://{}", node.http()), node.token().context("no token")?);
     let (mut javascript, mut python) = (Command::new("node"), environment.program("workflows.py"));
     javascript.arg(clients.join("npm/workflows.mjs")).args([&url, &token]);
     python.env("COMMONS_URLS", url).env("COMMONS_TOKEN", token);

@@ -80,6 +80,6 @@ async fn check(paths: Vec<PathBuf>) -> Result<()> {
         }
     }
     ensure!(examples > 0, "no examples were found");
-    ensure!(failures.is_empty(), "the manual differs from what happens:\n\n{}", failures.join("\n\n"));
+    ensure!(failures.is_empty(), "the actual output differs from the manual:\n\n{}", failures.join("\n\n"));
     Ok(())
 }

@@ -26,7 +26,7 @@ impl Page {
         let mut lines = (1..).zip(text.lines());
         while let Some((_, line)) = lines.next() {
             if let Some(nodes) = line.strip_prefix("<!-- test nodes: ") {
-                page.nodes = nodes.trim_end_matches(" -->").parse().context("the number of test nodes")?;
+                page.nodes = nodes.trim_end_matches(" -->").parse().context("invalid number of test nodes")?;
             } else if line.trim() == "```console" {
                 page.examples.extend(block(lines.by_ref().take_while(|(_, line)| line.trim() != "```"))?);
             }

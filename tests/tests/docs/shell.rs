@@ -81,8 +81,8 @@ impl Shell {
             true => page::matches(&example.output, &self.read(&output)),
             false => self.read(&status).ends_with('\n'),
         };
-        let done = wait::until("end of the command", COMMAND_TIMEOUT, || async { Ok(is_done().then_some(())) });
-        done.await.with_context(|| format!("it printed: {}", self.read(&output)))?;
+        let done = wait::until("the command to end", COMMAND_TIMEOUT, || async { Ok(is_done().then_some(())) });
+        done.await.with_context(|| format!("the command printed: {}", self.read(&output)))?;
         if example.is_endless {
             return Ok(None);
         }
@@ -101,7 +101,7 @@ impl Shell {
                 command = command.replace(&format!("{host}:{shown}"), &real);
             }
         }
-        Ok(writeln!(self.bash.stdin.as_mut().context("stdin is piped")?, "{command}")?)
+        Ok(writeln!(self.bash.stdin.as_mut().context("bash has no stdin pipe")?, "{command}")?)
     }
 
     /// Reads a file in the home directory, with this shell's addresses replaced by the page's.
@@ -110,7 +110,8 @@ impl Shell {
         self.addresses().fold(text, |text, (shown, real)| text.replace(&real, &format!("127.0.0.1:{shown}")))
     }
 
-    /// The ports that pages may use (HTTP, RPC, and the reader's application), each with its real address.
+    /// The ports that the manual's pages may use (HTTP, RPC, and the reader's application), each with the address that
+    /// replaces it in this shell.
     fn addresses(&self) -> impl Iterator<Item = (u16, String)> + use<> {
         let (ip, shown) = (self.ip, (8080..8090).chain(7070..7080).chain([3000]));
         shown.zip(self.port.number..).map(move |(shown, real)| (shown, format!("{ip}:{real}")))

@@ -25,7 +25,7 @@ async fn a_token_and_the_reply_that_contains_it_expire() -> Result<()> {
     let acme = Http::new(node.http(), Some(first["secret"].as_str().context("the reply has no secret")?.into()));
 
     clock.advance(reply_kept - MARGIN)?;
-    ensure!(create().await? == first, "a retry got another token");
+    ensure!(create().await? == first, "a retry got a different token");
     clock.advance(2 * MARGIN)?;
     ensure!(create().await?["secret"] != first["secret"], "the secret is still stored");
 
@@ -38,7 +38,7 @@ async fn a_token_and_the_reply_that_contains_it_expire() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_node_that_is_cut_off_trusts_a_token_for_a_minute() -> Result<()> {
+async fn a_node_without_a_quorum_accepts_a_cached_token_for_only_a_minute() -> Result<()> {
     let mut clock = FastForward::new()?;
     let size = Size { nodes: 3, groups: 1 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(clock.install(setup))).await?;

@@ -39,7 +39,7 @@ async fn a_damaged_node_is_rebuilt_only_when_the_cluster_can_spare_it() -> Resul
     cluster.nodes[2].restart().await?;
     cluster.settled(SOON).await?;
     let is_scrubbed = || async { Ok((cluster.nodes[2].metric("scrub_passes").await? > 0.0).then_some(())) };
-    wait::until("a pass without damage", SOON, is_scrubbed).await?;
+    wait::until("a scrubber pass that finds no damage", SOON, is_scrubbed).await?;
     for row in &rows {
         let read = cluster.http(2).call("/v1/cache/Get", &json!({"key": row["key"]})).await?.done()?;
         ensure!(read["value"] == row["value"]);

@@ -34,11 +34,11 @@ async fn an_account_can_be_managed_from_the_command_line() -> Result<()> {
     assert_eq!((set(&acme).await?, set(&acme).await?), (String::new(), String::new()));
     node.stop().await?;
     let found = std::process::Command::new("grep").args(["-rlF", &secret]).arg(node.data()).output()?;
-    assert_eq!(found.status.code(), Some(1), "the token lies on the disk: {found:?}");
+    assert_eq!(found.status.code(), Some(1), "the token is stored on disk in plain text: {found:?}");
     node.restart().await?;
     let usage = cli("account usage acme --output json")?.json()?;
     assert_eq!(
-        usage["usage"].as_array().context("a list")?.iter().filter_map(|day| day["calls"].as_i64()).sum::<i64>(),
+        usage["usage"].as_array().context("no usage")?.iter().filter_map(|day| day["calls"].as_i64()).sum::<i64>(),
         2
     );
     assert!(cli("token list --account acme --output json")?.json()?["tokens"][0]["last_used"].is_string());
@@ -54,7 +54,7 @@ async fn an_account_can_be_managed_from_the_command_line() -> Result<()> {
     let acts = ["account.Create ", "account.CreateToken", "suspended=true", "account.Delete", "_.Undrain"];
     let logged =
         || async { cli("account audit").map(|log| acts.iter().all(|act| log.out.contains(act)).then_some(())) };
-    until("all acts in the audit log", SOON, logged).await?;
+    until("all actions to appear in the audit log", SOON, logged).await?;
     node.check_no_panic()
 }
 
@@ -95,7 +95,7 @@ async fn a_tenant_cannot_access_other_accounts_or_cluster_operations() -> Result
     let scraper = root.new_token("", &["metrics"]).await?;
     assert_eq!((scraper.get("/metrics").await?.code, scraper.get("/status").await?.code), (200, 403));
 
-    // Stored replies and the file routes must not bypass a scope.
+    // A token must not get around its scopes by looking up a stored reply or by using the file routes.
     let narrow = acme.new_token("", &["cache"]).await?;
     for (path, code) in [
         ("_/outcome/k", 403),
@@ -134,18 +134,18 @@ async fn storage_and_in_flight_quotas_are_enforced() -> Result<()> {
     let acme = root.new_account("acme").await?;
     let quotas = json!([{"service": "cache", "bytes": 1000}, {"service": "mq", "in_flight": 1}]);
     root.registry("Update", json!({"account": "acme", "quotas": quotas})).await?;
-    until("the quota is full", SOON, || async { Ok((set(&acme).await? == "storage_quota").then_some(())) }).await?;
+    until("a full quota", SOON, || async { Ok((set(&acme).await? == "storage_quota").then_some(())) }).await?;
     for path in ["cache/Get", "secret/Set", "cache/Delete"] {
         assert_eq!(reason(&acme, path, json!({"key": "k"})).await?, "", "{path}");
     }
-    until("room again", SOON, || async { Ok(set(&acme).await?.is_empty().then_some(())) }).await?;
+    until("free storage quota", SOON, || async { Ok(set(&acme).await?.is_empty().then_some(())) }).await?;
 
     let topic = json!({"topic": "t", "message": {}});
     let stream = acme.follow("/v1/mq/Subscribe", &topic).await?;
     let refused = acme.call("/v1/mq/Publish", &topic).await?;
     assert_eq!((refused.code, refused.header("retry-after")), (429, Some("1")));
     drop(stream);
-    until("its place is free", SOON, || async { Ok(acme.call("/v1/mq/Publish", &topic).await?.done().ok()) }).await?;
+    until("a free call slot", SOON, || async { Ok(acme.call("/v1/mq/Publish", &topic).await?.done().ok()) }).await?;
     node.check_no_panic()
 }
 
@@ -157,10 +157,10 @@ async fn fences_count_against_the_accounts_quotas() -> Result<()> {
     let ask = |fence: bool| reason(&acme, "_/Outcome", json!({"id": "k", "fence": fence, "service": "cache"}));
     root.registry("Update", json!({"account": "acme", "quotas": [{"bytes": 10}]})).await?;
     // A fence writes a tombstone in each group, but no row of any service.
-    until("the quota is full", SOON, || async { Ok((ask(true).await? == "storage_quota").then_some(())) }).await?;
+    until("a full quota", SOON, || async { Ok((ask(true).await? == "storage_quota").then_some(())) }).await?;
     assert_eq!([set(&acme).await?, ask(false).await?], ["storage_quota", ""]);
     root.registry("Update", json!({"account": "acme", "quotas": [{"calls_per_second": 1}]})).await?;
-    until("a fence too many", SOON, || async { Ok((ask(true).await? == "rate_limited").then_some(())) }).await?;
+    until("a rate-limited fence", SOON, || async { Ok((ask(true).await? == "rate_limited").then_some(())) }).await?;
     node.check_no_panic()
 }
 

@@ -31,10 +31,10 @@ impl Endpoint {
 
 fn endpoints() -> Result<Vec<Endpoint>> {
     let mut all = vec![];
-    for service in commons(["services", "--output", "json"])?.json()?.as_array().context("services")? {
-        let service = service["name"].as_str().context("a name")?.to_string();
+    for service in commons(["services", "--output", "json"])?.json()?.as_array().context("expected a JSON list")? {
+        let service = service["name"].as_str().context("the service has no name")?.to_string();
         let described = commons(["describe", &service, "--output", "json"])?.json()?;
-        for endpoint in described["endpoints"].as_array().context("endpoints")? {
+        for endpoint in described["endpoints"].as_array().context("the service has no list of endpoints")? {
             let fields = endpoint["request"]["properties"].as_object().cloned().unwrap_or_default();
             let is_record = |schema: &Value| {
                 let name = schema["$ref"].as_str().and_then(|place| place.strip_prefix("#/$defs/"));
@@ -57,12 +57,12 @@ fn endpoints() -> Result<Vec<Endpoint>> {
                 |schema: &Value| ["type", "$ref", "anyOf", "oneOf", "enum"].iter().any(|key| !schema[key].is_null());
             let typed = fields.iter().filter(|(_, schema)| is_typed(schema));
             let fields = typed.map(|(name, schema)| (name.clone(), word(schema))).collect();
-            let name = endpoint["name"].as_str().context("a name")?.to_string();
-            let binary = endpoint["body_bytes_max"].as_u64().context("a limit")? as usize;
+            let name = endpoint["name"].as_str().context("the endpoint has no name")?.to_string();
+            let binary = endpoint["body_bytes_max"].as_u64().context("the endpoint has no body limit")? as usize;
             all.push(Endpoint { service: service.clone(), name, fields, text_bytes_max: (8 << 20).max(2 * binary) });
         }
     }
-    ensure!(all.len() >= 17, "the catalogue has 17 endpoints at least, {} were found", all.len());
+    ensure!(all.len() >= 17, "expected at least 17 endpoints, found {}", all.len());
     Ok(all)
 }
 
@@ -78,15 +78,15 @@ async fn state(node: &Node) -> Result<Value> {
     }
     let commits: u64 = node.status().await?["groups"]
         .as_array()
-        .context("groups")?
+        .context("the status has no groups")?
         .iter()
         // Skip the meta group. No service writes to it, and the node's lease renewals advance its log.
         .skip(1)
-        .map(|group| group["applied"].as_u64().context("an applied index"))
+        .map(|group| group["applied"].as_u64().context("the group has no applied index"))
         .sum::<Result<_>>()?;
     // A destructive call is added to the audit log before it runs, even if the service then refuses it.
     let audit = node.caller().registry("Audit", json!({"limit": 500})).await?;
-    let applied = commits - audit["entries"].as_array().context("entries")?.len() as u64;
+    let applied = commits - audit["entries"].as_array().context("no audit entries")?.len() as u64;
     Ok(json!({"keys": keys, "accounts": accounts, "transactions": transactions, "applied": applied}))
 }
 
@@ -110,7 +110,8 @@ async fn wrote<T, F: Future<Output = Result<T>>>(
 /// Starts a node and makes the first calls to its shards, so that no later write comes from a shard starting up.
 async fn node_with_awake_shards() -> Result<Node> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").arg("--outbound=off").start().await?;
-    // The request ids of a session expire after ten minutes, which would be a write during a slow test.
+    // Use an explicit request id. The client's automatic ids expire after ten minutes, and in a slow test their removal
+    // would count as a write.
     let client = node.client().await?.with_request_id("before");
     client
         .call(wallet::CreditRequest { amount: 7, reference: "before".into(), visible: true, ..Default::default() })
@@ -126,9 +127,9 @@ async fn node_with_awake_shards() -> Result<Node> {
 
 /// Checks that a call was rejected with this code and reason, and returns the error object.
 fn refused(reply: &Reply, what: &str, code: u16, reason: &str) -> Result<Value> {
-    ensure!(reply.code == code, "{what}: {code} was due, it is {}: {}", reply.code, reply.text());
+    ensure!(reply.code == code, "{what}: expected status {code}, got {}: {}", reply.code, reply.text());
     let error = reply.json()?;
-    ensure!(error["reason"] == reason, "{what}: {reason} was due: {error}");
+    ensure!(error["reason"] == reason, "{what}: expected the reason {reason}, got {error}");
     ensure!(error["code"] == code && error["outcome"] == "not_run", "{what}: {error}");
     ensure!(error["detail"].as_str().is_some_and(|detail| !detail.is_empty()), "{what}: no detail: {error}");
     ensure!(error["status"].as_str().is_some_and(|status| !status.is_empty()), "{what}: no status: {error}");
@@ -154,8 +155,8 @@ fn wrong_values(kind: &str) -> Vec<(Value, &'static str)> {
             (json!(1.5), "integer"),
             (json!(true), "integer"),
             (json!([1]), "integer"),
-            (serde_json::from_str("9223372036854775808").expect("a number"), "out of range"),
-            (serde_json::from_str("-9223372036854775809").expect("a number"), ""),
+            (serde_json::from_str("9223372036854775808").expect("the literal is valid JSON"), "out of range"),
+            (serde_json::from_str("-9223372036854775809").expect("the literal is valid JSON"), ""),
             (json!("9223372036854775808"), "out of range"),
             (json!(1e300), ""),
         ],
@@ -190,7 +191,7 @@ async fn invalid_fields_are_rejected_over_http() -> Result<()> {
             }
         }
     }
-    assert_eq!(state(&node).await?, before, "nothing was written");
+    assert_eq!(state(&node).await?, before, "invalid requests must write nothing");
     node.check_no_panic()
 }
 
@@ -258,7 +259,7 @@ async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
         let code = http.call(path, &json!({})).await?.code;
         assert!(code == 404 || code == 405, "{path} answered {code}");
     }
-    assert_eq!(state(&node).await?, before, "nothing was written");
+    assert_eq!(state(&node).await?, before, "invalid requests must write nothing");
     node.check_no_panic()
 }
 
@@ -271,10 +272,10 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
     for endpoint in endpoints()? {
         let path = endpoint.path();
         let mut before = state(&node).await?;
-        // These streams need no field and never end.
+        // These streams accept an empty request and never end, so only open them.
         let follow = || async { http.follow(&path, &json!({})).await.map(drop) };
         if matches!(endpoint.name.as_str(), "Events" | "Watch") && follow().await.is_ok() {
-            ensure!(!wrote(&node, &mut before, follow).await?, "{path} wrote");
+            ensure!(!wrote(&node, &mut before, follow).await?, "{path} wrote data");
             continue;
         }
         // Send the unknown field first, while the data is unchanged. A destructive call rejects it, but may write when
@@ -285,14 +286,15 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
             if reply.code == 200 {
                 // Only a wallet and a chat can be created from an empty request.
                 let makes = ["/v1/wallet/Create", "/v1/chat/Create"].contains(&path.as_str());
-                // These endpoints act on something that every account has by default.
+                // These endpoints change settings or data that every account has by default, so an empty request may
+                // write.
                 let sets = ["db.configuretable", "github.unlink", "spam.forget", "spam.setlists", "wordle.delete"]
                     .contains(&endpoint.id().as_str())
                     || ["db.setrules", "image.setrules", "space.setrules", "user.setsigninoptions"]
                         .contains(&endpoint.id().as_str());
                 ensure!(
                     makes || sets || !wrote(&node, &mut before, send).await?,
-                    "{path} {body:?} wrote: {}",
+                    "{path} {body:?} unexpectedly wrote data: {}",
                     reply.text()
                 );
                 continue;
@@ -311,7 +313,7 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
             let has_own_ids =
                 error["source"] == "service" && ["dns", "geocoding", "routing"].contains(&&*endpoint.service);
             ensure!(has_own_ids || error["id"] == endpoint.id(), "{path} {body:?}: {error}");
-            ensure!(!wrote(&node, &mut before, send).await?, "{path} {body:?} was refused and left a trace");
+            ensure!(!wrote(&node, &mut before, send).await?, "{path} {body:?} was refused but wrote data");
         }
     }
     node.check_no_panic()
@@ -344,7 +346,7 @@ async fn invalid_fields_are_rejected_over_rpc() -> Result<()> {
             let answer = answered(client.call_json(service, name, &body).await.err().context(what.clone())?, &what)?;
             ensure!(answer.code == 400 && answer.detail.contains("JSON object"), "{what}: {answer:?}");
         }
-        // A longer request would not fit into a frame.
+        // Skip the endpoints with a higher limit, because a request above that limit would not fit into an RPC frame.
         if *text_bytes_max <= 8 << 20 {
             let what = format!("{service} {name}, too large");
             let large = json!({"id": "x".repeat(*text_bytes_max)});
@@ -355,8 +357,8 @@ async fn invalid_fields_are_rejected_over_rpc() -> Result<()> {
         let wrong = client.call_json(service, &format!("{name}x"), &json!({})).await.err().context(what.clone())?;
         ensure!(answered(wrong, &what)?.code == 404, "{what}");
     }
-    let wrong = client.call_json("nobody", "Credit", &json!({})).await.err().context("nobody")?;
-    ensure!(answered(wrong, "nobody")?.code == 404, "an unknown service");
-    assert_eq!(state(&node).await?, before, "nothing was written");
+    let wrong = client.call_json("nobody", "Credit", &json!({})).await.err().context("expected an error")?;
+    ensure!(answered(wrong, "nobody")?.code == 404, "expected 404 for an unknown service");
+    assert_eq!(state(&node).await?, before, "invalid requests must write nothing");
     node.check_no_panic()
 }

@@ -23,8 +23,8 @@ async fn time_advances_after_a_start_with_the_clock_ahead_and_the_doctors_remedi
     clock.set(0)?;
     node.restart().await?;
 
-    // The cache has not recorded a time yet. Its time must not start at the corrected wall clock and then jump ahead,
-    // which would expire keys early.
+    // The cache service has not stored a timestamp yet. Its clock must not start at the corrected wall clock and then
+    // jump ahead, which would expire keys early.
     let http = node.caller();
     for (key, ttl) in [("long", 3600), ("short", 1)] {
         http.call("/v1/cache/Set", &json!({"key": key, "value": "v", "ttl": ttl})).await?.done()?;
@@ -32,7 +32,7 @@ async fn time_advances_after_a_start_with_the_clock_ahead_and_the_doctors_remedi
     http.call("/v1/wallet/Authorize", &json!({"amount": 30, "reference": "taxi", "ttl": 5})).await?.done()?;
     let job = json!({"id": "j", "name": "j", "interval": "*/10 * * * * *", "callback": "http://127.0.0.1:9/"});
     http.call("/v1/cron/Schedule", &job).await?.done()?;
-    wait::until("the end of the hold and the key, and a run of the job", SOON, || async {
+    wait::until("the hold and the cache key to expire, and the job to run", SOON, || async {
         let wallet = http.call("/v1/wallet/Balance", &json!({})).await?.done()?;
         let key = http.call("/v1/cache/Get", &json!({"key": "short"})).await?.done()?;
         let runs = http.call("/v1/cron/Runs", &json!({"id": "j"})).await?.done()?;

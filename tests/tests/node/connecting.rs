@@ -11,7 +11,7 @@ async fn files_saved_on_windows_are_read_and_the_node_is_found_from_its_token_fi
     let [data, token, ca] = [node.data(), node.path("token"), node.setup.folder().join("ca.pem")];
     let [data, token, ca] = [&data, &token, &ca].map(|path| path.display().to_string());
     fs::write(&ca, commons(["secret", "ca", "--data", &data])?.out)?;
-    let secret = node.token().context("a token")?;
+    let secret = node.token().context("no token")?;
     node.stop().await?;
     for file in [token.clone().into(), ca.clone().into(), node.path("secret")] {
         let text = format!("\u{feff}{}", fs::read_to_string(&file)?.replace('\n', "\r\n"));

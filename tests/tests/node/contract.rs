@@ -16,13 +16,13 @@ async fn node() -> Result<tests::Node> {
 async fn the_pid_and_token_are_written_to_files_and_the_token_is_required() -> Result<()> {
     let mut node = node().await?;
     assert_eq!(std::fs::read_to_string(node.path("pid"))?.trim(), node.pid().to_string());
-    let (path, token) = (node.path("token"), node.token().expect("a token"));
+    let (path, token) = (node.path("token"), node.token().expect("the node has a token"));
     assert_eq!(std::fs::metadata(&path)?.permissions().mode() & 0o777, 0o600);
     assert!(token.starts_with("cmn_"), "{token}");
 
     let nobody = tests::http::Http::new(node.http(), None);
     for path in ["/healthz", "/readyz"] {
-        assert_eq!(nobody.get(path).await?.code, 200, "{path} asks for no key");
+        assert_eq!(nobody.get(path).await?.code, 200, "{path} must not require a token");
     }
     let stranger = tests::http::Http::new(node.http(), Some("cmn_000000000000000000".into()));
     for caller in [&nobody, &stranger] {
@@ -32,7 +32,7 @@ async fn the_pid_and_token_are_written_to_files_and_the_token_is_required() -> R
         assert_eq!(caller.get("/status").await?.code, 401);
     }
     let stranger = client::Client::builder().node(node.listen().to_string()).token("cmn_wrong00000000").connect().await;
-    assert_eq!(stranger.err().and_then(|error| error.answer().map(|answer| answer.code)), Some(401), "over RPC too");
+    assert_eq!(stranger.err().and_then(|error| error.answer().map(|answer| answer.code)), Some(401), "RPC, bad token");
     let keyless = commons(["--node", &node.listen().to_string(), "call", "wallet", "Balance"])?;
     assert_eq!(keyless.code, Some(1));
     assert!(keyless.err.contains("--token-file"), "{}", keyless.err);
@@ -40,7 +40,7 @@ async fn the_pid_and_token_are_written_to_files_and_the_token_is_required() -> R
     assert_eq!(node.caller().call("/v1/wallet/Balance", &json!({})).await?.done()?["balance"], "0");
     node.kill()?;
     node.restart().await?;
-    assert_eq!(node.token().as_deref(), Some(token.as_str()), "the key of a folder stays");
+    assert_eq!(node.token().as_deref(), Some(token.as_str()), "the token must survive a restart");
     assert_eq!(std::fs::read_to_string(node.path("pid"))?.trim(), node.pid().to_string());
     node.check_no_panic()
 }
@@ -52,12 +52,12 @@ async fn status_has_the_documented_shape() -> Result<()> {
     assert_eq!(status["cluster_id"].as_str().map(str::len), Some(32), "{status}");
     assert_eq!(status["version"], json!(env!("CARGO_PKG_VERSION")));
     assert!(status["topology_version"].is_u64(), "{status}");
-    let nodes = status["nodes"].as_array().expect("nodes");
+    let nodes = status["nodes"].as_array().expect("the status lists the nodes");
     assert_eq!((nodes.len(), &nodes[0]["id"], &nodes[0]["state"]), (1, &json!(1), &json!("alive")));
     assert_eq!(nodes[0]["http"], json!(node.http().to_string()));
     assert_eq!(nodes[0]["listen"], json!(node.listen().to_string()));
-    assert_eq!((&nodes[0]["groups_led"], &nodes[0]["replicas"]), (&json!(4), &json!(4)), "three groups and meta");
-    let groups = status["groups"].as_array().expect("groups");
+    assert_eq!((&nodes[0]["groups_led"], &nodes[0]["replicas"]), (&json!(4), &json!(4)), "3 data groups + meta");
+    let groups = status["groups"].as_array().expect("the status lists the groups");
     assert_eq!(
         groups.iter().map(|group| group["id"].as_u64()).collect::<Vec<_>>(),
         (0..4).map(Some).collect::<Vec<_>>()
@@ -66,10 +66,10 @@ async fn status_has_the_documented_shape() -> Result<()> {
         assert_eq!((&group["leader"], &group["learners"]), (&json!(1), &json!([])), "{group}");
         assert_eq!(group["voters"].as_array().map(Vec::len), Some(1), "{group}");
     }
-    let token = node.token().expect("a token");
+    let token = node.token().expect("the node has a token");
     let said = commons(["--node", &node.listen().to_string(), "--token", &token, "status", "--output", "json"])?;
     let keys = |value: &Value| value.as_object().map(|object| object.keys().cloned().collect::<Vec<_>>());
-    assert_eq!((said.code, keys(&said.json()?)), (Some(0), keys(&status)), "the CLI tells the same");
+    assert_eq!((said.code, keys(&said.json()?)), (Some(0), keys(&status)), "the CLI must show the same fields");
     Ok(())
 }
 
@@ -90,10 +90,10 @@ async fn sigterm_under_load_drains_and_exits_0() -> Result<()> {
     let exit = node.ended(Duration::from_secs(20)).await?;
     stop.store(true, std::sync::atomic::Ordering::Relaxed);
     assert_eq!(exit.code(), Some(0), "{}", exit.said);
-    assert!(asked.elapsed() < Duration::from_secs(10), "it took {:?}", asked.elapsed());
+    assert!(asked.elapsed() < Duration::from_secs(10), "the shutdown took {:?}", asked.elapsed());
     node.restart().await?;
     let told: Vec<Record> = collect(clients).await?;
-    assert!(told.len() > 16, "there was load");
+    assert!(told.len() > 16, "too few calls were made to count as load");
     check::era(&listeners[0], &told, &mut Default::default()).await?;
     node.check_no_panic()
 }
@@ -115,7 +115,7 @@ async fn logs_go_to_stderr_as_text_or_json() -> Result<()> {
     let mut text = Setup::new(Verb::Start)?.start().await?;
     let said = text.stop().await?.said;
     assert!(said.lines().any(|line| line.contains("INFO ready")), "{said}");
-    assert_eq!(text.printed(), "", "nothing was asked for, so stdout is empty");
+    assert_eq!(text.printed(), "", "a node must print nothing to stdout");
     let mut json = Setup::new(Verb::Start)?.arg("--log-format").arg("json").start().await?;
     let said = json.stop().await?.said;
     for line in said.lines() {
@@ -156,17 +156,17 @@ async fn call_prints_compact_json_and_exits_0_1_or_2() -> Result<()> {
         assert!(ran.err.contains(words), "{args:?}: {}", ran.err);
     }
     let nobody = commons(["--node", "127.0.0.1:1", "call", "wallet", "Balance"])?;
-    assert_eq!(nobody.code, Some(2), "unreachable: {}", nobody.err);
+    assert_eq!(nobody.code, Some(2), "expected exit code 2 for an unreachable node: {}", nobody.err);
     assert!(nobody.err.contains("127.0.0.1:1"), "{}", nobody.err);
     let balance = "{\"balance\":\"7\",\"held\":\"0\",\"available\":\"7\"}\n";
-    assert_eq!(call(&node, ["wallet", "Balance"])?.out, balance, "none of these did anything");
+    assert_eq!(call(&node, ["wallet", "Balance"])?.out, balance, "the failed calls must change nothing");
 
-    let (address, token) = (node.listen().to_string(), node.token().expect("a token"));
+    let (address, token) = (node.listen().to_string(), node.token().expect("the node has a token"));
     let read =
         commons_reading(["--node", &address, "--token", &token, "call", "cache", "Delete", "-"], r#"{"key":"k"}"#)?;
     assert_eq!((read.code, read.out.as_str()), (Some(0), "{\"status\":\"ok\"}\n"), "{}", read.err);
     let items = call(&node, ["helloworld", "Stream", "--name", "Ann", "--messages", "3"])?;
-    assert_eq!((items.code, items.out.lines().count()), (Some(0), 3), "one line an item: {}", items.out);
+    assert_eq!((items.code, items.out.lines().count()), (Some(0), 3), "expected one line per item: {}", items.out);
     node.check_no_panic()
 }
 
@@ -178,23 +178,23 @@ fn the_services_and_describe_commands_use_the_built_in_catalogue() -> Result<()>
     let known: Vec<&str> = services::all().iter().map(|service| service.name()).collect();
     assert_eq!((services.code, names), (Some(0), known));
     for service in all.as_array().expect("a list") {
-        let name = service["name"].as_str().expect("a name");
+        let name = service["name"].as_str().expect("a service has a name");
         assert!(service["summary"].as_str().is_some_and(|text| !text.is_empty()), "{name}");
         let described = commons(["describe", name, "--output", "json"])?.json()?;
-        for endpoint in service["endpoints"].as_array().expect("endpoints") {
-            let endpoint = endpoint["name"].as_str().expect("a name");
+        for endpoint in service["endpoints"].as_array().expect("a service lists its endpoints") {
+            let endpoint = endpoint["name"].as_str().expect("an endpoint has a name");
             let one = commons(["describe", name, endpoint, "--output", "json"])?;
             assert_eq!(one.code, Some(0), "{}", one.err);
             let one = one.json()?;
             assert!(one["request"]["properties"].is_object() || one["request"]["type"] == "object", "{one}");
-            assert!(described["endpoints"].as_array().expect("endpoints").contains(&one), "{name} {endpoint}");
+            assert!(described["endpoints"].as_array().expect("an endpoint list").contains(&one), "{name} {endpoint}");
             assert!(commons(["describe", name, endpoint])?.out.contains(endpoint));
         }
     }
     assert_eq!(commons(["describe", "wallt"])?.code, Some(2));
     let version = commons(["version"])?;
     let json = commons(["version", "--output", "json"])?.json()?;
-    let commit = json.get("commit").expect("a commit or null").as_str();
+    let commit = json.get("commit").expect("the version has a `commit` field").as_str();
     let is_hash = |hash: &str| hash.len() >= 40 && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
     assert!(commit.is_none_or(|commit| is_hash(commit.trim_end_matches("-dirty"))), "{json}");
     let first = format!("commons {}, knows {}", env!("CARGO_PKG_VERSION"), wire::Formats::KNOWN);
@@ -205,7 +205,7 @@ fn the_services_and_describe_commands_use_the_built_in_catalogue() -> Result<()>
 #[tokio::test]
 async fn services_with_the_node_flag_lists_that_nodes_services() -> Result<()> {
     let node = node().await?;
-    let token = node.token().expect("a token");
+    let token = node.token().expect("the node has a token");
     let theirs = commons(["services", "--output", "json", "--node", &node.listen().to_string(), "--token", &token])?;
     assert_eq!(theirs.json()?, commons(["services", "--output", "json"])?.json()?);
     let nobody = commons(["services", "--node", "127.0.0.1:1"])?;
@@ -219,7 +219,7 @@ async fn a_node_that_cannot_start_reports_why_and_exits() -> Result<()> {
     let (http, listen) = (node.http().to_string(), node.listen().to_string());
     let place = tests::place::Place::new()?;
     let data = place.path().join("data");
-    let data = data.to_str().expect("a path");
+    let data = data.to_str().expect("the path is UTF-8");
     let taken = commons(["start", "--data", data, "--http", &http, "--listen", "127.0.0.1:0"])?;
     assert_eq!(taken.code, Some(1));
     assert!(taken.err.contains(&http) && taken.err.contains("--http"), "{}", taken.err);
@@ -227,7 +227,7 @@ async fn a_node_that_cannot_start_reports_why_and_exits() -> Result<()> {
     let used = commons([
         "start",
         "--data",
-        own.to_str().expect("a path"),
+        own.to_str().expect("the path is UTF-8"),
         "--http",
         "127.0.0.1:0",
         "--listen",
@@ -251,8 +251,8 @@ async fn a_node_that_cannot_start_reports_why_and_exits() -> Result<()> {
         assert_eq!(ran.code, Some(2), "{flag}: {}", ran.err);
         assert!(ran.err.contains(flag), "{flag}: {}", ran.err);
     }
-    assert!(!std::path::Path::new(data).join("identity").exists(), "nothing was founded");
-    assert_eq!(node.caller().call("/v1/wallet/Balance", &json!({})).await?.code, 200, "the first one goes on");
+    assert!(!std::path::Path::new(data).join("identity").exists(), "a failed start must not create a cluster");
+    assert_eq!(node.caller().call("/v1/wallet/Balance", &json!({})).await?.code, 200, "the first node must stay up");
     Ok(())
 }
 

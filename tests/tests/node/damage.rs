@@ -52,17 +52,17 @@ async fn assert_refuses_to_start(node: &mut Node) -> Result<Exit> {
     for (path, bytes) in before {
         // Compare only the log, which is irreplaceable, and the token. RocksDB moves rows between its files whenever it
         // is open.
-        let name = path.file_name().context("a name")?;
+        let name = path.file_name().context("the path has no file name")?;
         let watched = name == "token" || name != "LOCK" && path.parent().is_some_and(|parent| parent.ends_with("log"));
         let same = !watched || fs::read(&path).ok().as_ref() == Some(&bytes);
-        ensure!(same, "the refusal changed {}", path.display());
+        ensure!(same, "the failed start changed {}", path.display());
     }
     Ok(exit)
 }
 
 fn assert_mentions(exit: &Exit, words: &[&str]) -> Result<()> {
     words.iter().try_for_each(|word| {
-        ensure!(exit.said.contains(word), "it does not say {word:?}:\n{}", exit.said);
+        ensure!(exit.said.contains(word), "the node's output lacks {word:?}:\n{}", exit.said);
         Ok(())
     })
 }
@@ -70,7 +70,7 @@ fn assert_mentions(exit: &Exit, words: &[&str]) -> Result<()> {
 /// Checks that after `commons repair` the node starts and holds a prefix of the acknowledged writes.
 async fn repaired(node: &mut Node) -> Result<()> {
     let data = node.data();
-    let repair = commons(["repair", "--data", data.to_str().context("a path")?])?;
+    let repair = commons(["repair", "--data", data.to_str().context("the path is not UTF-8")?])?;
     ensure!(repair.code == Some(0), "{repair:?}");
     node.restart().await?;
     let listed = node
@@ -83,7 +83,7 @@ async fn repaired(node: &mut Node) -> Result<()> {
         ensure!((transaction.amount, &transaction.reference) == (n, &format!("c{n}")), "{transaction:?}");
     }
     let balance = node.client().await?.call(wallet::BalanceRequest::default()).await?.balance;
-    ensure!(balance == listed.iter().map(|transaction| transaction.amount).sum::<i64>(), "its balance is {balance}");
+    ensure!(balance == listed.iter().map(|transaction| transaction.amount).sum::<i64>(), "wrong balance {balance}");
     node.client()
         .await?
         .call(wallet::CreditRequest { amount: 1, reference: "after".into(), ..Default::default() })
@@ -95,7 +95,7 @@ async fn repaired(node: &mut Node) -> Result<()> {
 async fn a_flipped_bit_in_the_log_prevents_a_start_until_it_is_repaired() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
-    let segment = segments(&node.data())?.pop().context("a segment")?;
+    let segment = segments(&node.data())?.pop().context("the log has no segment")?;
     let last = last_written_page(&segment)?;
     // Flip bits in the middle of the log, in a page header, and in the last written page.
     for (page, offset) in [(last / 2, 100), (last / 3, 9), (last, 50), (last, 2)] {
@@ -109,21 +109,22 @@ async fn a_flipped_bit_in_the_log_prevents_a_start_until_it_is_repaired() -> Res
         flip(&segment, bit)?;
     }
     node.restart().await?;
-    assert_eq!(node.client().await?.call(wallet::BalanceRequest::default()).await?.balance, balance(), "whole again");
+    assert_eq!(node.client().await?.call(wallet::BalanceRequest::default()).await?.balance, balance(), "data was lost");
     node.kill()?;
-    let segment = segments(&node.data())?.pop().context("a segment")?;
+    let segment = segments(&node.data())?.pop().context("the log has no segment")?;
     flip(&segment, (last / 2 * 4096 + 100) * 8)?;
     assert_refuses_to_start(&mut node).await?;
     repaired(&mut node).await
 }
 
-/// An idle log has a marker after its last batch, so the loss of that batch counts as damage and never as a torn tail.
+/// An idle log has a marker after its last batch. So the loss of that batch is reported as damage, and is never
+/// mistaken for a write that a crash interrupted.
 #[tokio::test]
 async fn losing_the_whole_last_acknowledged_batch_is_detected() -> Result<()> {
     let mut node = node().await?;
-    let segment = segments(&node.data())?.pop().context("a segment")?;
+    let segment = segments(&node.data())?.pop().context("the log has no segment")?;
     let marked = async |behind: u64| {
-        wait::until("idle mark at the end of the log", SOON, || async {
+        wait::until("an idle marker at the end of the log", SOON, || async {
             let last = last_written_page(&segment)?;
             Ok((last > behind && kind(&segment, last)? == IDLE).then_some(last))
         })
@@ -134,7 +135,7 @@ async fn losing_the_whole_last_acknowledged_batch_is_detected() -> Result<()> {
     node.client().await?.call(request).await?;
     let after = marked(before).await?;
     node.kill()?;
-    assert!(after > before + 1, "something lies between the marks");
+    assert!(after > before + 1, "expected a batch between the two idle markers");
     let file = fs::OpenOptions::new().write(true).open(&segment)?;
     for page in before + 1..after {
         std::os::unix::fs::FileExt::write_all_at(&file, &[0; 4096], page * 4096)?;
@@ -158,7 +159,7 @@ async fn missing_and_truncated_files_are_reported() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
     let data = node.data();
-    let segment = segments(&data)?.pop().context("a segment")?;
+    let segment = segments(&data)?.pop().context("the log has no segment")?;
     let whole = fs::read(&segment)?;
     let last = last_written_page(&segment)?;
     let away = node.setup.folder().join("away");
@@ -177,7 +178,7 @@ async fn missing_and_truncated_files_are_reported() -> Result<()> {
     let manifest = data.join("log/MANIFEST");
     let good = fs::read(&manifest)?;
     flip(&manifest, 8 * 40)?;
-    node.restart().await.context("the manifest has a twin")?;
+    node.restart().await.context("the node should start from the manifest's second copy")?;
     node.kill()?;
     fs::write(&manifest, &good)?;
     flip(&manifest, 8 * 40)?;
@@ -196,7 +197,7 @@ async fn missing_and_truncated_files_are_reported() -> Result<()> {
         fs::rename(&away, data.join(name))?;
     }
     node.restart().await?;
-    assert_eq!(node.client().await?.call(wallet::BalanceRequest::default()).await?.balance, balance(), "whole again");
+    assert_eq!(node.client().await?.call(wallet::BalanceRequest::default()).await?.balance, balance(), "data was lost");
     node.check_no_panic()
 }
 
@@ -204,7 +205,7 @@ async fn missing_and_truncated_files_are_reported() -> Result<()> {
 async fn files_of_another_node_are_rejected() -> Result<()> {
     let (mut node, mut other) = (node().await?, node().await?);
     let (own, foreign) = (node.status().await?["cluster_id"].clone(), other.status().await?["cluster_id"].clone());
-    let (own, foreign) = (own.as_str().context("an id")?, foreign.as_str().context("an id")?);
+    let (own, foreign) = (own.as_str().context("no cluster id")?, foreign.as_str().context("no cluster id")?);
     node.kill()?;
     // A clean stop flushes, so the other node's state files contain rows from log positions beyond the start of this
     // node's log.
@@ -226,14 +227,14 @@ async fn files_of_another_node_are_rejected() -> Result<()> {
     fs::rename(node.path("state"), &away)?;
     place::copy(&other.path("state"), &node.path("state"))?;
     assert_mentions(
-        &assert_refuses_to_start(&mut node).await.context("another node's state")?,
+        &assert_refuses_to_start(&mut node).await.context("starting with another node's state")?,
         &[own, foreign, "data directory"],
     )?;
     fs::remove_dir_all(node.path("state"))?;
     fs::rename(&away, node.path("state"))?;
 
     node.restart().await?;
-    assert_eq!(node.client().await?.call(wallet::BalanceRequest::default()).await?.balance, balance(), "whole again");
+    assert_eq!(node.client().await?.call(wallet::BalanceRequest::default()).await?.balance, balance(), "data was lost");
     node.check_no_panic()
 }
 
@@ -242,7 +243,7 @@ async fn files_in_a_newer_format_are_rejected() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
     let identity = fs::read_to_string(node.path("identity"))?;
-    let lines = identity.split("crc ").next().context("lines")?;
+    let lines = identity.split("crc ").next().context("the identity file has no content")?;
     let newer = |line: &str| if line.starts_with("format ") { "format 99\n".into() } else { format!("{line}\n") };
     let lines: String = lines.lines().map(newer).collect();
     fs::write(node.path("identity"), format!("{lines}crc {:08x}\n", crc32(lines.as_bytes())))?;
@@ -281,15 +282,15 @@ async fn a_read_only_data_directory_is_reported() -> Result<()> {
 #[tokio::test]
 async fn a_flipped_bit_in_the_state_never_gives_a_wrong_reply() -> Result<()> {
     let mut node = node().await?;
-    // A clean stop flushes, so the rows exist only in files.
+    // A clean stop flushes the memtables, so after it the rows are read from table files.
     assert_eq!(node.stop().await?.code(), Some(0));
     let mut tables: Vec<_> = place::contents(&node.path("state"))?
         .into_iter()
         .filter(|(path, _)| path.extension().is_some_and(|e| e == "sst"))
         .collect();
     tables.sort_by_key(|(_, bytes)| bytes.len());
-    let (largest, bytes) = tables.pop().context("a table")?;
-    assert!(bytes.len() > 2_000, "{} bytes", bytes.len());
+    let (largest, bytes) = tables.pop().context("the state has no table file")?;
+    assert!(bytes.len() > 2_000, "the largest table file has only {} bytes", bytes.len());
     let good = node.setup.folder().join("good");
     place::copy(&node.data(), &good)?;
     let (mut refused, mut named, mut true_all_the_same) = (0, 0, 0);
@@ -303,7 +304,7 @@ async fn a_flipped_bit_in_the_state_never_gives_a_wrong_reply() -> Result<()> {
             ensure!(why.contains("exit status: 1") && !why.contains("panicked"), "{why}");
             ensure!(
                 why.contains("damaged") && why.contains("put back a copy"),
-                "it must name the damage and what to do: {why}"
+                "the error must name the damage and the remedy: {why}"
             );
             refused += 1;
             continue;
@@ -316,9 +317,9 @@ async fn a_flipped_bit_in_the_state_never_gives_a_wrong_reply() -> Result<()> {
     }
     node.check_no_panic()?;
     println!(
-        "16 flipped bits: {refused} refused at start, {named} answered by an error, {true_all_the_same} met nothing that was read"
+        "16 flipped bits: {refused} prevented a start, {named} caused read errors, {true_all_the_same} had no effect"
     );
-    ensure!(refused + named > 8, "most bits of a table matter: {refused} refused, {named} named");
+    ensure!(refused + named > 8, "too few bit flips were detected: {refused} at startup, {named} by reads");
     Ok(())
 }
 
@@ -335,7 +336,7 @@ async fn reads(node: &Node) -> Result<u32> {
         };
         let value = reply.json()?;
         if reply.code == 200 {
-            ensure!(right(&value), "{path} {body} was answered {value}");
+            ensure!(right(&value), "{path} {body} got a wrong reply: {value}");
         } else {
             ensure!(
                 reply.code >= 500 && value["detail"].as_str().is_some_and(|detail| !detail.is_empty()),
@@ -362,8 +363,8 @@ async fn reads(node: &Node) -> Result<u32> {
     Ok(errors)
 }
 
-/// The marker file that records damage applies to one start only. Otherwise a healthy node would lose its replicas once
-/// it had peers.
+/// The marker file that records damage applies to one start only. If it stayed, a healthy node would discard its
+/// replicas as soon as other nodes had joined.
 #[tokio::test]
 async fn the_damage_marker_is_removed_once_the_node_starts() -> Result<()> {
     let mut node = node().await?;
@@ -371,7 +372,7 @@ async fn the_damage_marker_is_removed_once_the_node_starts() -> Result<()> {
     let note = node.path("damaged");
     fs::write(&note, "a row was damaged\n")?;
     node.restart().await?;
-    ensure!(!note.exists(), "the note is still there");
+    ensure!(!note.exists(), "the damage marker was not removed");
     assert_eq!(node.client().await?.call(wallet::BalanceRequest::default()).await?.balance, balance());
     node.check_no_panic()
 }

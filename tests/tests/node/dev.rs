@@ -20,10 +20,10 @@ async fn a_killed_child_restarts_with_all_acknowledged_writes() -> Result<()> {
     let node = dev().await?;
     for kills in 1..=4 {
         credit(&node).await?;
-        let child = node.child_pid().context("the child's pid")?;
-        assert_ne!(child, node.pid(), "a process of its own");
+        let child = node.child_pid().context("the child has no pid")?;
+        assert_ne!(child, node.pid(), "the child must be a separate process");
         signal(child, "KILL")?;
-        let ready = wait::until("child that is ready again", SOON, || async {
+        let ready = wait::until("a restarted child to be ready", SOON, || async {
             let another = node.child_pid().is_some_and(|pid| pid != child);
             Ok((another && node.caller().get("/readyz").await.is_ok_and(|reply| reply.code == 200)).then_some(()))
         });
@@ -38,21 +38,21 @@ async fn a_killed_child_restarts_with_all_acknowledged_writes() -> Result<()> {
 async fn children_exit_when_their_parent_is_killed() -> Result<()> {
     let mut node = dev().await?;
     credit(&node).await?;
-    let child = node.child_pid().context("the child's pid")?;
+    let child = node.child_pid().context("the child has no pid")?;
     node.kill()?;
-    wait::until("end of the child", SOON, || async { Ok((!is_alive(child)).then_some(())) }).await?;
+    wait::until("the child to exit", SOON, || async { Ok((!is_alive(child)).then_some(())) }).await?;
     node.restart().await?;
-    assert_eq!(credit(&node).await?, json!({"balance": "10"}), "its folder is free and whole");
+    assert_eq!(credit(&node).await?, json!({"balance": "10"}), "the data directory must be unlocked and intact");
     Ok(())
 }
 
 #[tokio::test]
 async fn sigterm_ends_parent_and_child() -> Result<()> {
     let mut node = dev().await?;
-    let child = node.child_pid().context("the child's pid")?;
+    let child = node.child_pid().context("the child has no pid")?;
     let exit = node.stop().await?;
     assert_eq!(exit.code(), Some(0), "{}", exit.said);
-    assert!(!is_alive(child), "the child is gone before its parent");
+    assert!(!is_alive(child), "the child must exit before its parent");
     Ok(())
 }
 
@@ -109,9 +109,9 @@ async fn web_pages_from_other_origins_cannot_call_the_node() -> Result<()> {
     }
     let no_host = format!("POST {credit} HTTP/1.0\r\n\r\n");
     let reply = node.caller().raw(no_host.as_bytes()).await?;
-    assert_eq!(reply.code, 403, "no Host at all: {}", reply.text());
+    assert_eq!(reply.code, 403, "a request without a Host header must be refused: {}", reply.text());
     let balance = node.caller().call("/v1/wallet/Balance", &json!({})).await?.done()?;
-    assert_eq!(balance["balance"], credits.to_string(), "what was refused at {here} did nothing");
+    assert_eq!(balance["balance"], credits.to_string(), "refused calls to {here} must have no effect");
     Ok(())
 }
 

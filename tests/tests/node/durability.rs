@@ -42,11 +42,11 @@ async fn each_of_200_sequential_replies_waits_for_its_own_sync() -> Result<()> {
     let (first, last) = (calls[0].0, calls[CALLS - 1].1);
     let within = seen.iter().filter(|sync| sync.called >= first && sync.returned <= last).count();
     println!("{CALLS} answers in a row: strace saw {within} syncs of the log, the node counted {counted}");
-    ensure!(within >= CALLS, "{within} syncs for {CALLS} answers");
-    ensure!(counted as usize >= CALLS, "the node counted {counted}");
+    ensure!(within >= CALLS, "only {within} fsyncs for {CALLS} replies");
+    ensure!(counted as usize >= CALLS, "the node counted only {counted} fsyncs");
     for (n, (asked, answered)) in calls.iter().enumerate() {
         let own = seen.iter().any(|sync| sync.called >= *asked && sync.returned <= *answered);
-        ensure!(own, "answer {n} came without a sync between request and answer");
+        ensure!(own, "there was no complete fsync between request {n} and its reply");
     }
     Ok(())
 }
@@ -57,9 +57,9 @@ async fn each_of_200_sequential_replies_waits_for_its_own_sync() -> Result<()> {
 async fn sixty_four_writers_share_their_syncs() -> Result<()> {
     let own = writers(Setup::new(Verb::Start)?.start().await?).await?;
     let slow = writers(Failing::slow(Setup::new(Verb::Start)?, "log", 20_000)?.start().await?).await?;
-    println!("commands an fsync at 64 writers: {slow:.1} with 20 ms a sync, {own:.1} with this machine's own");
-    ensure!(slow >= 20.0, "{slow:.1} commands an fsync at 64 writers");
-    ensure!(own > 1.0, "{own:.1} commands an fsync on this machine's own disk");
+    println!("commands per fsync with 64 writers: {slow:.1} with 20 ms per fsync, {own:.1} on the real disk");
+    ensure!(slow >= 20.0, "only {slow:.1} commands per fsync with 64 writers");
+    ensure!(own > 1.0, "only {own:.1} commands per fsync on this machine's own disk");
     Ok(())
 }
 
@@ -85,15 +85,15 @@ async fn writers(node: Node) -> Result<f64> {
     });
     let writers: Vec<_> = writers.collect();
     for writer in writers {
-        writer.await.context("a writer")??;
+        writer.await.context("a writer task failed")??;
     }
     let taken = syncs(&node).await? - before;
-    ensure!(taken > 0, "answers without a sync");
+    ensure!(taken > 0, "the node replied without any fsync");
     Ok((WRITERS * EACH) as f64 / taken as f64)
 }
 
 async fn syncs(node: &Node) -> Result<u64> {
-    node.status().await?["log"]["syncs"].as_u64().context("log.syncs")
+    node.status().await?["log"]["syncs"].as_u64().context("the status has no log.syncs")
 }
 
 fn now() -> f64 {
@@ -123,7 +123,7 @@ fn parse(trace: &Path) -> Result<Vec<Sync>> {
             }
         } else if of_log && done {
             let took = line.rsplit_once('<').and_then(|(_, took)| took.trim_end_matches('>').parse::<f64>().ok());
-            seen.push(Sync { called: time, returned: time + took.context("a duration")? });
+            seen.push(Sync { called: time, returned: time + took.context("the strace line has no duration")? });
         }
     }
     Ok(seen)

@@ -19,8 +19,8 @@ use tests::{Exit, Setup, Verb};
 
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
-/// The time limit for the node to stop. Under load the log hits a fault at once, and the state engine hits it at its
-/// next flush (30 s).
+/// The time within which the node must stop. Under load, a fault in the log shows at once, but a fault in the state
+/// engine shows only at the next flush (30 s).
 const STOPS_WITHIN: Duration = Duration::from_secs(60);
 
 fn setup() -> Result<Setup> {
@@ -39,13 +39,13 @@ async fn fault(setup: Setup, failing: &Failing, name: &str) -> Result<Exit> {
     let stop = Arc::new(AtomicBool::new(false));
     let clients = under_way(name, &listeners, &mut StdRng::seed_from_u64(3), &Until::Told(stop.clone())).await?;
     failing.arm()?;
-    let exit = node.ended(STOPS_WITHIN).await.with_context(|| format!("{name}: the node goes on"))?;
+    let exit = node.ended(STOPS_WITHIN).await.with_context(|| format!("{name}: the node did not stop"))?;
     stop.store(true, Ordering::Relaxed);
     ensure!(exit.code() == Some(1), "{name}: {}: {}", exit.status, exit.said);
     node.setup.plain();
     node.restart().await?;
     let told = collect(clients).await?;
-    ensure!(told.len() > 20, "{name}: there was load");
+    ensure!(told.len() > 20, "{name}: too few calls were made to count as load");
     check::era(&listeners[0], &told, &mut Default::default()).await.with_context(|| name.to_string())?;
     for record in told.iter().filter(|record| record.op.has_id()).take(20) {
         check::asked_again(&listeners[0], record).await.with_context(|| name.to_string())?;
@@ -60,7 +60,7 @@ async fn on_log(call: Call, which: Which, errno: i32) -> Result<()> {
     let exit = fault(setup, &failing, &name).await?;
     let words = if errno == ENOSPC { ["the disk is full", "start again"] } else { ["could not", "check the disk"] };
     for word in words {
-        ensure!(exit.said.contains(word), "{name}: it does not say {word:?}: {}", exit.said);
+        ensure!(exit.said.contains(word), "{name}: the node's output lacks {word:?}: {}", exit.said);
     }
     Ok(())
 }
@@ -97,7 +97,7 @@ async fn a_failed_flush_of_the_state_loses_nothing() -> Result<()> {
         check::create(&listeners[0]).await?;
         let told = collect(start(&name, &listeners, &mut StdRng::seed_from_u64(4), &Until::Done(100))).await?;
         failing.arm()?;
-        // A clean stop flushes, so a stop that cannot flush must report a failure.
+        // A clean stop flushes the state to disk, so the node must report a failure if that flush fails.
         let exit = node.stop().await?;
         ensure!(exit.code() == Some(1), "{name}: {}: {}", exit.status, exit.said);
         ensure!(exit.said.contains("the state can no longer be written"), "{name}: {}", exit.said);
@@ -150,7 +150,7 @@ async fn a_full_disk_loses_no_acknowledged_write() -> Result<()> {
             }
         }
     }
-    let (error, unsure) = refusal.context("a full disk must be noticed")?;
+    let (error, unsure) = refusal.context("no write failed although the disk is full")?;
     println!("{} values of 60 KiB were kept, 50 of them before the disk was full; then: {error}", done.len());
     if node.is_running() {
         // The node may reject writes and keep running. Any write that it acknowledges from here on must be kept too.
@@ -161,7 +161,7 @@ async fn a_full_disk_loses_no_acknowledged_write() -> Result<()> {
         ensure!(exit.code() == Some(1), "{}: {}", exit.status, exit.said);
         ensure!(
             exit.said.contains("full") || exit.said.contains("No space left"),
-            "it must name a full disk: {}",
+            "the node must report that the disk is full: {}",
             exit.said
         );
     }
@@ -178,14 +178,14 @@ async fn a_full_disk_loses_no_acknowledged_write() -> Result<()> {
         let held = listeners.client.call(cache::GetRequest { key: key.clone() }).await?.value;
         ensure!(
             held.starts_with(&format!("{n} ")),
-            "{key} was answered with {n} and holds {:?}",
+            "write {n} to {key} was acknowledged, but the key holds {:?}",
             &held[..held.len().min(20)]
         );
     }
     let unsure_now = listeners.http.call("/v1/cache/Get", &json!({"key": unsure})).await?.done()?;
     ensure!(
         unsure_now["value"].as_str().is_some_and(|value| value.is_empty() || value.ends_with('x')),
-        "whole or absent"
+        "the write that failed must be either complete or absent"
     );
     node.check_no_panic()
 }

@@ -38,7 +38,7 @@ async fn a_strict_token_refuses_every_unknown_field_also_after_a_restart() -> Re
     for strict in [false, true] {
         let request = json!({"scopes": ["wallet"], "strict": strict});
         let created = node.caller().call("/v1/account/CreateToken", &request).await?.done()?;
-        tokens.push((strict, created["secret"].as_str().context("a secret")?.to_string()));
+        tokens.push((strict, created["secret"].as_str().context("no secret")?.to_string()));
     }
     let credit = json!({"amount": 7, "reference": "x", "comment": "hi"});
     for is_restarted in [false, true] {
@@ -71,7 +71,7 @@ async fn an_integer_beyond_64_bits_keeps_its_digits() -> Result<()> {
     assert!(read.contains(record), "{read}");
     let publish = format!(r#"{{"topic":"t","message":{{{record}}}}}"#);
     http.send("POST", "/v1/mq/Publish", &[], publish.as_bytes()).await?.done()?;
-    assert!(stream.next().await?.context("an item")?["message"]["n"].is_number());
+    assert!(stream.next().await?.context("the stream ended early")?["message"]["n"].is_number());
     node.check_no_panic()
 }
 

@@ -55,9 +55,9 @@ async fn pages_of_other_sites_are_refused() -> Result<()> {
     }
     let wrong =
         http.send("POST", CREDIT, &[("Origin", "https://evil.example"), ("Authorization", "Bearer cmn_x")], b"");
-    ensure!(wrong.await?.code == 401, "a wrong key is no key");
+    ensure!(wrong.await?.code == 401, "a wrong token must get 401");
     let status = http.send("GET", "/status", &[("Host", &rebound)], b"").await?;
-    ensure!(status.code == 403, "the status is not for rebound names: {}", status.text());
+    ensure!(status.code == 403, "/status must refuse a DNS-rebinding host name: {}", status.text());
     assert_eq!(balance(&node).await?, "0");
     node.check_no_panic()
 }
@@ -92,7 +92,7 @@ async fn over_socket(node: &Node, headers: &[(&str, &str)]) -> Result<Value> {
     }
     let (mut socket, _) = client_async(request, TcpStream::connect(node.http()).await?).await?;
     socket.send(Message::text(r#"{"amount": 5, "reference": "stolen"}"#)).await?;
-    let frame = socket.next().await.context("a frame")??;
+    let frame = socket.next().await.context("the socket closed without a frame")??;
     Ok(serde_json::from_str(frame.to_text()?)?)
 }
 

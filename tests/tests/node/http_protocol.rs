@@ -24,14 +24,14 @@ async fn exchange(node: &Node, text: &str) -> Result<String> {
     let mut stream = TcpStream::connect(node.http()).await?;
     stream.write_all(text.as_bytes()).await?;
     let mut received = String::new();
-    timeout(ANSWER_WITHIN, stream.read_to_string(&mut received)).await.context("the node holds the connection")??;
+    timeout(ANSWER_WITHIN, stream.read_to_string(&mut received)).await.context("the connection stayed open")??;
     Ok(received)
 }
 
 #[tokio::test]
 async fn pipelined_requests_are_answered_in_order() -> Result<()> {
     let node = node().await?;
-    let token = node.token().context("a token")?;
+    let token = node.token().context("no token")?;
     let one = |n: usize, more: &str| {
         let body = format!(r#"{{"name":"{n}"}}"#);
         let length = body.len();
@@ -61,7 +61,7 @@ async fn a_head_request_gets_no_body_and_calls_no_endpoint() -> Result<()> {
 #[tokio::test]
 async fn expect_100_continue_gets_a_continue_or_an_early_error() -> Result<()> {
     let node = node().await?;
-    let token = node.token().context("a token")?;
+    let token = node.token().context("no token")?;
     let body = " ".repeat(2 << 20) + r#"{"name": "John"}"#;
     for (key, length, first) in [
         (token.as_str(), body.len(), "HTTP/1.1 100"),
@@ -75,7 +75,7 @@ async fn expect_100_continue_gets_a_continue_or_an_early_error() -> Result<()> {
         );
         stream.write_all(head.as_bytes()).await?;
         let mut start = [0; 12];
-        timeout(ANSWER_WITHIN, stream.read_exact(&mut start)).await.context("no word")??;
+        timeout(ANSWER_WITHIN, stream.read_exact(&mut start)).await.context("no status line arrived")??;
         assert_eq!(String::from_utf8_lossy(&start), first, "{length}");
         if first.ends_with("100") {
             stream.write_all(body.as_bytes()).await?;
@@ -132,7 +132,7 @@ async fn http_2_with_many_streams_on_one_connection() -> Result<()> {
 
 async fn open(node: &Node, path: &str) -> Result<WebSocketStream<TcpStream>> {
     let mut request = format!("ws://{}{path}", node.http()).into_client_request()?;
-    let token = node.token().context("a token")?;
+    let token = node.token().context("no token")?;
     request.headers_mut().insert("authorization", format!("Bearer {token}").parse()?);
     Ok(client_async(request, TcpStream::connect(node.http()).await?).await?.0)
 }
@@ -143,7 +143,7 @@ async fn read_until_close(socket: &mut WebSocketStream<TcpStream>) -> Result<(Ve
     loop {
         match timeout(ANSWER_WITHIN, socket.next()).await.context("no frame")?.context("no close frame")?? {
             Message::Text(text) => items.push(serde_json::from_str(&text)?),
-            Message::Close(close) => return Ok((items, close.context("a code")?.code.into())),
+            Message::Close(close) => return Ok((items, close.context("no close code")?.code.into())),
             _ => {}
         }
     }

@@ -23,15 +23,15 @@ async fn node() -> Result<Node> {
 /// Checks that the node still serves another client.
 async fn serves(node: &Node) -> Result<()> {
     let reply = node.caller().call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "x"})).await?;
-    ensure!(reply.code == 200, "answered {}: {}", reply.code, reply.text());
+    ensure!(reply.code == 200, "another client's call failed with {}: {}", reply.code, reply.text());
     node.check_no_panic()
 }
 
 /// Returns a value from `/proc/PID/status`, in kB.
 fn memory_kb(node: &Node, name: &str) -> Result<u64> {
     let status = std::fs::read_to_string(format!("/proc/{}/status", node.pid()))?;
-    let line = status.lines().find(|line| line.starts_with(name)).context("no such line")?;
-    Ok(line.split_whitespace().nth(1).context("no number")?.parse()?)
+    let line = status.lines().find(|line| line.starts_with(name)).context("the process status lacks the field")?;
+    Ok(line.split_whitespace().nth(1).context("the status field has no value")?.parse()?)
 }
 
 fn open_files(node: &Node) -> Result<usize> {
@@ -43,7 +43,7 @@ async fn read_until_closed(stream: &mut TcpStream) -> Result<String> {
     let mut received = vec![];
     let read = timeout(DISCONNECT_TIMEOUT, stream.read_to_end(&mut received)).await;
     // A reset also counts as closed.
-    let _ = read.context("the node holds the connection")?;
+    let _ = read.context("the node did not close the connection")?;
     Ok(String::from_utf8_lossy(&received).into_owned())
 }
 
@@ -81,7 +81,7 @@ async fn hundreds_of_clients_with_stalled_headers_block_nobody_and_are_disconnec
         ensure!(!received.contains("200 OK"), "{received}");
     }
     serves(&node).await?;
-    wait::until("end of all their connections", DISCONNECT_TIMEOUT, || async {
+    wait::until("the stalled connections to close", DISCONNECT_TIMEOUT, || async {
         Ok((open_files(&node)? <= before + 8).then_some(()))
     })
     .await
@@ -91,7 +91,7 @@ async fn hundreds_of_clients_with_stalled_headers_block_nobody_and_are_disconnec
 async fn stalled_bodies_block_nobody_and_are_released_when_their_clients_disconnect() -> Result<()> {
     let node = node().await?;
     let before = open_files(&node)?;
-    let token = node.token().context("a token")?;
+    let token = node.token().context("no token")?;
     let head = |more: &str| {
         format!("POST /v1/wallet/Credit HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {token}\r\n{more}\r\n\r\n{{")
             .into_bytes()
@@ -112,7 +112,7 @@ async fn stalled_bodies_block_nobody_and_are_released_when_their_clients_disconn
     }
     drop(held);
     serves(&node).await?;
-    wait::until("end of all their connections", DISCONNECT_TIMEOUT, || async {
+    wait::until("the stalled connections to close", DISCONNECT_TIMEOUT, || async {
         Ok((open_files(&node)? <= before + 8).then_some(()))
     })
     .await
@@ -140,7 +140,7 @@ async fn oversized_request_headers_are_rejected() -> Result<()> {
         let mut received = vec![];
         let _ = timeout(DISCONNECT_TIMEOUT, input.read_to_end(&mut received))
             .await
-            .context("the node holds the connection")?;
+            .context("the node did not close the connection")?;
         drop(sending.await?);
         let received = String::from_utf8_lossy(&received);
         // With megabytes unread, a connection reset may discard the response.
@@ -161,7 +161,7 @@ async fn gzip_bombs_are_rejected_within_bounded_memory() -> Result<()> {
         encoder.write_all(&zeros)?;
     }
     let bomb = encoder.finish()?;
-    ensure!(bomb.len() < 1 << 20, "{} bytes are no bomb", bomb.len());
+    ensure!(bomb.len() < 1 << 20, "the gzip bomb should be under 1 MiB, but has {} bytes", bomb.len());
     let headers = [("Content-Encoding", "gzip")];
     let asked = (0..16).map(|_| http.send("POST", "/v1/wallet/Credit", &headers, &bomb));
     for reply in futures::future::try_join_all(asked).await? {
@@ -170,7 +170,7 @@ async fn gzip_bombs_are_rejected_within_bounded_memory() -> Result<()> {
     }
     let grew = (memory_kb(&node, "VmHWM")? - before) >> 10;
     // Each of the 16 requests holds at most 8 MiB. Fully decompressed, they would take 8 GiB.
-    ensure!(grew < 512, "the node grew by {grew} MiB");
+    ensure!(grew < 512, "the node's peak memory grew by {grew} MiB");
     serves(&node).await
 }
 
@@ -182,7 +182,7 @@ async fn the_node_still_answers_after_five_thousand_connections() -> Result<()> 
     let own = rustix::process::Rlimit { current: limit.maximum, ..limit };
     rustix::process::setrlimit(rustix::process::Resource::Nofile, own)?;
     if limit.maximum.is_some_and(|files| files < 12_000) {
-        eprintln!("this machine lets nobody open 12,000 files: nothing is tested");
+        eprintln!("skipping the test: this machine's limit on open files is below 12,000");
         return Ok(());
     }
     let few = ["sh", "-c", "ulimit -Sn 512; exec \"$@\"", "sh"];
@@ -193,7 +193,7 @@ async fn the_node_still_answers_after_five_thousand_connections() -> Result<()> 
     let (mut answered, mut refused, mut hung_up) = (0, 0, 0);
     for stream in &mut held {
         let mut start = [0; 12];
-        let read = timeout(DISCONNECT_TIMEOUT, stream.read_exact(&mut start)).await.context("no answer and no end")?;
+        let read = timeout(DISCONNECT_TIMEOUT, stream.read_exact(&mut start)).await.context("no reply or close")?;
         match (read, &start) {
             (Ok(_), b"HTTP/1.1 200") => answered += 1,
             (Ok(_), b"HTTP/1.1 503") => refused += 1,
@@ -202,14 +202,14 @@ async fn the_node_still_answers_after_five_thousand_connections() -> Result<()> 
             (Err(_), _) => hung_up += 1,
         }
     }
-    ensure!(answered >= CONNECTIONS_MAX, "{answered} were answered, {refused} refused, {hung_up} hung up on");
+    ensure!(answered >= CONNECTIONS_MAX, "too few served: {answered} answered, {refused} refused, {hung_up} closed");
     ensure!(answered + refused + hung_up == 5_000 && refused > 0, "{answered}, {refused}, {hung_up}");
     let grew = (memory_kb(&node, "VmRSS")?.saturating_sub(before)) >> 10;
-    ensure!(grew < 400, "the node grew by {grew} MiB");
+    ensure!(grew < 400, "the node's peak memory grew by {grew} MiB");
     // The node is still at its connection limit, unless it has closed the idle connections. Once they are dropped,
     // other clients can connect.
     drop(held);
-    wait::until("answer after the flood", DISCONNECT_TIMEOUT, || async {
+    wait::until("a healthy reply after the flood of connections", DISCONNECT_TIMEOUT, || async {
         let reply = node.caller().get("/healthz").await;
         Ok(reply.is_ok_and(|reply| reply.code == 200).then_some(()))
     })

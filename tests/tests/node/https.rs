@@ -51,7 +51,7 @@ async fn get(node: &Node, trusted: &Pair, path: &str) -> Result<String> {
 async fn ready(node: &Node, trusted: &Pair) -> Result<()> {
     let ask =
         || async { Ok(get(node, trusted, "/readyz").await.ok().filter(|reply| reply.starts_with("HTTP/1.1 200"))) };
-    wait::until("answer over TLS", SOON, ask).await.map(drop)
+    wait::until("a reply over TLS", SOON, ask).await.map(drop)
 }
 
 #[tokio::test]
@@ -59,7 +59,7 @@ async fn a_certificate_is_renewed_without_downtime() -> Result<()> {
     let (old, new) = (pair()?, pair()?);
     let node = spawn(&old, &old)?;
     ready(&node, &old).await?;
-    assert!(node.caller().get("/healthz").await.is_err(), "plain HTTP is answered");
+    assert!(node.caller().get("/healthz").await.is_err(), "the node must not answer plain HTTP");
     assert!(get(&node, &old, "/v1/space/Upload?name=a").await?.contains("https://localhost:"));
     assert!(get(&node, &old, "/openapi.json").await?.contains("https://asked"));
     let stream = connect(&node, &old, "h2").await?;
@@ -74,7 +74,7 @@ async fn a_certificate_is_renewed_without_downtime() -> Result<()> {
     ready(&node, &new).await?;
     assert!(connect(&node, &old, "h2").await.is_err());
     let (reply, _) = client.ready().await?.send_request(Request::get("https://localhost/healthz").body(())?, true)?;
-    assert_eq!(reply.await?.status(), 200, "on a connection from before");
+    assert_eq!(reply.await?.status(), 200, "a connection from before the renewal must still work");
     node.check_no_panic()
 }
 

@@ -29,13 +29,13 @@ async fn the_same_id_gets_the_same_reply_over_every_listener_and_after_a_kill() 
     assert_eq!(first.done()?, json!({"balance": "5"}));
     node.caller().call(CREDIT, &amount(100)).await?.done()?;
     for life in 1..=3 {
-        assert_eq!(node.caller().call_once(CREDIT, &amount(5), "k1").await?.body, first.body, "HTTP, life {life}");
+        assert_eq!(node.caller().call_once(CREDIT, &amount(5), "k1").await?.body, first.body, "HTTP, start {life}");
         let cli = call(&node, ["wallet", "Credit", "--amount", "5", "--reference", "once", "--request-id", "k1"])?;
-        assert_eq!((cli.code, cli.out.trim()), (Some(0), r#"{"balance":"5"}"#), "CLI, life {life}: {}", cli.err);
+        assert_eq!((cli.code, cli.out.trim()), (Some(0), r#"{"balance":"5"}"#), "CLI, start {life}: {}", cli.err);
         let request = CreditRequest { amount: 5, reference: "once".into(), ..Default::default() };
         let rust = node.client().await?.with_request_id("k1").call(request).await?;
-        assert_eq!(rust.balance, 5, "Rust, life {life}");
-        assert_eq!(balance(&node).await?, 105, "counted once, life {life}");
+        assert_eq!(rust.balance, 5, "Rust client, start {life}");
+        assert_eq!(balance(&node).await?, 105, "start {life}: the credit must count only once");
         node.kill()?;
         node.restart().await?;
     }
@@ -43,7 +43,7 @@ async fn the_same_id_gets_the_same_reply_over_every_listener_and_after_a_kill() 
 }
 
 #[tokio::test]
-async fn another_payload_under_the_id_is_refused_and_does_nothing() -> Result<()> {
+async fn reusing_a_request_id_with_a_different_payload_is_refused_and_has_no_effect() -> Result<()> {
     let mut node = node().await?;
     node.caller().call_once(CREDIT, &amount(5), "k").await?.done()?;
     for life in 1..=2 {
@@ -55,7 +55,7 @@ async fn another_payload_under_the_id_is_refused_and_does_nothing() -> Result<()
             "{error}"
         );
         let cli = call(&node, ["wallet", "Credit", "--amount", "6", "--reference", "once", "--request-id", "k"])?;
-        assert_eq!(cli.code, Some(1), "life {life}: {}", cli.err);
+        assert_eq!(cli.code, Some(1), "start {life} of the node: {}", cli.err);
         assert_eq!(balance(&node).await?, 5);
         node.kill()?;
         node.restart().await?;
@@ -73,7 +73,7 @@ async fn a_retry_of_a_rejected_call_gets_the_same_rejection() -> Result<()> {
     node.caller().call(CREDIT, &amount(50)).await?.done()?;
     for life in 1..=2 {
         let again = node.caller().call_once(DEBIT, &amount(5), "early").await?;
-        assert_eq!((again.code, &again.body), (refused.code, &refused.body), "life {life}");
+        assert_eq!((again.code, &again.body), (refused.code, &refused.body), "start {life} of the node");
         node.kill()?;
         node.restart().await?;
     }
@@ -91,7 +91,7 @@ async fn concurrent_calls_under_one_id_take_effect_once() -> Result<()> {
         });
         let calls: Vec<_> = calls.collect();
         for call in calls {
-            let reply = call.await.context("a caller")??;
+            let reply = call.await.context("a calling task failed")??;
             assert_eq!(reply.done()?, json!({"balance": round.to_string()}), "round {round}");
         }
         assert_eq!(balance(&node).await?, round);

@@ -63,7 +63,7 @@ async fn send(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) ->
 /// sending a request that resumes after it.
 pub async fn send_as_owner(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) -> Result<Observed> {
     if endpoint.name == "Events" && request["after"] == "1" {
-        http.follow(&path(endpoint), &json!({"after": "0"})).await?.next().await?.context("the first change")?;
+        http.follow(&path(endpoint), &json!({"after": "0"})).await?.next().await?.context("no first change")?;
     }
     let observed = send(http, endpoint, request, step).await?;
     if endpoint.service == "app" {
@@ -76,7 +76,7 @@ pub async fn send_as_owner(http: &Http, endpoint: &Endpoint, request: &Value, st
 async fn wait_for_deployments(http: &Http) -> Result<()> {
     let deployed = tests::wait::until("apps to be deployed", Duration::from_secs(60), || async {
         let listed = http.call("/v1/app/List", &json!({})).await?.json()?;
-        let apps = listed["services"].as_array().context("a list of apps")?;
+        let apps = listed["services"].as_array().context("the reply has no list of apps")?;
         Ok(apps.iter().all(|app| app["status"] != "Deploying" && app["status"] != "Updating").then_some(()))
     });
     deployed.await
@@ -126,11 +126,12 @@ async fn intrude(nodes: &[Http; 2], endpoint: &Endpoint, request: &Value, step: 
     let name = format!("intruder-{:x}", rand::random::<u64>());
     let beside = send(&nodes[0].new_account(&name).await?, endpoint, request, step).await?;
     let apart = send(&nodes[1].new_account(&name).await?, endpoint, request, step).await?;
-    // Created objects get different ids and times, and a stateless endpoint has no data to leak.
+    // Values are compared only for refusals and for reads of stored data. Created objects get different ids and times,
+    // and a stateless endpoint has no data to leak.
     let is_fixed = !apart.done || (endpoint.reads && endpoint.kind != Kind::Local);
     let places = |observed: &Observed| leaves(&observed.body, String::new()).into_keys().collect::<Vec<_>>();
     let same = if is_fixed { beside == apart } else { beside.done && places(&beside) == places(&apart) };
-    ensure!(same, "{} {request}:\nbeside the owner {beside:?}\nelsewhere {apart:?}", endpoint.id());
+    ensure!(same, "{} {request}:\non the owner's node: {beside:?}\non the control node: {apart:?}", endpoint.id());
     Ok(())
 }
 
@@ -141,13 +142,14 @@ async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
     };
     let (mut shared, mut control) = (start().await?, start().await?);
     let nodes = [shared.caller(), control.caller()];
-    // The nodes share their compiled code, so no example has to wait for the compiler after this.
+    // Deploy a function to get the JavaScript engine compiled. The nodes share their compiled code, so no example has
+    // to wait for the compiler after this.
     nodes[0].deploy("first", "exports.first = () => ({})", json!({})).await?;
     let (owner, undisturbed) = (nodes[0].new_account("owner").await?, nodes[1].new_account("owner").await?);
     let (mut refused, mut tried, mut leaks) = (vec![], 0, vec![]);
     for (index, service) in services::all().into_iter().enumerate() {
-        // A node polls each account for minutes after its last call. With thousands of intruders, that would take most
-        // of the test's time.
+        // Restart the nodes regularly. A node polls each account for minutes after its last call, and with thousands of
+        // intruder accounts that would take most of the test's time.
         if index % 15 == 14 {
             for node in [&mut shared, &mut control] {
                 node.stop().await?;
@@ -161,7 +163,7 @@ async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
         let is_built = |name: &str| !matches!(service.run(name), Some((_, sdk::runtime::Run::NotYet(_))));
         let missed = service.endpoints().filter(|e| !e.internal && is_built(e.name) && !covered.contains(e.name));
         let missed: Vec<_> = missed.map(Endpoint::id).collect();
-        ensure!(missed.is_empty(), "without an example: {missed:?}");
+        ensure!(missed.is_empty(), "these endpoints have no example: {missed:?}");
         let provider = tests::providers::RecordedProvider::start(&service).await?;
         for (provider, operator) in provider.iter().flat_map(|provider| nodes.iter().map(move |node| (provider, node)))
         {
@@ -178,18 +180,18 @@ async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
         let mut real = ActualValues::default();
         for (step, ((endpoint, example), (as_documented, observed))) in steps.iter().zip(fared).enumerate() {
             let alone = send_as_owner(&undisturbed, endpoint, &real.put_in(&example.request), step).await?;
-            // Each cluster has its own word of the day, so one of the two may match the example by chance.
+            // Each cluster picks its own `wordle` word of the day, so one of the two may match the example by chance.
             let is_chance = endpoint.kind == Kind::Local || endpoint.service == "wordle";
             let is_fixed = real.learn(&example.response, &alone.body) && !is_chance;
             if observed.done != alone.done || is_fixed && !as_documented {
-                leaks.push(format!("{}: {observed:?}, alone {alone:?}", endpoint.id()));
+                leaks.push(format!("{}: got {observed:?}, but {alone:?} without intruders", endpoint.id()));
             }
             refused.extend((!observed.done).then(|| endpoint.id()));
             tried += 1;
         }
     }
-    ensure!(leaks.is_empty(), "{}\nrefused of {tried}: {refused:?}", leaks.join("\n"));
-    ensure!(refused.len() * 10 <= tried, "of {tried} examples, too many did not run to show anything: {refused:?}");
+    ensure!(leaks.is_empty(), "{}\nrefused examples, of {tried} tried: {refused:?}", leaks.join("\n"));
+    ensure!(refused.len() * 10 <= tried, "too many of the {tried} examples were refused: {refused:?}");
     shared.check_no_panic()
 }
 
@@ -202,7 +204,7 @@ async fn a_stream_receives_only_its_own_accounts_items() -> Result<()> {
         for (http, from) in [(&theirs, "theirs"), (&ours, "ours")] {
             http.call(&format!("/v1/{say}"), &json!({"topic": "t", "message": {"from": from}})).await?.done()?;
         }
-        assert_eq!(observed.next().await?.context("an item")?["message"]["from"], "ours", "{listen}");
+        assert_eq!(observed.next().await?.context("the stream ended")?["message"]["from"], "ours", "{listen}");
     }
     node.check_no_panic()
 }
@@ -222,7 +224,7 @@ async fn an_insufficient_scope_is_rejected_at_every_endpoint() -> Result<()> {
             assert_eq!(may.call(&path(endpoint), &json!(1)).await?.code, 400, "{}", endpoint.id());
             assert_eq!(may_not.call(&path(endpoint), &json!(1)).await?.code, 403, "{}", endpoint.id());
             let refused = stranger.call_json(endpoint.service, endpoint.name, &json!({})).await.unwrap_err();
-            assert_eq!(refused.answer().context("an answer")?.reason, "insufficient_scope", "{}", endpoint.id());
+            assert_eq!(refused.answer().context("no answer")?.reason, "insufficient_scope", "{}", endpoint.id());
         }
     }
     node.check_no_panic()

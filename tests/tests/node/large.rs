@@ -26,18 +26,18 @@ async fn idle_streams_use_little_memory() -> Result<()> {
         if n % 1000 == 0 {
             clients.push(node.client().await?);
         }
-        let client = clients.last().context("a client")?;
+        let client = clients.last().context("there is no client")?;
         topics.push(client.stream(mq::SubscribeRequest { topic: format!("t{n}") }).await?);
         let follow = event::ConsumeRequest { topic: format!("t{n}"), ..Default::default() };
         feeds.push(client.stream(follow).await?);
     }
     let after = node.memory("VmRSS")?;
     println!("{streams} idle streams: {} MiB, {} before", after / MIB, before / MIB);
-    ensure!(after < before + streams * (40 << 10), "{} bytes a stream", (after - before) / streams);
+    ensure!(after < before + streams * (40 << 10), "each stream uses {} bytes", (after - before) / streams);
     // The streams still deliver items.
     let said = event::PublishRequest { topic: "t7".into(), ..Default::default() };
     clients[0].call(said).await?;
-    timeout(SOON, feeds[7].next()).await?.context("an end")??;
+    timeout(SOON, feeds[7].next()).await?.context("the stream ended early")??;
     node.check_no_panic()
 }
 
@@ -54,7 +54,7 @@ async fn median(mut look: impl AsyncFnMut() -> Result<()>) -> Result<u128> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_page_can_be_read_however_many_rows_there_are() -> Result<()> {
+async fn a_page_of_a_listing_can_be_read_regardless_of_the_number_of_rows() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("16").start().await?;
     let client = node.client().await?;
     let (rows, mut there) = (size_from_env("ROWS", 1000), 0);
@@ -149,8 +149,8 @@ async fn get(http: &Http, at: u64, end: u64) -> Result<()> {
     let mut piece = vec![0; 64 << 10];
     while at < end {
         let length = stream.read(&mut piece).await?;
-        ensure!(length > 0, "it ended after {at} bytes");
-        ensure!(piece[..length] == content(at, length), "other bytes behind {at}");
+        ensure!(length > 0, "the download ended after {at} bytes");
+        ensure!(piece[..length] == content(at, length), "wrong content after offset {at}");
         at += length as u64;
     }
     Ok(())
@@ -167,7 +167,7 @@ async fn a_large_transfer_resumes_after_a_kill_and_is_never_held_in_memory() -> 
     let key = [("Idempotency-Key", "big")];
     let far = http.send("HEAD", "/v1/file/site/big", &key, b"").await;
     let at: u64 = match &far {
-        Ok(reply) => reply.header("upload-offset").context("how far it is")?.parse()?,
+        Ok(reply) => reply.header("upload-offset").context("the reply has no Upload-Offset header")?.parse()?,
         Err(lost) => anyhow::bail!("{lost}"),
     };
     ensure!(at > size / 3 && at <= size / 2, "{at} of {size} bytes have arrived");
@@ -185,10 +185,10 @@ async fn a_large_transfer_resumes_after_a_kill_and_is_never_held_in_memory() -> 
         most / MIB,
         before / MIB
     );
-    ensure!(most < before + 128 * MIB, "it held {} MiB more than before", (most - before) / MIB);
+    ensure!(most < before + 128 * MIB, "the node's memory grew by {} MiB", (most - before) / MIB);
     // A deleted file can no longer be read.
     ensure!(http.send("DELETE", "/v1/file/site/big", &[], b"").await?.code == 204);
-    wait::until("no file", SOON, || async { Ok((http.get("/v1/file/site/big").await?.code == 404).then_some(())) })
+    wait::until("a 404 reply", SOON, || async { Ok((http.get("/v1/file/site/big").await?.code == 404).then_some(())) })
         .await?;
     node.check_no_panic()
 }

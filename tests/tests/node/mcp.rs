@@ -32,11 +32,11 @@ async fn mcp_is_off_unless_the_operator_names_scopes() -> Result<()> {
 }
 
 #[tokio::test]
-async fn tools_are_calls_like_any_other() -> Result<()> {
+async fn mcp_tool_calls_respect_scopes_accounts_and_request_ids() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--mcp=helloworld,wallet:Credit,wallet:Balance").start().await?;
     let root = node.caller();
     let (alice, reader) = (root.new_account("alice").await?, root.new_token("alice", &["wallet:read"]).await?);
-    assert_eq!(tools(&root).await?.len(), 3, "no stream, and nothing beyond --mcp");
+    assert_eq!(tools(&root).await?.len(), 3, "tools must exclude streams and endpoints outside --mcp");
     assert_eq!(tools(&reader).await?, ["wallet_Balance"]);
     assert_eq!(Http::new(node.http(), None).call("/mcp", &request("tools/list", json!({}))).await?.code, 401);
 

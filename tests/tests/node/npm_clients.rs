@@ -10,14 +10,14 @@ use tests::{Node, Setup, Verb};
 async fn seen_by_users_of(node: &Node) -> Result<Value> {
     // Read the variable at run time, because checkouts share a target directory and another one may have built this
     // test.
-    let crate_dir = std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo says it");
+    let crate_dir = std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets CARGO_MANIFEST_DIR");
     let folder = Path::new(&crate_dir).join("clients/npm");
     let (address, token) = (format!("http://{}/", node.http()), node.token().unwrap_or_default());
     let driven = tokio::task::spawn_blocking(move || {
         Program::new(&folder, "drive.js", Path::new(env!("CARGO_TARGET_TMPDIR")))?.run(&[&address, &token])
     });
     let out = driven.await??;
-    serde_json::from_str(&out).with_context(|| format!("no JSON: {out}"))
+    serde_json::from_str(&out).with_context(|| format!("the output is not JSON: {out}"))
 }
 
 /// Asserts the reply of a step, without the parts that differ from run to run.

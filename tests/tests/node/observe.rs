@@ -19,13 +19,13 @@ async fn metrics_count_calls_and_include_all_that_the_alerts_and_dashboard_use()
         http.call(&format!("/v1/wallet/{endpoint}"), &json!({"amount": 5, "reference": "tip"})).await?;
     }
     // The metric for the age of the last backup exists only after a backup has been made.
-    let (listen, token, folder) = (node.listen().to_string(), node.token().context("a token")?, node.path("backups"));
-    let to = folder.to_str().context("a path")?;
+    let (listen, token, folder) = (node.listen().to_string(), node.token().context("no token")?, node.path("backups"));
+    let to = folder.to_str().context("the path is not UTF-8")?;
     let backup = tests::cli::commons(["--node", &listen, "--token", &token, "backup", "create", "--to", to])?;
     assert_eq!(backup.code, Some(0), "{backup:?}");
     assert_eq!(Http::new(node.http(), None).get("/metrics").await?.code, 401);
     // On a busy machine, a scrape omits the metrics that take too long to collect.
-    let reply = wait::until("a whole scrape", SOON, || async {
+    let reply = wait::until("a scrape with all metrics", SOON, || async {
         let reply = http.get("/metrics").await?;
         Ok(["commons_cluster_", "commons_outbox_", "commons_backup_age"]
             .iter()
@@ -42,13 +42,13 @@ async fn metrics_count_calls_and_include_all_that_the_alerts_and_dashboard_use()
         r#"commons_http_responses_total{code="401"} 1"#,
         "# EOF",
     ] {
-        assert!(text.lines().any(|has| has == line), "{line} in {text}");
+        assert!(text.lines().any(|has| has == line), "the metrics lack {line}:\n{text}");
     }
-    assert!(!text.contains("MadeUp"), "callers make no series");
+    assert!(!text.contains("MadeUp"), "an unknown endpoint name must not create a metric series");
     let ops = [include_str!("../../../ops/alerts.yml"), include_str!("../../../ops/dashboard.json")].concat();
     let words = ops.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
     for name in words.filter(|word| word.starts_with("commons_") || word.starts_with("process_")) {
-        assert!(text.lines().any(|line| line.split(['{', ' ']).next() == Some(name)), "ops/ asks for {name}");
+        assert!(text.lines().any(|line| line.split(['{', ' ']).next() == Some(name)), "ops/ uses missing {name}");
     }
     node.check_no_panic()
 }
@@ -103,7 +103,7 @@ async fn collect(listener: &TcpListener, status: u16) -> Result<(String, Value)>
     while !head.ends_with("\r\n\r\n") {
         head.push(stream.read_u8().await?.to_ascii_lowercase().into());
     }
-    let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).context("a length")?;
+    let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).context("no body length")?;
     let mut body = vec![0; length.parse()?];
     stream.read_exact(&mut body).await?;
     stream.write_all(format!("HTTP/1.1 {status} So\r\nContent-Length: 0\r\n\r\n").as_bytes()).await?;
@@ -129,10 +129,10 @@ async fn spans_reach_a_collector_that_was_busy_at_first() -> Result<()> {
     for status in [503, 200] {
         let (head, span) = collect(&collector, status).await?;
         assert!(head.starts_with("post /v1/traces ") && head.contains("x-key: a b"), "{head}");
-        assert_eq!(span["traceId"], format!("{:032x}", 2), "the one that was sampled");
+        assert_eq!(span["traceId"], format!("{:032x}", 2), "only the sampled trace must be exported");
         assert_eq!((&span["name"], &span["parentSpanId"]), (&json!("helloworld.Call"), &json!("00000000000000aa")));
     }
     call(3, "01").await?;
-    assert_eq!(collect(&collector, 200).await?.1["traceId"], format!("{:032x}", 3), "what was taken is not sent again");
+    assert_eq!(collect(&collector, 200).await?.1["traceId"], format!("{:032x}", 3), "an accepted span was sent again");
     node.check_no_panic()
 }

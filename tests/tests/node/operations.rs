@@ -62,10 +62,10 @@ async fn a_picture_that_does_not_fit_the_configured_memory_is_refused() -> Resul
 }
 
 #[tokio::test]
-async fn addresses_behind_a_trusted_proxy_reach_the_logs() -> Result<()> {
+async fn the_forwarded_client_address_is_logged_only_if_the_proxy_is_trusted() -> Result<()> {
     for (proxy, expected) in [("127.0.0.0/8", "192.0.2.7"), ("10.0.0.1", "127.0.0.1")] {
         let node = small()?.arg("--trusted-proxy").arg(proxy).start().await?;
-        let token = node.token().context("a token")?;
+        let token = node.token().context("no token")?;
         let create = json!({"account": "acme"});
         // The second call is a retry from another address, which must get the first reply.
         for client in ["203.0.113.1, 192.0.2.7", "192.0.2.8"] {
@@ -132,11 +132,11 @@ async fn the_scrubber_finds_damage_in_rows_that_nobody_reads() -> Result<()> {
         let row = json!({"key": key.to_string(), "value": Alphanumeric.sample_string(&mut random, 200 << 10)});
         node.caller().call("/v1/cache/Set", &row).await?.done()?;
     }
-    wait::until("a pass", SOON, || async { Ok((node.metric("scrub_passes").await? > 0.0).then_some(())) }).await?;
+    wait::until("a scrub", SOON, || async { Ok((node.metric("scrub_passes").await? > 0.0).then_some(())) }).await?;
     node.stop().await?;
     flip_in_largest_table(&node.data())?;
     node.restart().await?;
-    wait::until("damage", SOON, || async { Ok((node.metric("scrub_failing").await? > 0.0).then_some(())) }).await?;
+    wait::until("the damage", SOON, || async { Ok((node.metric("scrub_failing").await? > 0.0).then_some(())) }).await?;
     ensure!(node.metric("scrub_passes").await? == 0.0);
     node.caller().call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "x"})).await?.done().map(drop)
 }

@@ -50,8 +50,8 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
     twice(&http, "SendVerificationEmail", &mail()).await?;
     let mails = http.call("/v1/user/Outbox", &json!({})).await?.done()?["mails"].clone();
     assert_eq!(mails.as_array().map(Vec::len), Some(1));
-    let link = mails[0]["text"].as_str().context("a text")?;
-    let (browser, path) = (Http::new(node.http(), None), &link[link.find("/verify/").context("a link")?..]);
+    let link = mails[0]["text"].as_str().context("the mail has no text")?;
+    let (browser, path) = (Http::new(node.http(), None), &link[link.find("/verify/").context("no link")?..]);
     let clicked = browser.get(path).await?;
     assert_eq!((clicked.code, clicked.header("location")), (302, Some("https://example.com/#/yes")));
     // A mail scanner may open the link before the user does, so the link must work a second time.
@@ -64,7 +64,7 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
     let files = contents(&node.data())?;
     let all: Vec<_> = files.values().map(|bytes| String::from_utf8_lossy(bytes)).chain([node.said().into()]).collect();
     let is_there = |text: &str| all.iter().any(|content| content.contains(text));
-    let secrets = [old, new, session.as_str().context("an id")?, link.split(['=', '&']).nth(1).context("a token")?];
+    let secrets = [old, new, session.as_str().context("no id")?, link.split(['=', '&']).nth(1).context("no token")?];
     assert_eq!((is_there("joe@example.com"), secrets.map(is_there)), (true, [false; 4]));
     node.check_no_panic()
 }
@@ -108,12 +108,12 @@ async fn mail_is_sent_once_and_without_a_provider_the_error_names_the_flag() -> 
 }
 
 #[tokio::test]
-async fn a_list_of_maximum_size_reaches_its_feed_and_an_import_of_maximum_size_runs_once() -> Result<()> {
+async fn change_feeds_and_idempotent_contact_imports_work_at_the_maximum_size() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let http = node.caller();
     let mut events = http.follow("/v1/lists/Events", &json!({})).await?;
     let made = http.call("/v1/lists/Create", &json!({"items": vec!["a".repeat(8192); 127]})).await?.done()?;
-    assert!(events.next().await?.context("an event")?["list"] == made["list"]);
+    assert!(events.next().await?.context("the stream ended early")?["list"] == made["list"]);
 
     let file = json!({"format": "csv", "content": format!("name{}", "\nAnn".repeat(services::contact::BATCH_MAX))});
     for _ in 0..2 {

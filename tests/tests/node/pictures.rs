@@ -19,8 +19,8 @@ async fn an_upload_survives_a_kill_and_is_public_until_deleted() -> Result<()> {
     node.kill()?;
     node.restart().await?;
 
-    let url = kept["url"].as_str().context("an address")?;
-    let (path, visitor) = (&url[url.find("/images/").context("its path")?..], Http::new(node.http(), None));
+    let url = kept["url"].as_str().context("the reply has no URL")?;
+    let (path, visitor) = (&url[url.find("/images/").context("bad URL")?..], Http::new(node.http(), None));
     let shown = visitor.get(path).await?;
     assert_eq!((shown.code, shown.header("content-type"), shown.body == file), (200, Some("image/jpeg"), true));
     node.caller().call("/v1/image/Delete", &json!({"url": url})).await?.done()?;

@@ -43,8 +43,8 @@ fn chaos_detects_lost_writes() -> Result<()> {
         line.contains("is gone") || line.contains("asked again under its id") || line.contains("had been reached"),
         "{line}"
     );
-    let kept = line.split("the node's folder: ").nth(1).and_then(|rest| rest.split(':').next()).context("a folder")?;
-    ensure!(place::contents(std::path::Path::new(kept))?.len() > 5, "{kept} has the node's files");
+    let kept = line.split("the node's folder: ").nth(1).and_then(|rest| rest.split(':').next()).context("no path")?;
+    ensure!(place::contents(std::path::Path::new(kept))?.len() > 5, "{kept} lacks the node's files");
     std::fs::remove_dir_all(kept)?;
     Ok(())
 }
@@ -65,13 +65,13 @@ async fn a_harness_that_is_killed_leaves_no_process() -> Result<()> {
     chaos.env("COMMONS_BIN", binary::commons()?).args(["--rounds", "1000", "--seed", "13"]).stdout(Stdio::piped());
     let mut chaos = chaos.spawn()?;
     let mut first = String::new();
-    BufReader::new(chaos.stdout.take().context("piped")?).read_line(&mut first)?;
+    BufReader::new(chaos.stdout.take().context("chaos has no stdout pipe")?).read_line(&mut first)?;
     let children = std::fs::read_to_string(format!("/proc/{0}/task/{0}/children", chaos.id()))?;
     chaos.kill()?;
     chaos.wait()?;
     ensure!(first.starts_with("round"), "{first}");
     let children: Vec<u32> = children.split_whitespace().filter_map(|pid| pid.parse().ok()).collect();
-    wait::until("end of all it had started", Duration::from_secs(10), || async {
+    wait::until("all children of the killed harness to exit", Duration::from_secs(10), || async {
         Ok(children.iter().all(|pid| !is_alive(*pid)).then_some(()))
     })
     .await
@@ -85,11 +85,11 @@ async fn a_third_party_service_runs_in_its_own_binary() -> Result<()> {
         .await?
         .done()?;
     let mut live = http.follow("/v1/poll/Watch", &json!({"id": "lunch"})).await?;
-    assert_eq!(live.next().await?.context("how it stands")?["votes"], json!({"rice": "0", "soup": "0"}));
+    assert_eq!(live.next().await?.context("no initial count")?["votes"], json!({"rice": "0", "soup": "0"}));
     // Vote with the standard `commons` binary, which learns about the service from the node.
     let voted = tests::cli::call(&node, "poll Vote --id lunch --voter ada --choice soup".split(' '))?;
     ensure!(voted.code == Some(0), "{voted:?}");
-    assert_eq!(live.next().await?.context("the vote")?["votes"], json!({"rice": "0", "soup": "1"}));
+    assert_eq!(live.next().await?.context("no update")?["votes"], json!({"rice": "0", "soup": "1"}));
     http.call("/v1/wallet/Balance", &json!({})).await?.done()?;
     node.check_no_panic()
 }

@@ -46,7 +46,7 @@ async fn a_public_file_supports_full_range_and_conditional_requests() -> Result<
     assert!(whole.text() == text && !link.contains("local"), "{link}");
     assert_eq!(whole.header("content-type"), Some("text/csv; charset=utf-8"));
     assert_eq!(whole.header("cache-control"), Some("public, max-age=3600"));
-    let etag = whole.header("etag").context("a tag")?;
+    let etag = whole.header("etag").context("the reply has no ETag")?;
     for (range, from, to) in [("0-0", 0, 0), ("262140-524290", 262_140, 524_290), ("-7", 599_993, 599_999)] {
         let part = http.visit(&link, &[("Range", &format!("bytes={range}")), ("If-Range", etag)]).await?;
         assert_eq!((part.code, part.header("content-range")), (206, Some(&*format!("bytes {from}-{to}/600000"))));
@@ -71,7 +71,7 @@ async fn a_private_file_is_reported_as_missing_on_every_public_path() -> Result<
     let beside = |name| link.replace("open.txt", name);
     let none = http.visit(&beside("secret"), &[]).await?;
     http.call("/v1/file/Save", &json!({"file": {"project": "my site", "path": "secret"}})).await?.done()?;
-    assert_eq!((none.code, none.text()), (404, http.get(&beside("secret")).await?.text()), "even with the key");
+    assert_eq!((none.code, none.text()), (404, http.get(&beside("secret")).await?.text()), "a token must not help");
     for trick in ["open.txt/../secret", "x/%2e%2e/open.txt", "secret%00open.txt", "/secret", "%ff", ""] {
         assert_eq!(http.visit(&beside(trick), &[]).await?.code, 404, "{trick}");
     }

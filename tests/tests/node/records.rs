@@ -22,7 +22,7 @@ fn size_from_env(name: &str, usual: usize) -> usize {
 fn person(n: usize) -> JsonObject {
     let about = format!("person p{n} of team t{} likes long walks", n % 100);
     let person = json!({"id": format!("r{n}"), "email": format!("user{n}@example.com"), "n": n, "about": about});
-    serde_json::from_value(person).expect("an object")
+    serde_json::from_value(person).expect("a person is a JSON object")
 }
 
 /// Writes batches, four at a time. `write` receives the first record number of each.
@@ -61,7 +61,7 @@ async fn read(client: &Client, records: usize, query: fn(usize) -> String, order
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_indexed_query_reads_only_its_page() -> Result<()> {
+async fn an_indexed_query_reads_only_the_rows_of_the_requested_page() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (client, records) = (node.client().await?, size_from_env("DB_RECORDS", 3000));
     let split_rows = size_from_env("DB_SPLIT_ROWS", 2500) as i64;

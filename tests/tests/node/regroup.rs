@@ -10,7 +10,8 @@ use tests::http::Http;
 use tests::{Node, Setup, Verb, cli, wait};
 use wire::Kind;
 
-/// The examples of endpoints whose names begin with these words are not run, so that each service ends with some data.
+/// The examples of endpoints whose names begin with these words are not run, so that each service still has data to
+/// compare afterwards.
 const REMOVALS: [&str; 6] = ["Delete", "Drop", "Truncate", "Remove", "Logout", "Clear"];
 
 /// The path and the body of a call that only reads.
@@ -20,7 +21,7 @@ fn setup() -> Result<Setup> {
     Ok(Setup::new(Verb::Start)?.arg("--public-url").arg("https://example.com").arg("--mail=outbox"))
 }
 
-/// Runs the examples of the services that store data, and returns those that only read and succeeded.
+/// Runs the examples of the services that store data, and returns the successful read-only calls among them.
 async fn run_examples(owner: &Http) -> Result<Vec<Question>> {
     let mut questions = vec![];
     for service in services::all().into_iter().filter(|service| !service.tables().is_empty()) {
@@ -68,7 +69,7 @@ async fn copy(node: &Node, groups: usize) -> Result<Node> {
     Ok(copy)
 }
 
-/// Returns the answer to each question, and the exported rows of each service.
+/// Returns the reply to each read-only call in `questions`, and the exported rows of each service.
 async fn observe(node: &Node, token: &str, questions: &[Question]) -> Result<BTreeMap<String, String>> {
     let (owner, mut observed) = (Http::new(node.http(), Some(token.into())), BTreeMap::new());
     for (path, request) in questions {
@@ -76,11 +77,11 @@ async fn observe(node: &Node, token: &str, questions: &[Question]) -> Result<BTr
         observed.insert(format!("{path} {request}"), format!("{answer:?}"));
     }
     let stored = node.caller().call("/v1/_/Stored", &json!({"account": "owner"})).await?.done()?;
-    for usage in stored["services"].as_array().context("a list of services")? {
+    for usage in stored["services"].as_array().context("the reply has no list of services")? {
         let (mut request, mut rows) = (json!({"account": "owner", "service": usage["service"]}), BTreeSet::new());
         while request["cursor"] != "" {
             let page = node.caller().call("/v1/_/Export", &request).await?.done()?;
-            rows.extend(page["rows"].as_array().context("rows")?.iter().map(Value::to_string));
+            rows.extend(page["rows"].as_array().context("the page has no rows")?.iter().map(Value::to_string));
             request["cursor"] = page["cursor"].clone();
         }
         observed.insert(format!("the rows of {}", usage["service"]), format!("{rows:?}"));
@@ -94,7 +95,7 @@ async fn every_service_answers_the_same_after_the_number_of_groups_changed_twice
     let operator = original.caller();
     operator.registry("Create", json!({"account": "owner"})).await?;
     let token = operator.registry("CreateToken", json!({"account": "owner", "scopes": ["*"]})).await?;
-    let token = token["secret"].as_str().context("a secret")?;
+    let token = token["secret"].as_str().context("no secret")?;
     let owner = Http::new(original.http(), Some(token.into()));
     let questions = run_examples(&owner).await?;
     let credit = json!({"id": "retried", "amount": 70, "reference": "once"});
@@ -113,10 +114,10 @@ async fn every_service_answers_the_same_after_the_number_of_groups_changed_twice
     let after = observe(&sixteen, token, &questions).await?;
     // An answer that changes by itself, such as one with a signed link, cannot be compared.
     let stable: Vec<_> = before.iter().filter(|(name, answer)| after.get(*name) == Some(answer)).collect();
-    ensure!(stable.len() >= 100 && stable.len() * 10 >= before.len() * 8, "{} of {}", stable.len(), before.len());
+    ensure!(stable.len() >= 100 && stable.len() * 10 >= before.len() * 8, "{}/{} stable", stable.len(), before.len());
     for (name, answer) in stable {
         moved.iter().try_for_each(|moved| {
-            ensure!(moved.get(name) == Some(answer), "{name}: {:?}, with 16 groups {answer}", moved.get(name));
+            ensure!(moved.get(name) == Some(answer), "{name}: {:?}, but 16 groups gave {answer}", moved.get(name));
             Ok(())
         })?;
     }
@@ -132,6 +133,6 @@ async fn every_service_answers_the_same_after_the_number_of_groups_changed_twice
     let runs = async || owner.call("/v1/cron/Runs", &json!({"id": "tick"})).await?.done();
     let paused = runs().await?;
     ensure!(operate(&seven, &["resume"])?.code == Some(0));
-    wait::until("a timer", Duration::from_secs(60), || async { Ok((runs().await? != paused).then_some(())) }).await?;
+    wait::until("a cron run", Duration::from_secs(60), || async { Ok((runs().await? != paused).then_some(())) }).await?;
     [sixteen, seven].iter().try_for_each(Node::check_no_panic)
 }

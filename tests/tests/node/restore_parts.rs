@@ -51,7 +51,7 @@ impl Site {
     /// Runs a command that reads the backups, and checks that it cleans up.
     fn command(&self, words: &str) -> Result<Ran> {
         let ran = cli::commons(self.args(words).iter().map(String::as_str))?;
-        ensure!(self.scratch_directories()? == 0, "a scratch directory is left: {ran:?}");
+        ensure!(self.scratch_directories()? == 0, "a scratch directory was left behind: {ran:?}");
         Ok(ran)
     }
 
@@ -72,7 +72,7 @@ impl Site {
         command.args(self.args("restore --account shop --replace")).env("COMMONS_CONFIG", "/dev/null");
         command.env("COMMONS_TEST_LOOPBACK_ONLY", "1").stdout(Stdio::piped()).stderr(Stdio::piped());
         let (child, operator) = (command.spawn()?, self.node.caller());
-        wait::until("the suspension", SOON, || async {
+        wait::until("the account to be suspended", SOON, || async {
             Ok((operator.registry("Read", json!({"account": "shop"})).await?["suspended"] == true).then_some(()))
         })
         .await?;
@@ -102,7 +102,7 @@ async fn balance(http: &Http) -> Result<Value> {
 }
 
 fn number(value: &Value) -> Result<i64> {
-    Ok(value.as_str().context("a 64-bit number")?.parse()?)
+    Ok(value.as_str().context("expected a 64-bit number as a string")?.parse()?)
 }
 
 #[tokio::test]
@@ -139,7 +139,7 @@ async fn a_restored_account_has_its_data_and_its_timers_wait_until_it_is_resumed
     ensure!(early.is_err(), "the scratch node or the paused account has made a call");
 
     site.run(&["resume", "--account", "again"])?;
-    tokio::time::timeout(SOON, receiver.accept()).await.context("the schedule does not run")??;
+    tokio::time::timeout(SOON, receiver.accept()).await.context("the scheduled job did not run")??;
     ensure!(site.run(&["resume", "--account", "again"])?.contains("no paused timers"));
     ensure!(!site.run(&["doctor"])?.contains("again"));
     site.node.check_no_panic()
@@ -178,7 +178,7 @@ async fn an_interrupted_restore_says_so_and_can_be_repeated_and_other_accounts_s
     let is_clean = || async { Ok((site.scratch_directories()? == 0).then_some(())) };
     wait::until("the removal of the killed command's directory", SOON, is_clean).await?;
     let restores = call(&site.node.caller(), "_/Restores", json!({})).await?;
-    let point = restores["unfinished"][0]["point"].as_str().context("the point of the restore")?;
+    let point = restores["unfinished"][0]["point"].as_str().context("no unfinished restore was recorded")?;
     let (told, at) = (site.run(&["doctor"])?, format!("--at {point}"));
     ensure!(told.contains("the restore of account shop has not finished") && told.contains(point), "{told}");
     ensure!(ran.err.contains(&format!("{at} --replace")), "{ran:?}");
@@ -331,7 +331,7 @@ async fn an_account_is_restored_from_a_backup_of_release_0_1_1() -> Result<()> {
     ensure!(Command::new("tar").args(["-xf", archive, "-C"]).arg(old.path()).status()?.success());
     let [from, secret] = ["backup", "n0/secret"].map(|name| old.path().join(name).display().to_string());
     // Naming the backup makes the test independent of this machine's clock.
-    let name = std::fs::read_dir(old.path().join("backup/manifests"))?.next().context("a manifest")??.file_name();
+    let name = std::fs::read_dir(old.path().join("backup/manifests"))?.next().context("no manifest")??.file_name();
     let origin = [&*name.to_string_lossy(), "--from", &from, "--secret-file", &secret].map(String::from);
     let run =
         |words: &[&str]| site.run(&words.iter().copied().chain(origin.iter().map(String::as_str)).collect::<Vec<_>>());
@@ -357,7 +357,7 @@ async fn a_drill_is_recorded_for_the_doctor_and_also_runs_without_a_cluster() ->
     let told = succeeded(site.command("backup drill")?)?;
     ensure!(told.contains("the drill passed") && told.contains("could not record the result"), "{told}");
     let files = tests::place::contents(site.store.path())?;
-    let (largest, content) = files.iter().max_by_key(|(_, content)| content.len()).context("a file")?;
+    let (largest, content) = files.iter().max_by_key(|(_, content)| content.len()).context("no backup file")?;
     std::fs::write(site.store.path().join(largest), &content[..content.len() / 2])?;
     let ran = site.command("backup drill")?;
     ensure!(ran.code == Some(1) && ran.err.contains("the drill failed"), "{ran:?}");

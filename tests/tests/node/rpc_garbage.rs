@@ -29,9 +29,9 @@ impl Raw {
     /// Connects and completes the handshake with the node's token.
     async fn welcome(node: &Node) -> Result<Raw> {
         let mut raw = Raw::connect(node).await?;
-        let hello = Hello { token: node.token().context("a token")?, cluster: None, agent: "garbage".into() };
+        let hello = Hello { token: node.token().context("no token")?, cluster: None, agent: "garbage".into() };
         raw.send(&Frame::new(Kind::Hello, 0, wire::codec::encode(&hello)?)).await?;
-        let answer = raw.next().await?.context("a welcome")?;
+        let answer = raw.next().await?.context("the node closed the connection during the handshake")?;
         ensure!(answer.kind == Kind::Welcome, "{answer:?}");
         Ok(raw)
     }
@@ -54,7 +54,7 @@ impl Raw {
                 }
             }
         };
-        timeout(ANSWER_WITHIN, reading).await.context("the node neither answers nor hangs up")?
+        timeout(ANSWER_WITHIN, reading).await.context("the node neither answered nor disconnected")?
     }
 }
 
@@ -86,7 +86,7 @@ async fn random_bytes_instead_of_a_hello_are_rejected() -> Result<()> {
         let _ = raw.stream.write_all(&noise).await;
         let _ = raw.stream.shutdown().await;
         while let Ok(Some(frame)) = raw.next().await {
-            ensure!(frame.kind == Kind::Error, "noise {n} was answered {frame:?}");
+            ensure!(frame.kind == Kind::Error, "random input {n}: expected an error, got {frame:?}");
         }
     }
     serves(&node, &before).await
@@ -107,7 +107,7 @@ async fn a_call_before_the_hello_does_not_run() -> Result<()> {
     };
     raw.send(&Frame::new(Kind::Call, 1, wire::codec::encode(&call)?)).await?;
     while let Some(frame) = raw.next().await? {
-        ensure!(frame.kind == Kind::Error, "it was answered {frame:?}");
+        ensure!(frame.kind == Kind::Error, "expected an error, got {frame:?}");
     }
     serves(&node, &before).await
 }
@@ -120,7 +120,7 @@ async fn invalid_frame_lengths_close_the_connection() -> Result<()> {
         let mut raw = Raw::welcome(&node).await?;
         raw.stream.write_all(&length.to_le_bytes()).await?;
         while let Some(frame) = raw.next().await? {
-            ensure!(frame.kind == Kind::Error, "length {length} was answered {frame:?}");
+            ensure!(frame.kind == Kind::Error, "length {length}: expected an error, got {frame:?}");
         }
     }
     serves(&node, &before).await
@@ -161,7 +161,7 @@ async fn bodies_that_do_not_decode_get_typed_errors() -> Result<()> {
                 // A stream's first message needs credit from its reader, even if it is an error.
                 raw.send(&Frame::new(Kind::Credit, stream, wire::codec::encode(&Credit { items: 1 })?)).await?;
                 let named = || format!("{}: {what}", endpoint.id());
-                let answer = raw.next().await.with_context(named)?.with_context(|| format!("hung up: {}", named()))?;
+                let answer = raw.next().await.with_context(named)?.with_context(|| format!("closed: {}", named()))?;
                 ensure!((answer.kind, answer.stream) == (Kind::Error, stream), "{}: {what}: {answer:?}", endpoint.id());
                 let error: wire::Error = wire::codec::decode(&answer.payload)?;
                 let typed = error.outcome == wire::Outcome::NotRun
@@ -171,7 +171,7 @@ async fn bodies_that_do_not_decode_get_typed_errors() -> Result<()> {
             }
         }
     }
-    ensure!(stream > 100, "{stream} bodies were tried");
+    ensure!(stream > 100, "only {stream} bodies were tried");
     serves(&node, &before).await
 }
 

@@ -15,9 +15,9 @@ async fn codes_passwords_and_stored_secrets_appear_only_in_their_replies() -> Re
     // A code of ten letters does not appear in a file by chance.
     let asked = json!({"id": "a@b", "size": 10, "expiry": 3600, "alphabet": "letters"});
     let made = http.call_once(GENERATE, &asked, "k").await?.done()?;
-    let code = made["code"].as_str().context("a code")?.to_string();
+    let code = made["code"].as_str().context("the reply has no code")?.to_string();
     let drawn = http.call_once("/v1/password/Generate", &json!({"length": 32}), "p").await?.done()?;
-    let password = drawn["password"].as_str().context("a password")?.to_string();
+    let password = drawn["password"].as_str().context("the reply has no password")?.to_string();
     http.call("/v1/password/Strength", &json!({"password": password})).await?.done()?;
     let token = "ghp_16C7e42F292c6912E7710c838347Ae178B4a";
     let kept = json!({"key": "k", "path": "github/token", "value": token});
@@ -29,7 +29,7 @@ async fn codes_passwords_and_stored_secrets_appear_only_in_their_replies() -> Re
     node.kill()?;
     let said = node.said();
     node.restart().await?;
-    assert_eq!(http.call_once(GENERATE, &asked, "k").await?.done()?, made, "kept, and told again");
+    assert_eq!(http.call_once(GENERATE, &asked, "k").await?.done()?, made, "a retry must get the stored reply");
     let read = http.call("/v1/secret/Get", &json!({"key": "k", "path": "github.token"})).await?.done()?;
     assert_eq!(read["value"], token);
     node.stop().await?;
@@ -37,7 +37,7 @@ async fn codes_passwords_and_stored_secrets_appear_only_in_their_replies() -> Re
         assert!(!said.contains(secret) && !node.said().contains(secret), "a secret was logged");
         for (path, content) in contents(&node.data())? {
             let found = memchr::memmem::find(&content, secret.as_bytes()).is_some();
-            assert!(!found, "a secret lies in {}", path.display());
+            assert!(!found, "a secret is stored in plain text in {}", path.display());
         }
     }
     node.check_no_panic()

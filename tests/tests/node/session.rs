@@ -45,14 +45,14 @@ async fn ten_common_tasks_print_the_captured_output() -> Result<()> {
         }
         captured += &format!("{line}\n{err}{out}");
         if code != Some(0) {
-            captured += &format!("[exit {}]\n", code.context("it was killed")?);
+            captured += &format!("[exit {}]\n", code.context("the command was killed by a signal")?);
         }
     }
     let captured = captured.trim_start();
     if let Some(file) = std::env::var_os("COMMONS_CAPTURE") {
         std::fs::write(file, captured)?;
     }
-    assert!(!captured.contains('\x1b'), "colours are for terminals");
+    assert!(!captured.contains('\x1b'), "captured output must not contain colour codes");
     for (now, then) in captured.lines().chain(["end"]).zip(SESSION.lines().chain(["end"])) {
         assert_eq!(stable_words(now), stable_words(then), "in\n{captured}");
     }
@@ -62,7 +62,7 @@ async fn ten_common_tasks_print_the_captured_output() -> Result<()> {
 #[tokio::test]
 async fn a_contexts_token_is_kept_private_and_sent_only_to_its_own_cluster() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
-    let (key, at) = (node.token().context("a token")?, node.listen().to_string());
+    let (key, at) = (node.token().context("no token")?, node.listen().to_string());
     for (env, line, code) in [
         (&[][..], &*format!("context set prod --node $NODE --token {key}"), 0),
         (&[], "call helloworld Call --name x --context prod", 0),
@@ -116,7 +116,7 @@ async fn a_field_is_read_from_a_file() -> Result<()> {
     call(&node, ["contact", "Import", "--content-file", &cards.display().to_string()])?.json()?;
     assert!(call(&node, ["contact", "List"])?.out.contains("Zoë"));
 
-    // These photos are larger than any request may be.
+    // Together, the photos in these cards exceed the size limit of any request.
     let photo = format!("{}\r\n ", "A".repeat(74)).repeat(3_000);
     let card = |n| format!("BEGIN:VCARD\r\nVERSION:3.0\r\nFN:Guest {n}\r\nPHOTO;ENCODING=b:{photo}AA\r\nEND:VCARD\r\n");
     std::fs::write(&cards, (0..100).map(card).collect::<String>())?;
@@ -135,7 +135,7 @@ async fn a_field_is_read_from_a_file() -> Result<()> {
 }
 
 #[tokio::test]
-async fn dev_can_require_a_token() -> Result<()> {
+async fn dev_mode_can_require_a_token() -> Result<()> {
     let node = Setup::new(Verb::Dev)?.arg("--require-token").start().await?;
     let hints = ["--token=", "--token=cmn_damaged"].map(|token| {
         let ran = call(&node, ["wallet", "Balance", token])?;

@@ -43,7 +43,7 @@ async fn an_interrupted_upload_is_not_listed_and_resumes_after_a_kill() -> Resul
     let arrived = || async {
         Ok((anybody.send("HEAD", &link, &[], b"").await?.header("upload-offset") == Some("262144")).then_some(()))
     };
-    wait::until("first piece", SOON, arrived).await?;
+    wait::until("the first piece of the upload", SOON, arrived).await?;
     stream.shutdown().await?;
     // Wait for the node to close the connection, cleanly or not. By then it has seen the end of the upload.
     let _ = stream.read_to_end(&mut vec![]).await;
@@ -53,8 +53,8 @@ async fn an_interrupted_upload_is_not_listed_and_resumes_after_a_kill() -> Resul
         let headers = [("Upload-Offset", &*from.to_string()), ("Upload-Complete", complete)];
         anybody.send("PUT", &link, &headers, &whole[from..to]).await.map(|reply| reply.code)
     };
-    assert_eq!(put(2 * PIECE, 2 * PIECE + 1, "?1").await?, 409, "a gap");
-    assert_eq!(put(PIECE, PIECE + 1, "?0").await?, 400, "a part that nothing could follow");
+    assert_eq!(put(2 * PIECE, 2 * PIECE + 1, "?1").await?, 409, "a part after a gap must be refused");
+    assert_eq!(put(PIECE, PIECE + 1, "?0").await?, 400, "a one-byte part must be refused unless it is the last");
     assert_eq!(put(PIECE, 3 * PIECE, "?0").await?, 200);
     assert_eq!(http.call("/v1/space/List", &json!({})).await?.done()?["objects"], json!([]));
     assert_eq!((put(3 * PIECE, whole.len(), "?1").await?, put(0, 1, "?1").await?), (200, 409));
@@ -92,7 +92,7 @@ async fn a_signed_link_cannot_be_altered_to_another_account_object_method_or_exp
     }
     let mut bent: Vec<_> =
         links[..2].iter().flat_map(|link| links.iter().flat_map(|other| crossed(link, other))).collect();
-    bent.push(links[0].split_once('?').context("a query")?.0.into());
+    bent.push(links[0].split_once('?').context("the link has no query string")?.0.into());
     assert!(bent.len() > 100);
     for bent in bent {
         let method = if bent.starts_with("/upload") { "PUT" } else { "GET" };
@@ -101,10 +101,10 @@ async fn a_signed_link_cannot_be_altered_to_another_account_object_method_or_exp
     let open = bob.link("space/Create", json!({"name": "open.txt", "visibility": "public"})).await?;
     assert_eq!((anybody.get(&open).await?.code, anybody.get(&open.replace("open.txt", "a")).await?.code), (200, 404));
     let brief = ann.link("space/Download", json!({"name": "a", "expires_in": 1})).await?;
-    wait::until("end of the link", SOON, || async { Ok((anybody.get(&brief).await?.code == 403).then_some(())) })
+    wait::until("the link to expire", SOON, || async { Ok((anybody.get(&brief).await?.code == 403).then_some(())) })
         .await?;
     root.registry("Update", json!({"account": "bob", "suspended": true})).await?;
-    wait::until("end of bob's links", SOON, || async { Ok((anybody.get(&open).await?.code == 404).then_some(())) })
+    wait::until("bob's link to fail", SOON, || async { Ok((anybody.get(&open).await?.code == 404).then_some(())) })
         .await?;
     node.check_no_panic()
 }

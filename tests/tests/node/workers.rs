@@ -56,10 +56,10 @@ async fn rust_workers_share_jobs_and_extend_their_deadlines() -> Result<()> {
 async fn javascript_and_python_workers_share_jobs_and_extend_their_deadlines() -> Result<()> {
     let environment = Environment::new()?;
     let node = Setup::new(Verb::Start)?.start().await?;
-    let (url, token) = (format!("http://{}", node.http()), node.token().context("a token")?);
+    let (url, token) = (format!("http://{}", node.http()), node.token().context("no token")?);
     let (mut javascript, mut python) = (Command::new("node"), environment.program("workers.py"));
     let script =
-        Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?).join("clients/npm/workers.mjs");
+        Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("not run by cargo")?).join("clients/npm/workers.mjs");
     javascript.arg(script).args([&url, &token]);
     python.env("COMMONS_URLS", url).env("COMMONS_TOKEN", token);
     for run in [javascript, python].map(|mut program| tokio::task::spawn_blocking(move || output(&mut program))) {

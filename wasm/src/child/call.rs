@@ -28,13 +28,13 @@ pub struct Call {
     pub limits: Limits,
     pub log: Log,
     pub started: Instant,
-    /// What the guest sees in place of the real clock and randomness, if it is being tested.
+    /// The virtual clock and randomness that replace the real ones while the guest is being tested.
     pub simulated: Option<Simulated>,
     /// The limit on the memory of all guests together.
     pub shared_memory_bytes: u64,
     /// The memory that the engine needs for itself, which the guest gets on top of its limit.
     pub engine_bytes: usize,
-    /// This is `None` once the call has ended.
+    /// The call's registration with the scheduler. It is `None` once the call has ended.
     running: Option<Running>,
     /// The thread's CPU time at the start and at the last tick.
     cpu: (Duration, Duration),
@@ -162,12 +162,12 @@ pub fn time_left(link: &Link, started: Instant, limits: Limits) -> Result<Durati
     })
 }
 
-/// Refuses a request or response that is over the limits. `what` names it.
+/// Refuses a request or response that is over the size limits. `what` is its name in the error message.
 pub fn check_size(what: &str, limits: Limits, url: &str, headers: &[Header], body: &[u8]) -> Result<(), Failure> {
     let head = url.len() + headers.iter().map(|header| header.name.len() + header.value.len()).sum::<usize>();
     if headers.len() > HEADERS_MAX || head > HEAD_BYTES_MAX {
         return Err(Failure::Limit(format!(
-            "{what} may have {HEADERS_MAX} headers with {HEAD_BYTES_MAX} bytes in all"
+            "{what} may have at most {HEADERS_MAX} headers, and {HEAD_BYTES_MAX} bytes of URL and headers together"
         )));
     }
     if body.len() > limits.body_bytes {

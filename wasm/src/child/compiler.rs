@@ -22,7 +22,7 @@ pub fn main() -> Result<()> {
     std::io::stdin().read_to_end(&mut code)?;
     let code = match wat::parse_bytes(&code) {
         Ok(binary) => binary,
-        Err(error) => bail!("it is neither a binary module nor valid text: {error}"),
+        Err(error) => bail!("the code is neither a binary module nor valid WebAssembly text: {error}"),
     };
     let is_component = code.get(6..8) == Some(&COMPONENT_LAYER);
     let compiled = if is_component { engine.precompile_component(&code)? } else { engine.precompile_module(&code)? };

@@ -117,7 +117,7 @@ fn full(bytes: Vec<u8>) -> WasiBody {
 async fn collect(what: &str, mut body: WasiBody, limits: Limits) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     while let Some(frame) = body.frame().await {
-        let frame = frame.map_err(|error| Failure::Threw(format!("{what} was not finished: {error}")))?;
+        let frame = frame.map_err(|error| Failure::Threw(format!("{what} is incomplete: {error}")))?;
         bytes.extend_from_slice(&frame.into_data().unwrap_or_default());
         if bytes.len() > limits.body_bytes {
             return Err(too_long(what, limits));

@@ -22,7 +22,7 @@ pub fn open() {
 pub fn unwritten(mapping: &[u8]) -> Vec<bool> {
     let (address, mut entries) = (mapping.as_ptr().addr(), vec![[0; 8]; mapping.len() / PAGE_BYTES]);
     if let Some(Some(map)) = PAGE_MAP.get().filter(|_| address.is_multiple_of(PAGE_BYTES)) {
-        // The entries that a failed read has not reached stay zero.
+        // If the read fails, the remaining entries stay zero, so their pages count as possibly written.
         let _ = map.read_exact_at(entries.as_flattened_mut(), (address / PAGE_BYTES * size_of::<u64>()) as u64);
     }
     entries.into_iter().map(|entry| u64::from_ne_bytes(entry) & PRESENT_IN_FILE == PRESENT_IN_FILE).collect()

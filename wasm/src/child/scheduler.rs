@@ -21,7 +21,7 @@ pub struct Scheduler {
 struct Usage {
     guests: usize,
     memory_bytes: u64,
-    /// The time at which the account's fair share of CPU time catches up with the CPU time that it has used.
+    /// The time until which the account has used up its fair share of CPU time. Its guests pause until then.
     covered_at: Instant,
 }
 
@@ -37,7 +37,7 @@ impl Scheduler {
         Arc::new(Scheduler { cores, accounts: Mutex::default(), started: Condvar::new() })
     }
 
-    /// Advances the engine's epoch for ever, but only while guests are running.
+    /// Advances wasmtime's epoch at every tick while guests are running, which interrupts them. It never returns.
     pub fn tick(&self, engine: &Engine) {
         loop {
             drop(self.started.wait_while(lock(&self.accounts), |accounts| accounts.is_empty()));

@@ -190,11 +190,11 @@ fn write<T>(mut caller: Caller<'_, Core<T>>, fd: u32, list: u32, count: u32, out
     memory.put_count(out, total)
 }
 
-/// Waits for the first of the subscriptions. The standard streams are always ready.
+/// Implements `poll_oneoff`: waits until the first subscription is ready. The standard streams are always ready.
 fn poll<T>(mut caller: Caller<'_, Core<T>>, list: u32, events: u32, count: u32, out: u32) -> Result<i32> {
     let (mut memory, core) = split(&mut caller)?;
     let wait = |subscription: &[u8]| {
-        let field = |at: usize| u64::from_le_bytes(subscription[at..at + 8].try_into().expect("eight bytes"));
+        let field = |at: usize| u64::from_le_bytes(subscription[at..at + 8].try_into().expect("a field has 8 bytes"));
         let (is_clock, is_absolute) = (subscription[8] == 0, field(40) & 1 == 1);
         let from = if is_absolute { core.now(field(16) as u32) } else { Duration::ZERO };
         if is_clock { Duration::from_nanos(field(24)).saturating_sub(from) } else { Duration::ZERO }

@@ -159,7 +159,7 @@ impl Worker {
         if let Some(quickjs) = &*shared {
             return Ok((quickjs.clone(), call));
         }
-        let Compiled::Module(module) = self.read(file)? else { wasmtime::bail!("QuickJS is not a module") };
+        let Compiled::Module(module) = self.read(file)? else { wasmtime::bail!("QuickJS must be a core module") };
         let (quickjs, call) = QuickJs::boot(&module, call)?;
         Ok((shared.insert(Arc::new(quickjs)).clone(), call))
     }

@@ -102,7 +102,7 @@ impl Supervisor {
         until: Instant,
     ) -> Result<Loaded, Failure> {
         match self.load_once(session, program, host, until).await {
-            // The cached file was damaged or made by another release, and has been deleted.
+            // Try once more: the cached file was damaged or made by another release, and has now been deleted.
             Err(Failure::Unavailable(_)) => self.load_once(session, program, host, until).await,
             loaded => loaded,
         }
@@ -156,7 +156,7 @@ impl Session {
         cell
     }
 
-    /// Drops the programs that were used least recently, until `bytes` more fit.
+    /// Unloads the least recently used programs until there is room for `bytes` more bytes of code.
     fn make_room(&self, bytes: usize) {
         let mut programs = lock(&self.programs);
         let size = |cell: &OnceCell<Loaded>| cell.get().map_or(0, |loaded| loaded.bytes);

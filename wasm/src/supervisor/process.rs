@@ -112,7 +112,8 @@ impl Worker {
             FromWorker::Call { id, .. } => pending.get(id).map(|request| request.messages.clone()),
             FromWorker::Done { id, .. } => pending.remove(id).map(|request| request.messages),
         };
-        // The caller may be gone. A worker that keeps to the limit of calls in flight never fills the channel.
+        // A failed send is ignored. Either the caller is gone, or the channel is full, which happens only if the worker
+        // exceeds the limit of calls in flight.
         if let Some(messages) = messages {
             let _ = messages.try_send(message);
         }

@@ -167,8 +167,8 @@ impl Compiler<'_> {
         for (name, part) in properties {
             let at = message.fields.len();
             message.exact.insert(name.clone(), at);
-            // For example, the snake_case spelling of `shortURL` is `short_url`, and the camelCase form of that is
-            // `shortUrl`.
+            // The third spelling covers names such as `shortURL`, whose snake_case form `short_url` becomes `shortUrl`
+            // in camelCase.
             let spellings = [camel_case(name), snake_case(name), camel_case(&snake_case(name))];
             message.aliases.extend(spellings.into_iter().filter(|alias| alias != name).map(|alias| (alias, at)));
             message.fields.push(Field {

@@ -159,7 +159,7 @@ fn text_values_are_parsed_as_the_type_of_their_field() {
 }
 
 #[test]
-fn request_parts_are_merged_and_the_later_one_wins() {
+fn the_later_value_wins_when_parts_of_a_request_are_merged() {
     let under = coercer().coerce_partial(json!({"amount": "1", "part": {"n": "2"}}), Origin::Text).unwrap();
     let over = coercer().coerce_partial(json!({"amount": 3, "sessionId": "s"}), Origin::Json).unwrap();
     assert_eq!(merge(under, over), json!({"part": {"n": 2}, "amount": 3, "session_id": "s"}));

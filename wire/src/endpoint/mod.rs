@@ -110,7 +110,8 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     /// Whether the endpoint changes nothing, so that a read-only token may call it. A handler or stream must declare
     /// this.
     const READS: bool = matches!(<Self::Kind as kind::EndpointKind>::KIND, Kind::Query | Kind::Gather | Kind::Local);
-    /// Whether the reply waits until all messages that the command sent, and those that they sent, have finished (P9).
+    /// Whether the reply waits until the command's messages, and any messages that they cause in turn, have been
+    /// processed (P9).
     const SETTLES: bool = false;
     /// Whether the entities belong to the whole cluster, so that an id means the same entity for every account.
     const SHARED: bool = false;
@@ -275,8 +276,8 @@ impl Endpoint {
         Erased { limit: Some(R::LIMIT), request: page_schema_of::<R>, ..Erased::of::<R>() }.shared()
     }
 
-    /// Returns the account that owns the entities when `caller` calls. For shared entities this is the empty string,
-    /// which is no account's name.
+    /// Returns the account that owns the entities in a call by `caller`. For shared entities this is the empty string,
+    /// which is not the name of any account.
     pub fn space<'a>(&self, caller: &'a str) -> &'a str {
         if self.shared { "" } else { caller }
     }
@@ -309,7 +310,7 @@ impl Endpoint {
         Err(reasons::UPGRADE_PENDING.refuse(detail).at(&self.id()))
     }
 
-    /// Returns the name in routes and token scopes. For an extension, that is the name of the released endpoint.
+    /// Returns the name that routes and token scopes use. For an extension, that is the name of the released endpoint.
     pub fn public_name(&self) -> &'static str {
         self.extends.unwrap_or(self.name)
     }

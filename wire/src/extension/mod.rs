@@ -80,8 +80,8 @@ impl Versions {
     }
 
     /// Works like [`Versions::select`], for a caller that may accept a stale read. Only a query endpoint can serve a
-    /// stale read. With `stale_ok`, a newer handler is therefore chosen over a query only if the query cannot represent
-    /// the request.
+    /// stale read. So if `stale_ok` is set and a query has an extension that is a handler, the extension is chosen only
+    /// if the query cannot represent the request.
     pub fn select_for(
         &self,
         mut request: Value,

@@ -31,7 +31,7 @@ enum Of {
 
 impl Bound {
     const fn new(of: Of, min: i128, max: i128) -> Bound {
-        assert!(min <= max, "a bound that nothing can meet");
+        assert!(min <= max, "a bound's minimum must not exceed its maximum");
         Bound { of, min, max, zero: None, missing: None, refused: None, each: None, names: None }
     }
 

@@ -36,7 +36,8 @@ pub(super) fn own(schema: &Value) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join(", "))
 }
 
-/// Returns whether `minLength` is 1 next to a limit in bytes, where it only means that the value is not empty.
+/// Returns whether the schema has `minLength: 1` together with a limit in bytes. That minimum only means that the value
+/// must not be empty, and is not a limit in characters.
 pub(super) fn only_not_empty(schema: &Value) -> bool {
     schema["minLength"] == 1
         && schema["maxLength"].is_null()

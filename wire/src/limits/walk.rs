@@ -27,8 +27,8 @@ struct Walker<'a> {
 }
 
 impl<'a> Walker<'a> {
-    /// Runs `check` on this node and on each node that it refers to. Returns a walker at the first node that is not a
-    /// reference.
+    /// Runs `check` on this schema node and follows its references, checking each node on the way. Returns a walker at
+    /// the first node that is not a reference.
     fn each(mut self, check: impl Fn(&Constraints) -> Result<(), Box<CoercionError>>) -> Result<Walker<'a>, Broken> {
         // A real type cannot be just a reference to itself. The loop is bounded in case the schema is malformed.
         for _ in 0..=self.nodes.len() {

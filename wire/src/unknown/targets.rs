@@ -19,7 +19,7 @@ const QUALIFIERS: &str = "if version etag cursor reason note comment description
 /// An unknown `…_id` that starts with one of these words identifies the request or its cause, and not a target.
 const TRACING: &str = "request req trace span correlation client idempotency transaction tx order invoice payment \
     external reference ref device app session";
-/// Words for a query, which callers also send to listings that have only specific filters.
+/// Names for a query field. Callers also send such a field to list endpoints that accept only specific filters.
 const QUERIES: &str = "query q filter where search";
 /// Generic words for the object that a call acts on. Callers put them before `id` or use them instead of it.
 const THINGS: &str = "account record entity item doc document object row entry target job link message";
@@ -109,7 +109,7 @@ impl Targets {
         let names_an_id = joined.ends_with("id") && words.len() > 1 && !has(TRACING, &words[0]);
         let names_the_thing = joined == self.service || has(THINGS, &stem) && joined != "message";
         let wrapped = value.as_object().filter(|_| !has(ANNOTATIONS, &joined));
-        // The tests are ordered from the most to the least certain, so that the error names the most likely target.
+        // The checks are ordered from the most to the least reliable, so that the error names the most likely target.
         let tests: [&dyn Fn(&Target) -> bool; 6] = [
             &|target| names::is_near(&joined, &target.joined),
             &|target| names::is_near(&stem, &target.stem) || names::is_synonym(&stem, &target.stem),

@@ -113,7 +113,7 @@ fn a_nested_field_cannot_override_a_target_of_the_request() {
 }
 
 #[test]
-fn a_camel_case_field_takes_its_snake_case_spelling_at_any_depth() {
+fn a_camel_case_field_accepts_its_snake_case_spelling_at_any_depth() {
     let table = endpoints();
     let versions = Versions::of(table.iter().find(|e| e.name == "Batch").unwrap(), &table);
     let encoded = |request: Value| {
@@ -168,7 +168,7 @@ fn declared_and_camel_case_names_are_known() {
 }
 
 #[test]
-fn the_report_is_bounded_but_every_field_is_checked() {
+fn the_list_of_ignored_fields_is_bounded_but_every_field_is_checked() {
     let mut request = Value::Object((0..100).map(|n| (format!("{n}{}", "x".repeat(99)), json!(1))).collect());
     let ignored = check("Credit", &request, Strictness::Lenient).unwrap();
     assert_eq!((ignored.len(), ignored[0].len()), (32, 64));

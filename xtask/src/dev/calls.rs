@@ -98,6 +98,6 @@ mod tests {
         for Call { line, .. } in CALLS.iter().filter(|call| call.line != EXAMPLE) {
             assert!(readme.contains(line), "the manual does not show `{line}`: change it, or xtask/src/dev/calls.rs");
         }
-        assert!(readme.contains("client/examples/wallet.rs"), "the manual does not lead to the client's example");
+        assert!(readme.contains("client/examples/wallet.rs"), "the manual does not link to the client's example");
     }
 }

@@ -12,7 +12,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Instant;
 
-/// `dev`'s arguments. The two addresses are for machines on which a port is taken.
+/// The arguments of `cargo xtask dev`. `http` and `listen` can be changed for machines on which a default port is
+/// taken.
 pub struct Options {
     profile: Profile,
     nodes: u16,

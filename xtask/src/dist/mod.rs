@@ -52,7 +52,7 @@ impl Dist {
             match flag.as_str() {
                 "--out" => out = args.next().context(USAGE)?.into(),
                 "--binary" => binary = Some(args.next().context(USAGE)?.into()),
-                "--revision" => revision = args.next().context(USAGE)?.parse().context("--revision")?,
+                "--revision" => revision = args.next().context(USAGE)?.parse().context("--revision takes a number")?,
                 "--no-pgo" => build = || cargo::build(Profile::Release, "commons"),
                 "--uncompressed" => compressed = false,
                 _ => bail!(USAGE),

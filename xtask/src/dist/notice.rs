@@ -16,7 +16,7 @@ pub fn text() -> Result<String> {
     let (linked, metadata) = (process::output(&mut cargo::command(&tree))? + " ", cargo::metadata()?);
     let mut notice = fs::read_to_string(paths::root().join("NOTICE"))? + "\nThe program is made of these crates:\n\n";
     let mut texts = BTreeMap::<String, Vec<&str>>::new();
-    for package in metadata["packages"].as_array().context("cargo metadata without packages")? {
+    for package in metadata["packages"].as_array().context("`cargo metadata` lists no packages")? {
         let [name, version, licence, manifest] =
             ["name", "version", "license", "manifest_path"].map(|field| package[field].as_str().unwrap_or_default());
         if linked.contains(&format!("|{name} v{version} ")) {

@@ -43,8 +43,9 @@ pub fn build() -> Result<PathBuf> {
     build_with(&[&format!("-Cprofile-use={}", profile.display())])
 }
 
-/// Builds with these compiler flags. An explicit `--target` keeps them from applying to build scripts and macros, and
-/// leaves `release/commons` unchanged. Unlike that binary, this one has link-time optimisation.
+/// Builds the node with these compiler flags and, unlike the ordinary release build, with link-time optimisation. An
+/// explicit `--target` keeps the flags from applying to build scripts and macros, and leaves `release/commons`
+/// unchanged.
 fn build_with(flags: &[&str]) -> Result<PathBuf> {
     let host = rustc_fact("host")?;
     let args = ["build", "--release", "--package", "node", "--bin", "commons", "--target", &host];

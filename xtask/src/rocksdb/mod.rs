@@ -59,7 +59,8 @@ pub fn install(profile: Profile) -> Result<Option<Library>> {
 }
 
 fn from_conda(version: &str) -> Option<PathBuf> {
-    // The other variant of the package brings jemalloc, which would conflict with the node's allocator.
+    // Ask for the `default` variant, because the other one links jemalloc, which would conflict with the node's
+    // allocator.
     let packages = [&format!("rocksdb={version}=*default"), "patchelf"];
     tools::conda(&format!("rocksdb-{version}"), &packages, copy_for_linking).map(|prefix| prefix.join("link"))
 }

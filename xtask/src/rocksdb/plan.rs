@@ -11,8 +11,8 @@ use std::process::Command;
 /// cargo's `static=rocksdb` looks for this name.
 pub const ARCHIVE: &str = "librocksdb.a";
 
-/// The number of unity files. More files would parse the headers more often, and fewer would leave a core idle at the
-/// end.
+/// The number of unity files, each of which compiles many sources as one unit. More files would parse the headers more
+/// often, and fewer would leave a core idle at the end.
 const UNITS: usize = 12;
 
 /// The flags that `build_rocksdb` in librocksdb-sys 0.19 uses with the feature lz4. The first line has those that the
@@ -22,7 +22,7 @@ const FLAGS: &str = "-ffunction-sections -fdata-sections -fPIC -w \
     -DOS_LINUX -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT \
     -DROCKSDB_AUXV_GETAUXVAL_PRESENT -DROCKSDB_FALLOCATE_PRESENT -DROCKSDB_RANGESYNC_PRESENT";
 
-/// Replaces RocksDB's checksum source on x86-64, to use the processor's instruction where it exists.
+/// Replaces RocksDB's CRC-32C source file on x86-64, to use the processor's CRC instruction where it exists.
 const CRC32C: &str = include_str!("crc32c.cc");
 
 pub struct Plan {
@@ -96,12 +96,12 @@ fn cpu_flags() -> &'static [&'static str] {
 }
 
 fn locate(metadata: &Value, name: &str) -> Result<(String, PathBuf)> {
-    let packages = metadata["packages"].as_array().context("cargo metadata without packages")?;
+    let packages = metadata["packages"].as_array().context("`cargo metadata` lists no packages")?;
     let Some(found) = packages.iter().find(|package| package["name"] == name) else {
         bail!("Cargo.lock has no {name}: if rocksdb's feature lz4 was dropped, update xtask/src/rocksdb/plan.rs")
     };
-    let manifest = found["manifest_path"].as_str().context("a package without a manifest")?;
-    let dir = Path::new(manifest).parent().context("a manifest without a folder")?;
+    let manifest = found["manifest_path"].as_str().context("the package has no manifest path")?;
+    let dir = Path::new(manifest).parent().context("the manifest has no parent folder")?;
     Ok((found["version"].as_str().unwrap_or_default().into(), dir.into()))
 }
 

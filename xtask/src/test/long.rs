@@ -33,7 +33,7 @@ pub fn mutants() -> Result<()> {
     run_within(60, &mut cargo::with_rocksdb(Profile::Test, &args)?)
 }
 
-/// Runs the randomised tests of services that the standard run shortens.
+/// Runs the services' randomised tests with more rounds than the standard run uses.
 pub fn fuzz() -> Result<()> {
     let args = ["test", "--quiet", "--workspace", "--lib", "tests::fuzz::"];
     run_within(15, cargo::with_rocksdb(Profile::Test, &args)?.env("FUZZ_ROUNDS", "3000"))

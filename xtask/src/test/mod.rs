@@ -69,7 +69,7 @@ const STEPS: &[Step] = &[
     ("prune", Level::Fast, prune::stale),
 ];
 
-/// The steps that run one after another while Schemathesis runs, because it uses only one processor.
+/// The steps that run one after another in parallel with Schemathesis, which uses only one processor.
 const BESIDE_SCHEMATHESIS: [&str; 5] = ["tests", "doc-tests", "released", "simulate", "chaos"];
 
 /// How a step ended, as a line of the summary.
@@ -120,12 +120,12 @@ fn measure(name: &'static str, step: impl FnOnce() -> Result<()>) -> Outcome {
     Outcome { name, line, failed }
 }
 
-/// Runs a step without output on another thread, while the steps in `beside` run in turn.
+/// Runs the step `name` on another thread with its output captured, while the steps in `beside` run one after another.
 fn run_together(name: &'static str, beside: &[&Step]) -> Vec<Outcome> {
     std::thread::scope(|scope| {
         let quiet = scope.spawn(|| measure(name, || run_quietly(name)));
         let mut outcomes: Vec<_> = beside.iter().map(|(name, _, step)| measure(name, step)).collect();
-        outcomes.push(quiet.join().expect("steps return their errors"));
+        outcomes.push(quiet.join().expect("a step returns an error instead of panicking"));
         outcomes
     })
 }
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_can_be_named() {
+    fn steps_can_be_selected_by_name() {
         assert_eq!(names("mutants fmt").unwrap(), ["mutants", "fmt"]);
         assert!(names("mutant").unwrap_err().to_string().contains("mutants"));
     }

@@ -21,7 +21,7 @@ pub fn run(node: &Path, targets: &[&str], filters: &[&str]) -> Result<()> {
         command.env("PATH", std::env::join_paths(std::env::split_paths(&path).chain([installed]))?);
     }
     command.env("COMMONS_BIN", node).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
-    // By default nextest starts itself again before each test, only so that Ctrl-Z is always handled at once.
+    // Turn off nextest's extra process launch before each test, whose only purpose is to handle Ctrl-Z at once.
     command.env("NEXTEST_DOUBLE_SPAWN", "0");
     let threads = (2 * std::thread::available_parallelism()?.get()).to_string();
     // Fix the seeds. Under plain `cargo test`, property tests and tests of real nodes use random seeds instead.

@@ -1,4 +1,4 @@
-//! `cargo xtask test --peers [NAME…]` runs the tests in `tests/peers`, which need heavy outside programs.
+//! `cargo xtask test --peers [NAME…]` runs the tests in `tests/peers`, which need large third-party programs.
 
 use crate::cargo::{self, Profile};
 use crate::{apt, paths, process};

@@ -102,7 +102,8 @@ pub fn simulate() -> Result<()> {
 }
 
 pub fn schemathesis() -> Result<()> {
-    // It shares the processors with the other tests, so how fast it generates requests says nothing about the node.
+    // Turn off the `too_slow` check. Schemathesis shares the processors with the other tests, so how fast it generates
+    // requests says nothing about the node.
     run_within(40, &mut programs::schemathesis_command(&["--suppress-health-check=too_slow".into()])?)
 }
 

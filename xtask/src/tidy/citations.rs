@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cited_rules_exist() {
+    fn citations_of_missing_rules_or_sections_are_reported() {
         let code = "// P1, Raft §4, RFC 9110 §13\n// P12\n// §4\n// Raft §5\n// DESIGN\nlet P12 = 1;\n";
         let files = [("a.rs", code), (PROTOCOL, "### P1: Views\n"), (RAFT, "## §4: Ready\n")];
         let lines: Vec<_> = resolve(&Workspace::of(&files)).iter().map(|finding| finding.line).collect();

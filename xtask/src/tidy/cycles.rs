@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn every_spelling_of_a_path_counts() {
+    fn every_form_of_a_path_to_another_module_counts_as_a_dependency() {
         for (name, text) in [
             ("a.rs", "use crate::b;"),
             ("a.rs", "use crate::{c::{self, D as E}, b::B};"),
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn names_in_the_root_count_for_the_module_that_they_come_from() {
+    fn using_a_re_export_of_the_crate_root_is_a_dependency_on_its_source_module() {
         assert!(closes_cycle("pub use b::B;", "a.rs", "use crate::B;"));
         assert!(closes_cycle("pub use crate::b::{C, B as Old};", "a.rs", "use super::{Error, Old};"));
         assert!(closes_cycle("pub use b::*;", "a.rs", "use crate::B;"));

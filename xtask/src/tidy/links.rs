@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn links_lead_to_files_and_folders() {
+    fn links_to_missing_files_or_headings_are_reported() {
         let text = "[a](b.md#part) [c](../wire/) [d](gone.md)\n[out](../../x) [web](https://a.b/c)\n```\n[no](x)\n```\n`[no](y)` [up](..)\n[e](b.md#gone)\n";
         let workspace = Workspace::of(&[("docs/a.md", text), ("docs/b.md", "## Part"), ("wire/src/lib.rs", "")]);
         let lines: Vec<_> = resolve(&workspace).iter().map(|finding| finding.line).collect();

@@ -24,7 +24,7 @@ pub struct Dependency {
     has_path: bool,
 }
 
-/// Cargo has already rejected a manifest that does not parse, since it built xtask.
+/// Parses a manifest. Syntax errors are ignored, because cargo would have reported them when it built xtask.
 fn parse(manifest: &File) -> DeTable<'_> {
     DeTable::parse(&manifest.text).map(toml::Spanned::into_inner).unwrap_or_default()
 }
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn lints_are_shared() {
+    fn a_package_must_inherit_the_workspace_lints() {
         assert_eq!(found(lints, "wire/Cargo.toml", "[package]\n"), [1]);
         clean(lints, "wire/Cargo.toml", "[package]\n\n[lints]\nworkspace = true\n");
     }

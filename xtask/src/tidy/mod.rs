@@ -76,5 +76,5 @@ fn found(rule: fn(&Workspace) -> Vec<Finding>, path: &str, text: &str) -> Vec<us
 
 #[cfg(test)]
 fn clean(rule: fn(&Workspace) -> Vec<Finding>, path: &str, text: &str) {
-    assert!(found(rule, path, text).is_empty(), "a finding in {path}, where none should be");
+    assert!(found(rule, path, text).is_empty(), "unexpected finding in {path}");
 }

@@ -21,7 +21,7 @@ pub struct Path {
     /// The path from the crate root, without the `*` of a glob. A path into another crate is recorded as if it were a
     /// child of `within`.
     pub segments: Vec<String>,
-    /// The name that a `use` gives it, or `*`.
+    /// The name under which a `use` imports the path, or `*` for a glob import.
     pub imported_as: Option<String>,
     pub line: usize,
     pub is_excused: bool,

@@ -39,7 +39,7 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "A node's trust in a token for stale reads, after it is cut off",
         "1 minute",
         "tests/tests/full",
-        "a_node_that_is_cut_off_trusts_a_token_for_a_minute",
+        "a_node_without_a_quorum_accepts_a_cached_token_for_only_a_minute",
     ),
     (
         "cluster",

@@ -15,7 +15,8 @@ const MIB: f64 = (1 << 20) as f64;
 const TICK_MS: f64 = 10.0;
 const LAST_DAYS: RangeInclusive<usize> = 33..=40;
 
-/// The values on the last days of a curve may exceed those on the `reference` days by at most `factor`.
+/// A limit on the growth of a daily measurement: its values on the last days may exceed those on the `reference` days
+/// by at most `factor`.
 struct Rule {
     reference: RangeInclusive<usize>,
     factor: f64,

@@ -23,7 +23,7 @@ const CUSTOMER_DAYS: usize = 7;
 const PICTURE_BYTES: usize = 24 << 10;
 /// Documents fill the Raft logs and the memtables, and compress to almost nothing.
 const DOCUMENT_BYTES: usize = 640 << 10;
-/// A table retains this many changes, so its size levels off only after that many writes.
+/// A table's change history keeps this many changes, so its size levels off only after that many writes.
 const CHANGES_KEPT: usize = 10_000;
 
 const CHECKOUT: &str = r#"exports.checkout = async ({ body }) => {

@@ -18,7 +18,7 @@ fn check_finds(name: &str, message: &str, causes: &[&str]) -> Result<()> {
     let seed = found["seed"].to_string();
     let [first, second] = [run(&project, &["--seed", &seed])?, run(&project, &["--seed", &seed])?];
     ensure!(first.code == Some(1) && first.out.contains(message), "{first:#?}");
-    ensure!(first.out == second.out, "one seed has two timelines:\n{}\n{}", first.out, second.out);
+    ensure!(first.out == second.out, "the same seed gave different timelines:\n{}\n{}", first.out, second.out);
     causes
         .iter()
         .try_fold(first.out.as_str(), |rest, cause| Some(rest.split_once(cause)?.1))
@@ -69,15 +69,15 @@ fn the_test_helper_object_works_as_the_guide_says() -> Result<()> {
 }
 
 #[test]
-fn wrong_tests_fail_with_a_message_that_names_the_cause() -> Result<()> {
+fn faulty_application_tests_fail_with_a_message_that_names_the_cause() -> Result<()> {
     let source = std::fs::read_to_string(path(HARNESS).join("failing.test.js"))?;
     let results = results(&path(HARNESS), &["failing.test.js", "--seeds", "1"])?;
     let cases: Vec<&str> = source.split("\n\n").filter(|case| case.contains("export ")).collect();
     ensure!(cases.len() == results.len(), "{} of {} tests ran", results.len(), cases.len());
     for result in results {
-        let name = format!(" {} =", result["test"].as_str().context("a name")?);
+        let name = format!(" {} =", result["test"].as_str().context("the result has no test name")?);
         let case = cases.iter().find(|case| case.contains(&name)).context(name)?;
-        let failure = result["failure"].as_str().with_context(|| format!("it passed: {case}"))?;
+        let failure = result["failure"].as_str().with_context(|| format!("the test should have failed: {case}"))?;
         let mut expected = case.lines().filter_map(|line| line.strip_prefix("// "));
         ensure!(expected.all(|part| failure.contains(part)), "{case}\nfailed with:\n{failure}");
     }

@@ -232,7 +232,7 @@ fn requests(endpoint: &Endpoint) -> Vec<Value> {
     all.into_iter().map(Value::Object).collect()
 }
 
-/// Returns the reply. For a watch, it returns the operations and ids up to the end of the existing records.
+/// Returns the endpoint's reply. For a watch stream, it returns the items that describe the existing records.
 async fn reply(http: &Http, endpoint: &Endpoint, request: &Value) -> Result<Value> {
     let path = format!("/v1/{}", path(endpoint));
     if endpoint.kind != Kind::Stream {
@@ -256,7 +256,7 @@ async fn differences(endpoint: &Endpoint, beside: &[Http], apart: &[Http]) -> Re
             let is_fixed = endpoint.reads && endpoint.service != "user";
             let is_same = if is_fixed { got == expected } else { got["reason"] == expected["reason"] };
             if got.to_string().contains(SECRET) || !is_same {
-                found.push(format!("{} {request}: {got}, but without the victim {expected}", endpoint.id()));
+                found.push(format!("{} {request}: got {got}, but {expected} without the victim", endpoint.id()));
             }
             is_valid |=
                 !["bad_body", "bad_field", "missing_field", "sign_in_required"].iter().any(|r| got["reason"] == *r);
@@ -291,7 +291,7 @@ async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() ->
     for service in &services {
         for entry in service.endpoints().filter_map(|endpoint| service.user_entry(endpoint.name)) {
             let newest = service.endpoints().filter(|other| other.public_name() == entry.public.public_name()).last();
-            assert_eq!(newest.map(|newest| newest.name), Some(entry.public.name), "open the newest version");
+            assert_eq!(newest.map(|newest| newest.name), Some(entry.public.name), "an outdated version is open");
             // `SignUp` has to reveal that the victim's email address is taken, and it would succeed in the other
             // account. So it is sent only to the victim's account.
             let apart = if entry.public.name == "SignUp" { &beside } else { &apart };

@@ -31,7 +31,7 @@ async fn reason(http: &Http, path: &str, body: Value) -> Result<String> {
 }
 
 fn with_token(http: &Http, token: &Value) -> Result<Http> {
-    Ok(Http::new(http.at, Some(token.as_str().context("a token")?.into())))
+    Ok(Http::new(http.at, Some(token.as_str().context("the token is not a string")?.into())))
 }
 
 /// Returns a caller with a new publishable token, and the token's id.

@@ -5,7 +5,7 @@ use anyhow::Result;
 use serde_json::json;
 
 #[tokio::test]
-async fn recent_calls_name_the_rule_that_refused_and_keep_no_bodies() -> Result<()> {
+async fn recent_calls_show_which_access_rule_refused_a_call_and_store_no_bodies() -> Result<()> {
     let node = node().await?;
     let operator = node.caller();
     let owner = operator.new_account("shop").await?;

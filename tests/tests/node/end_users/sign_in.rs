@@ -28,7 +28,7 @@ async fn twice(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
 
 async fn texts(user: &Http) -> Result<Vec<Value>> {
     let found = call(user, "db/Read", json!({"table": "app/notes", "orderBy": "text"})).await?;
-    Ok(found["records"].as_array().context("records")?.iter().map(|record| record["text"].clone()).collect())
+    Ok(found["records"].as_array().context("no records")?.iter().map(|record| record["text"].clone()).collect())
 }
 
 #[tokio::test]
@@ -73,7 +73,7 @@ async fn a_guest_keeps_their_records_and_sees_shared_ones_only_after_verifying_t
 }
 
 #[tokio::test]
-async fn options_guests_and_imported_users_survive_an_export() -> Result<()> {
+async fn sign_in_options_guests_and_imported_users_survive_an_export() -> Result<()> {
     let node = node().await?;
     let (operator, export) = (node.caller(), node.path("export").display().to_string());
     call(&operator, "user/SetSignInOptions", options()).await?;

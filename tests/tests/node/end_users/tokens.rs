@@ -35,7 +35,7 @@ async fn access_and_streams_end_when_the_session_user_or_publishable_token_is_re
             "user/Delete" => call(&operator, path, json!({"id": id})).await?,
             _ => call(&operator, path, json!({"id": token_id})).await?,
         };
-        let last = stream.next().await?.context("an error")?;
+        let last = stream.next().await?.context("the stream ended early")?;
         assert_eq!(last["code"], 401, "{path}: {last}");
         assert_eq!(reason(&user, "db/Read", notes.clone()).await?, "unauthorized", "{path}");
         assert_ne!(reason(&page, "user/Refresh", session).await?, "", "{path}");
@@ -46,17 +46,17 @@ async fn access_and_streams_end_when_the_session_user_or_publishable_token_is_re
 }
 
 #[tokio::test]
-async fn a_stream_must_be_opened_again_when_its_users_address_changes() -> Result<()> {
+async fn a_stream_must_be_opened_again_when_its_users_email_address_changes() -> Result<()> {
     let node = node().await?;
     let (operator, notes) = (node.caller(), json!({"table": "notes"}));
     open_notes(&operator).await?;
     let (user, signed) = enter(&page(&operator, "", &["user", "db"]).await?.0, "SignUp", "ann").await?;
     let mut stream = user.follow("/v1/db/Watch", &notes).await?;
     call(&operator, "user/Update", json!({"id": signed["user"]["id"], "email": "other@example.com"})).await?;
-    assert_eq!(stream.next().await?.context("an error")?["reason"], "access_token_expired");
+    assert_eq!(stream.next().await?.context("the stream ended early")?["reason"], "access_token_expired");
     let mut stream = user.follow("/v1/db/Watch", &notes).await?;
     call(&user, "db/Create", json!({"table": "notes", "id": "a", "record": {"owner": signed["user"]["id"]}})).await?;
-    assert_eq!(stream.next().await?.context("a change")?["id"], "a");
+    assert_eq!(stream.next().await?.context("the stream ended early")?["id"], "a");
     node.check_no_panic()
 }
 
@@ -116,7 +116,7 @@ async fn request_ids_are_separate_for_each_user_and_rust_callers_follow_the_rule
         let read = client.call(db::ReadRequest { table: "notes".into(), ..Default::default() }).await?;
         assert_eq!(read.records.iter().map(|record| &record.0["id"]).collect::<Vec<_>>(), [&first["id"]]);
         let closed = client.call(cache::GetRequest { key: "a".into() }).await.unwrap_err();
-        assert_eq!(closed.answer().context("an answer")?.reason, "closed_to_end_users");
+        assert_eq!(closed.answer().context("no node answered")?.reason, "closed_to_end_users");
         assert!(client.call_json("_", "Topology", &json!({})).await.is_err());
     }
     assert_eq!(call(&operator, "db/Count", json!({"table": "notes"})).await?["count"], 2);
@@ -124,14 +124,14 @@ async fn request_ids_are_separate_for_each_user_and_rust_callers_follow_the_rule
 }
 
 #[tokio::test]
-async fn sign_ins_are_limited_for_end_users_only() -> Result<()> {
+async fn sign_ins_are_rate_limited_for_end_users_only() -> Result<()> {
     let node = node().await?;
     let operator = node.caller();
     let (page, _) = page(&operator, "", &["user"]).await?;
     call(&operator, "_/SetSetting", json!({"key": "end_users.sign_ins_per_minute", "value": "1"})).await?;
     let guess = || json!({"email": format!("{}@example.com", rand::random::<u32>()), "password": "a wrong guess"});
     assert_eq!(reason(&page, "user/SignIn", guess()).await?, "wrong_credentials");
-    let refused = until("the limit", SOON, || async {
+    let refused = until("a rate-limited sign-in", SOON, || async {
         let reply = page.call("/v1/user/SignIn", &guess()).await?;
         Ok((reply.code == 429).then_some(reply))
     });

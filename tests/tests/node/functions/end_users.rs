@@ -15,7 +15,7 @@ async fn a_function_sees_only_the_verified_user() -> Result<()> {
     let shop = node.caller().new_account("shop").await?;
     let request = json!({"account": "shop", "scopes": ["user", "function"]});
     let token = node.caller().registry("CreatePublishableToken", request).await?;
-    let page = Http::new(node.http(), Some(token["secret"].as_str().context("a secret")?.into()));
+    let page = Http::new(node.http(), Some(token["secret"].as_str().context("no secret")?.into()));
     shop.deploy("who", SOURCE, json!({"end_users": true})).await?;
     shop.deploy("closed", SOURCE, json!({})).await?;
     let forged = [("Commons-User", r#"{"id":"forged"}"#), ("Content-Type", "application/json")];
@@ -24,7 +24,7 @@ async fn a_function_sees_only_the_verified_user() -> Result<()> {
     for email in ["ann@example.com", "bob@example.com"] {
         let signed_up = page.call("/v1/user/SignUp", &json!({"email": email, "password": "a long password"})).await?;
         let signed_up = signed_up.done()?;
-        let user = Http::new(node.http(), Some(signed_up["access_token"].as_str().context("a token")?.into()));
+        let user = Http::new(node.http(), Some(signed_up["access_token"].as_str().context("no token")?.into()));
         let seen = user.send("POST", "/v1/function/Call", &forged, call).await?.done()?;
         assert_eq!(seen["response"]["user"], json!({"id": signed_up["user"]["id"], "email": email, "verified": false}));
         assert_eq!(user.send("POST", "/fn/who", &forged, b"{}").await?.json()?, json!({"user": null}));

@@ -60,11 +60,11 @@ async fn each_runaway_function_fails_without_affecting_another_account() -> Resu
             response = calm.invoke("counts", json!({})) => {
                 let response = response?;
                 assert_eq!(response["seen"].as_array().context("no response")?[..3], [json!(1), json!(null), json!(null)]);
-                assert!(randoms.insert(response["seen"][3].to_string()), "Math.random repeats itself");
+                assert!(randoms.insert(response["seen"][3].to_string()), "Math.random repeated a value");
             }
         }
     };
-    assert!(randoms.len() >= 2, "the other account had to wait");
+    assert!(randoms.len() >= 2, "the runaway functions blocked the other account's calls");
     for (error, (.., reason, words)) in errors.iter().zip(runaways) {
         assert_error(error, reason, words);
     }
@@ -81,7 +81,7 @@ async fn the_engine_starts_on_first_use_and_again_after_a_crash() -> Result<()> 
         await new Promise((done) => setTimeout(done, body.long ? 1e9 : 0));
         return 'done' }";
     http.deploy("waits", source, json!({})).await?;
-    let [worker] = children(&node)?[..] else { anyhow::bail!("there is not exactly one child") };
+    let [worker] = children(&node)?[..] else { anyhow::bail!("expected exactly one child process") };
     assert!(!String::from_utf8_lossy(&std::fs::read(format!("/proc/{worker}/environ"))?).contains("COMMONS"));
     let crash = async {
         let started = || async { Ok(http.call("/v1/cache/Get", &json!({"key": "started"})).await?.text().find("yes")) };
@@ -92,11 +92,11 @@ async fn the_engine_starts_on_first_use_and_again_after_a_crash() -> Result<()> 
     assert_error(&error, "engine_down", "ended during this call");
     assert_eq!(error["outcome"], "unknown");
     assert_eq!(http.invoke("waits", json!({})).await?, json!({"result": "done"}));
-    let worker = children(&node)?.into_iter().find(|&pid| pid != worker).context("a new worker")?;
+    let worker = children(&node)?.into_iter().find(|&pid| pid != worker).context("no new worker was started")?;
     node.kill()?;
     let ended =
         || async { Ok(std::fs::read(format!("/proc/{worker}/cmdline")).unwrap_or_default().is_empty().then_some(())) };
-    wait::until("the end of the worker", SOON, ended).await
+    wait::until("the worker to exit", SOON, ended).await
 }
 
 #[tokio::test]
@@ -107,7 +107,7 @@ async fn damaged_compiled_code_is_compiled_again() -> Result<()> {
     let answers = || async { Ok(http.invoke("echo", json!({"n": 1})).await?.get("n").cloned()) };
     wait::until("a compiled module", SOON, answers).await?;
     node.stop().await?;
-    let file = std::fs::read_dir(node.path("wasm-cache"))?.next().context("a cached file")??.path();
+    let file = std::fs::read_dir(node.path("wasm-cache"))?.next().context("the cache is empty")??.path();
     let mut bytes = std::fs::read(&file)?;
     bytes[4100] ^= 1;
     std::fs::write(&file, &bytes)?;

@@ -131,7 +131,7 @@ async fn the_public_url_is_sandboxed_and_fetch_reaches_another_server() -> Resul
     );
     assert_eq!((reply.header("set-cookie"), reply.header("x-own")), (None, Some("yes")));
     assert_eq!(reply.header("content-type"), Some("text/plain; charset=utf-8"));
-    assert!(reply.header("content-security-policy").context("a policy")?.starts_with("sandbox;"));
+    assert!(reply.header("content-security-policy").context("no CSP header")?.starts_with("sandbox;"));
     assert_eq!(http.visit("/fn/page/relay", &[]).await?.text(), "ok\n");
     assert_eq!(http.visit("/fn/nothing", &[]).await?.code, 404);
     node.check_no_panic()
@@ -147,7 +147,7 @@ async fn events_and_schedules_call_a_function() -> Result<()> {
     http.call("/v1/event/Publish", &json!({"topic": "orders", "message": {"n": 7}})).await?.done()?;
     let mut missing = vec!["event 7", "schedule due"];
     while !missing.is_empty() {
-        let line = tokio::time::timeout(SOON, lines.next()).await??.context("a line")?;
+        let line = tokio::time::timeout(SOON, lines.next()).await??.context("the stream ended early")?;
         missing.retain(|text| line["text"] != *text);
     }
     node.check_no_panic()
@@ -156,7 +156,7 @@ async fn events_and_schedules_call_a_function() -> Result<()> {
 #[tokio::test]
 async fn the_command_line_deploys_a_wasi_command() -> Result<()> {
     let node = node().await?;
-    let (http, address, token) = (node.caller(), node.listen().to_string(), node.token().context("a token")?);
+    let (http, address, token) = (node.caller(), node.listen().to_string(), node.token().context("no token")?);
     let deploy = |name: &str, code: &str| {
         let file = node.setup.folder().join(name);
         std::fs::write(&file, code)?;

@@ -45,7 +45,7 @@ async fn balance(http: &Http, id: &str) -> Result<Value> {
 async fn write_as_everybody(owner: &Http, page: &Http) -> Result<Vec<Value>> {
     let signed_in =
         call(page, "user/SignIn", json!({"email": "ann@example.com", "password": "a long password"})).await?;
-    let user = Http::new(page.at, Some(signed_in["access_token"].as_str().context("a token")?.into()));
+    let user = Http::new(page.at, Some(signed_in["access_token"].as_str().context("no token")?.into()));
     let (buy, note, visitor) = (json!({"name": "buy"}), json!({"table": "notes", "record": {"n": 1}}), owner.visitor());
     let calls = [
         (owner, "/v1/function/Call", &buy),
@@ -69,7 +69,7 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     let request = json!({"account": "shop", "scopes": ["user", "function", "db"]});
     let token = node.caller().call_once("/v1/account/CreatePublishableToken", &request, "token").await?;
     assert_eq!(token.header("commons-idempotency-kept-seconds"), Some("600"));
-    let page = Http::new(node.http(), Some(token.done()?["secret"].as_str().context("a secret")?.into()));
+    let page = Http::new(node.http(), Some(token.done()?["secret"].as_str().context("no secret")?.into()));
     call(&page, "user/SignUp", json!({"email": "ann@example.com", "password": "a long password"})).await?;
     call(&owner, "db/SetRules", json!({"table": "notes", "create": "n == 1"})).await?;
     call(&owner, "wallet/Credit", json!({"amount": 100, "reference": "seed"})).await?;
@@ -124,7 +124,7 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
 }
 
 #[tokio::test]
-async fn the_largest_response_is_stored_and_only_the_same_visitor_gets_it() -> Result<()> {
+async fn a_response_of_maximum_size_is_stored_and_replayed_only_to_the_same_visitor() -> Result<()> {
     let node = super::node().await?;
     let http = node.caller();
     let source = "exports.big = (req, res) => res.set('x-padding', 'h'.repeat(4000))
@@ -136,7 +136,7 @@ async fn the_largest_response_is_stored_and_only_the_same_visitor_gets_it() -> R
         for (path, body) in [("/v1/function/Call", &call), ("/fn/big", &request)] {
             let first = http.call_once(path, body, &key).await?.done()?;
             assert!(first.to_string().len() > bytes);
-            assert!(http.call_once(path, body, &key).await?.done()? == first, "{path} with {bytes} bytes");
+            assert!(http.call_once(path, body, &key).await?.done()? == first, "{path}, {bytes} bytes: retry differs");
         }
     }
     let visit = async |who: &str| {

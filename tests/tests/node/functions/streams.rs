@@ -189,6 +189,6 @@ async fn slow_top_level_code_shares_no_state_between_calls_and_stack_traces_use_
     http.deploy("mapped", source, json!({})).await?;
     assert_error(&http.invoke("mapped", json!({})).await?, "function_failed", "src/cart.ts:7:1");
     let logs = http.function("Logs", json!({"name": "mapped"})).await?.done()?;
-    assert_eq!(logs["logs"].as_str().context("a log")?.matches("src/cart.ts:7:1").count(), 2, "{logs}");
+    assert_eq!(logs["logs"].as_str().context("no logs")?.matches("src/cart.ts:7:1").count(), 2, "{logs}");
     node.check_no_panic()
 }

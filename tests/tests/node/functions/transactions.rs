@@ -4,7 +4,8 @@ use super::{assert_error, node};
 use anyhow::Result;
 use serde_json::json;
 
-/// During the first attempt, another write adds a record that the count should have seen.
+/// A function that counts a room's guests in a transaction. During its first attempt it adds a guest outside the
+/// transaction, which makes the count outdated and causes a conflict.
 const SOURCE: &str = "exports.book = async ({ body }) => {
     let attempts = 0;
     const seen = await commons.transaction('inn', async (tx) => {

@@ -5,20 +5,20 @@ use super::*;
 const SHOP: &str = "[apps.shop]\nfolder = \"site\"\npublishable = [\"db\"]\n";
 
 #[tokio::test]
-async fn an_app_gets_only_real_addresses_and_a_token_of_its_own_account() -> Result<()> {
+async fn a_push_gives_an_app_current_urls_and_a_token_of_its_own_account() -> Result<()> {
     let mut node = node().await?;
     let project = Project::new(&node, "staging").await?;
     project.write("commons.toml", SHOP)?;
     project.write("site/index.html", "<h1>Shop</h1>")?;
     project.done("push")?;
 
-    // A push records the app's publishable token in a secret, called a note. A token without the scope `account` can
-    // push, unless that note was copied from another account.
+    // A push records the app's publishable token in a secret (`note` below). A token without the scope `account` can
+    // push, unless the recorded token was copied from another account.
     let weak = Project { http: node.caller().new_token("staging", &["*"]).await?, ..project.clone() };
     assert_eq!(weak.done("push")?, "");
     let key = project.call("secret.List", json!({})).await?["keys"][0].take();
     let note = project.call("secret.Get", json!({ "key": key })).await?["value"].take();
-    let copied = note.as_str().context("a note")?.replace("cmn_staging_", "cmn_prod_");
+    let copied = note.as_str().context("the secret has no value")?.replace("cmn_staging_", "cmn_prod_");
     project.call("secret.Set", json!({ "key": key, "value": copied })).await?;
     assert_has(&weak.refused("push")?, &["apps.shop: publishable: "]);
     project.call("secret.Set", json!({ "key": key, "value": note })).await?;

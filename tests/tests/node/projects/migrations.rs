@@ -33,7 +33,8 @@ async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeati
     project.done("push")?;
     assert_eq!(credits(&project).await?, "13");
 
-    // The push is refused if another project has run files of the same names, and some or all of them differ.
+    // The push is refused if another project has run migrations with the same file names, and the content of at least
+    // one differs.
     let other = project.beside("other");
     other.write("commons.toml", "name = \"other\"")?;
     other.write("migrations/10-fails.ts", credit(1000, ""))?;

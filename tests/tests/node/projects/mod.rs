@@ -40,7 +40,7 @@ impl Project {
 
     fn write(&self, path: &str, content: impl AsRef<[u8]>) -> Result<()> {
         let path = self.folder.join(path);
-        std::fs::create_dir_all(path.parent().context("a parent")?)?;
+        std::fs::create_dir_all(path.parent().context("the path has no parent")?)?;
         Ok(std::fs::write(path, content)?)
     }
 

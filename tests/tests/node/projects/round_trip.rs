@@ -22,7 +22,7 @@ fn contents(folder: &std::path::Path) -> Result<Vec<(PathBuf, Vec<u8>)>> {
 async fn versions(project: &Project) -> Result<Vec<Value>> {
     let mut versions =
         vec![project.call("account.ListTokens", json!({})).await?["tokens"].as_array().map(Vec::len).into()];
-    for key in project.call("secret.List", json!({})).await?["keys"].as_array().context("keys")? {
+    for key in project.call("secret.List", json!({})).await?["keys"].as_array().context("no keys")? {
         versions.push(project.call("secret.Get", json!({ "key": key })).await?["version"].take());
     }
     versions.push(project.call("function.Versions", json!({ "name": "greet" })).await?);
@@ -69,7 +69,7 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
         &["18446744073709551615", "concurrency = 2", "GREETING = \"hello\"", "secret:hook-url", "guests = true"],
     );
     assert!(contents(&pulled.folder.join("apps/shop"))? == contents(&first.folder.join("site"))?);
-    assert_eq!(pulled.done("push --dry-run")?, "", "the pulled project describes the first account");
+    assert_eq!(pulled.done("push --dry-run")?, "", "the pulled project must match the account it came from");
 
     second.done("push")?;
     let again = second.beside("again");
@@ -88,7 +88,8 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
     assert_eq!(page.call("/v1/db/Read", &json!({ "table": "logs" })).await?.code, 200);
     assert_eq!(page.call("/v1/secret/List", &json!({})).await?.code, 403);
 
-    // When a secret changes, the next push must update the entries whose services were given its old value.
+    // When a secret changes, the next push must update the provider and the schedule, which hold copies of its old
+    // value.
     second.call("secret.Set", json!({ "key": "bearer", "value": "Bearer other" })).await?;
     let pushed = second.done("push")?;
     assert_has(&pushed, &["update providers.github", "update schedules.yearly"]);

@@ -29,7 +29,7 @@ folder = "notes"
 "#;
 
 #[tokio::test]
-async fn every_mistake_is_named_by_its_line_before_anything_changes() -> Result<()> {
+async fn a_push_reports_every_mistake_with_its_line_number_before_changing_anything() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "mistaken").await?;
     project.write("commons.toml", MISTAKES)?;
@@ -116,7 +116,7 @@ async fn removal_needs_prune_and_spares_data_and_entries_that_the_project_did_no
     project.call("event.Publish", json!({ "topic": "jobs", "message": { "n": 1 } })).await?;
     let names = async |endpoint: &str, list: &str, field: &str| -> Result<Vec<Value>> {
         let reply = project.call(endpoint, json!({})).await?;
-        Ok(reply[list].as_array().context("a list")?.iter().map(|item| item[field].clone()).collect())
+        Ok(reply[list].as_array().context("expected a list")?.iter().map(|item| item[field].clone()).collect())
     };
 
     project.write("commons.toml", "name = \"mine\"\n[databases.app.tables.tasks]\nrules.read = \"true\"")?;

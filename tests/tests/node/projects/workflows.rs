@@ -9,7 +9,7 @@ const CODE: &str = "export const greet = workflow(async (flow, { name }) => `${a
 export const unnamed = workflow(async () => {});";
 
 #[tokio::test]
-async fn a_push_sets_and_removes_triggers_and_prunes_a_workflow_only_after_its_runs() -> Result<()> {
+async fn a_push_sets_and_removes_triggers_and_prunes_a_workflow_only_after_its_runs_end() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "flows").await?;
     project.write("flows.js", CODE)?;

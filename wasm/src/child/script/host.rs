@@ -55,7 +55,7 @@ pub struct Unchecked;
 
 impl std::fmt::Display for Unchecked {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("a host call during a check")
+        f.write_str("the script made a host call during its deploy-time check")
     }
 }
 

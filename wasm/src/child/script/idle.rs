@@ -33,8 +33,8 @@ impl IdleInstances {
         all.remove(at).map(|idle| idle.store)
     }
 
-    /// Resets an instance that was restored from `snapshot`, and keeps it if that is possible. The memory and the stack
-    /// pointer are all the state that it has.
+    /// Resets an instance to the `snapshot` that it was restored from, and keeps it for reuse if the reset succeeds. An
+    /// instance has no state other than its memory and its stack pointer.
     pub fn put(&self, script: u64, snapshot: &Arc<Snapshot>, mut store: Store<State>) {
         let Some((instance, memory)) = store.data().extra.instance else { return };
         let Some(stack) = instance.get_global(&mut store, "__stack_pointer") else { return };
@@ -50,7 +50,7 @@ impl IdleInstances {
         let mut all = lock(&self.0);
         all.push_back(Idle { script, snapshot: snapshot.clone(), store });
         let oldest = if all.len() > IDLE_MAX { all.pop_front() } else { None };
-        // Unmapping takes long, so the lock is released first.
+        // Dropping an instance unmaps its memory, which is slow, so the lock is released first.
         drop(all);
         drop(oldest);
     }
@@ -60,7 +60,7 @@ impl IdleInstances {
     }
 }
 
-/// Gives an idle instance to a call, whose limits then count its memory.
+/// Assigns an idle instance to a call, and counts the instance's memory against the call's limits.
 pub fn reuse(mut store: Store<State>, snapshot: &Snapshot, mut call: Call) -> Result<Store<State>> {
     call.grow(snapshot.bytes())?;
     *store.data_mut() = Core::new(call, store.data().extra.cleared());

@@ -38,10 +38,10 @@ const GC_AFTER_BYTES: u32 = 4 << 20;
 const ROOM_BYTES: u32 = 256 << 10;
 /// A script whose top-level code runs faster than this is not worth a snapshot.
 const SNAPSHOT_FROM: Duration = Duration::from_micros(500);
-/// The threshold for a snapshot on a script's first run, which page faults slow down. Taking a snapshot takes about
-/// this long.
+/// Replaces [`SNAPSHOT_FROM`] on a script's first run, which page faults slow down. Taking a snapshot takes about this
+/// long.
 const FIRST_SNAPSHOT_FROM: Duration = Duration::from_millis(10);
-/// What is put before a CommonJS script.
+/// The start of the function in which a CommonJS script is wrapped.
 const WRAPPER: &str = "(function (exports, module, require) {";
 
 /// QuickJS with its prelude, ready to be instantiated.
@@ -100,7 +100,7 @@ fn prepare_for_snapshot(vm: &mut Vm) -> Result<()> {
 fn instantiate(linked: &InstancePre<State>, call: Call) -> Result<(Store<State>, Memory)> {
     let mut store = call::store(linked.module().engine(), Core::new(call, Session::default()));
     let instance = linked.instantiate(&mut store)?;
-    let memory = instance.get_memory(&mut store, "memory").ok_or_else(|| format_err!("QuickJS has no memory"))?;
+    let memory = instance.get_memory(&mut store, "memory").ok_or_else(|| format_err!("QuickJS exports no memory"))?;
     store.data_mut().extra.instance = Some((instance, memory));
     Ok((store, memory))
 }

@@ -19,7 +19,7 @@ type Pairs = Vec<(String, String)>;
 #[derive(Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Operation {
-    /// The service, the endpoint and the key.
+    /// The service, the endpoint, and the key that identifies the call across retries.
     Call(String, String, String),
     /// The stream, the method, the URL, the headers, whether to follow redirects, and whether the body is streamed.
     Fetch(u32, String, String, Pairs, bool, bool),
@@ -134,7 +134,8 @@ impl Requests {
         Ok(reply)
     }
 
-    /// Waits for a reply, for at most `ms` if that is given. Returns it as the prelude reads it, and its body.
+    /// Waits for a reply, for at most `ms` if that is given. Returns the reply's metadata as JSON for the prelude, and
+    /// its body.
     pub fn wait(&mut self, call: &Call, ms: Option<f64>) -> Result<Option<(Json, Vec<u8>)>> {
         let timeout = ms.map(|ms| Duration::try_from_secs_f64(ms / 1e3).unwrap_or_default());
         let received = match &call.simulated {

@@ -17,7 +17,7 @@ use wasmtime::{Memory, Result, Store};
 pub const STACK_END: usize = 1 << 20;
 const WASM_PAGE_BYTES: usize = 64 << 10;
 
-/// The content of a memory after its stack.
+/// A copy of an instance's memory, without the stack at its start.
 pub struct Snapshot {
     content: Vec<u8>,
     /// The same bytes in a file. It is mapped copy-on-write, so a new instance pays only for the pages that it changes.
@@ -44,7 +44,7 @@ impl Snapshot {
         STACK_END + self.content.len()
     }
 
-    /// Gives the memory of a new instance this content.
+    /// Restores this snapshot into the memory of a new instance.
     pub fn restore<T>(&self, store: &mut Store<T>, memory: Memory) -> Result<()> {
         let missing = (self.bytes() - memory.data_size(&*store)) / WASM_PAGE_BYTES;
         memory.grow(&mut *store, missing as u64)?;
@@ -59,10 +59,11 @@ impl Snapshot {
         }
         let stack = std::iter::repeat_n(&[0_u8; PAGE_BYTES][..], STACK_END / PAGE_BYTES);
         let originals = stack.chain(self.content.chunks(PAGE_BYTES));
-        // Comparing every page would take longer than a short call, and would empty the processor's caches.
+        // Ask the kernel which pages are unwritten. Comparing every page would take longer than a short call, and would
+        // empty the processor's caches.
         let unwritten = [vec![false; STACK_END / PAGE_BYTES], page_map::unwritten(&memory[STACK_END..])].concat();
         for ((page, original), is_unwritten) in memory.chunks_mut(PAGE_BYTES).zip(originals).zip(unwritten) {
-            // A page that is never written stays shared.
+            // Write only to pages that differ, so that the others stay shared with the snapshot's file.
             if !is_unwritten && *page != *original {
                 page.copy_from_slice(original);
             }
@@ -98,7 +99,7 @@ pub struct TopLevels {
 }
 
 struct TopLevel {
-    /// The environment variables, if the top level read them.
+    /// The environment variables, if the script's top-level code read them.
     env: Option<Env>,
     snapshot: Arc<Snapshot>,
 }

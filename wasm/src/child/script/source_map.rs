@@ -10,9 +10,9 @@ const COMMENT: &str = "//# sourceMappingURL=data:application/json";
 const NAME_BYTES_MAX: usize = 256;
 
 pub struct SourceMap {
-    /// The text with which a position in the script begins in a stack trace, such as `function.js:`.
+    /// The prefix of the script's positions in a stack trace, such as `function.js:`.
     prefix: String,
-    /// How many columns the engine has put before the script's first line.
+    /// The number of columns that the engine's wrapper adds to the start of the script's first line.
     shift: u32,
     fields: Fields,
     /// The decoded mappings in the order of their generated positions. Most scripts never need them.
@@ -48,7 +48,7 @@ impl SourceMap {
         Some(SourceMap { prefix: format!("{file}:"), shift: shift as u32, fields, segments: OnceLock::new() })
     }
 
-    /// Replaces each `function.js:LINE:COLUMN` that the map knows.
+    /// Replaces each `function.js:LINE:COLUMN` in `text` with its original position, if the map has one.
     pub fn apply(&self, text: &str) -> String {
         let mut parts = text.split(&self.prefix);
         let mut mapped = parts.next().unwrap_or_default().to_string();
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn positions_are_mapped_and_unknown_ones_stay() {
+    fn known_positions_are_mapped_and_unknown_positions_are_unchanged() {
         // Line 1 has a.ts:1:1 at column 1, and lib/b.ts:17:3 at column 11. Line 3 has a.ts:16:3 at column 3.
         let mappings = "AAAA,UCgBE;;EDDA,E";
         for (shift, text, expected) in [

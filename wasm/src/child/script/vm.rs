@@ -62,7 +62,7 @@ impl<'a> Vm<'a> {
         let is_buffer = self.export::<_, u32>("qjs_is_array_buffer", value)? != 0;
         let at =
             self.export(if is_buffer { "qjs_get_array_buffer" } else { "qjs_get_string_len" }, (value, length_at))?;
-        ensure!(at != 0, "a value cannot be read");
+        ensure!(at != 0, "cannot read the bytes of a JavaScript value");
         let length = self.memory().u32(length_at)?;
         let bytes = self.memory().slice(at, length as usize)?.to_vec();
         if !is_buffer {

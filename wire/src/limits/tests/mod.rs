@@ -169,7 +169,7 @@ fn an_error_has_the_services_own_reason_if_one_is_declared() {
     let missing = error(|v| v.key.clear());
     assert!(missing.is(&MISSING_KEY) && missing.outcome == Outcome::NotRun, "{missing:?}");
     assert_eq!(missing.detail, "missing key");
-    assert!(error(|v| v.key = "k".repeat(9)).is(&reasons::BAD_FIELD), "missing() is for what is not given");
+    assert!(error(|v| v.key = "k".repeat(9)).is(&reasons::BAD_FIELD), "a long key is not a missing key");
     let big = error(|v| v.value = "12345".into());
     assert_eq!((big.code, big.detail.as_str(), big.is(&TOO_BIG)), (413, "value is too big", true));
     assert_eq!(violation(|v| v.key.clear()).unwrap().field, "key");
@@ -224,7 +224,7 @@ fn limits_are_converted_to_standard_openapi_keywords() {
     let field = |name: &str| {
         let mut field = schema["properties"][name].clone();
         let default = field.as_object_mut().unwrap().shift_remove("default");
-        assert_eq!(default.is_some(), name != "key", "{name}: nothing is no default where something must be given");
+        assert_eq!(default.is_some(), name != "key", "{name}: only the required field must lose its default");
         field
     };
     assert_eq!(schema["required"], json!(["key"]));
@@ -255,7 +255,7 @@ fn a_type_without_limits_is_not_walked() {
     struct Untouched;
     impl Serialize for Untouched {
         fn serialize<S: serde::Serializer>(&self, _: S) -> Result<S::Ok, S::Error> {
-            panic!("walked into")
+            panic!("the checker visited a field that has no limits")
         }
     }
     #[derive(Serialize)]

@@ -99,5 +99,5 @@ fn the_checker_agrees_with_the_naive_one_on_random_values() {
         assert_eq!(got, want, "seed {seed}: {value:?}");
         *(if got.is_some() { &mut refused } else { &mut fine }) += 1;
     }
-    assert!(fine > 2_000 && refused > 2_000, "{fine} fine, {refused} refused: the test tests nothing");
+    assert!(fine > 2_000 && refused > 2_000, "too few cases of one kind: {fine} accepted, {refused} refused");
 }

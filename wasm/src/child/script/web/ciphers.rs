@@ -1,4 +1,5 @@
-//! AES. ring has GCM with its usual sizes, and the prelude builds the other sizes from CTR and GHASH.
+//! The AES primitives of `crypto.subtle`. The `ring` crate supports GCM only with its usual sizes, so the JavaScript
+//! prelude builds the other sizes from CTR and GHASH.
 
 use aes::cipher::consts::U16;
 use aes::cipher::inout::InOutBuf;

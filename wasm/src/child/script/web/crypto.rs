@@ -8,7 +8,8 @@ const INPUT_BYTES_MAX: usize = 32 << 20;
 /// The maximum number of PBKDF2 iterations in one operation.
 const ITERATIONS_MAX: usize = 20_000;
 
-/// A primitive's name, the name of its hash or signature scheme, a count, and the length of each input.
+/// A primitive's name, the name of its hash or signature scheme, a number such as the iteration count or the output
+/// length, and the length of each input.
 type Head = (String, String, usize, Vec<usize>);
 
 /// Runs a primitive whose result depends only on its inputs, which are concatenated in `data`.
@@ -36,7 +37,7 @@ pub fn compute((primitive, variant, count, lengths): Head, data: &[u8]) -> Optio
     }
 }
 
-/// Runs a primitive that may take random values: a signature, or an operation of RSA.
+/// Runs a primitive that may use randomness: a signature or an RSA operation.
 pub fn sign((primitive, variant, count, lengths): Head, data: &[u8]) -> Option<Vec<u8>> {
     match (primitive.as_str(), &split(data, &lengths)?[..]) {
         ("sign", [private, public, message]) => signatures::sign(&variant, private, public, message),
@@ -104,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn pbkdf2_in_steps_equals_pbkdf2_at_once() {
+    fn pbkdf2_gives_the_same_result_when_its_iterations_are_split_into_steps() {
         let first = run("pbkdf2", "SHA-256", 3, &[b"password", b"salt\0\0\0\x01", &[0; 32]]).unwrap();
         let second = run("pbkdf2", "SHA-256", 4, &[b"password", &first[..32], &first[32..]]).unwrap();
         let mut expected = [0; 32];

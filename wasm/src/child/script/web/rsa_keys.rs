@@ -74,7 +74,7 @@ fn number(bytes: &[u8], bytes_max: usize) -> Option<BoxedUint> {
     (1..=bytes_max).contains(&bytes.len()).then(|| BoxedUint::from_be_slice(bytes, bytes.len() as u32 * 8).ok())?
 }
 
-/// Our generator, with the traits of the newer `rand_core` that `rsa` uses.
+/// Adapts `rand::rng()` to the traits of the newer `rand_core` version that the `rsa` crate uses.
 struct Random;
 
 impl TryRng for Random {

@@ -1,4 +1,4 @@
-//! Signatures in the schemes that ring has, by their names in JOSE.
+//! Signing and verification for the schemes that the `ring` crate supports, which are identified by their JOSE names.
 
 use ring::rand::SystemRandom;
 use ring::signature::{self, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RsaKeyPair, UnparsedPublicKey};
